@@ -64,7 +64,7 @@ export function escapeXml(text: string): string {
 export function drawChart(chart: Chart): string {
   const points = chart.lines.flatMap((line) => line.points);
   const ys = points.flatMap(({ y, low = y, high = y }) => [y, low, high]);
-  const place = new Place(
+  const area = new PlotArea(
     scaleOf(
       chart.x.scale,
       points.map(({ x }) => x),
@@ -79,16 +79,16 @@ export function drawChart(chart: Chart): string {
     styleSheet(),
     `<rect class="ground" width="${width}" height="${height}"/>`,
     text(width / 2, 22, chart.title, "middle", "title"),
-    ...horizontals(chart.y, place),
-    ...verticals(chart.x, place),
-    ...chart.lines.flatMap((line, at) => drawLine(line, at, place)),
+    ...horizontals(chart.y, area),
+    ...verticals(chart.x, area),
+    ...chart.lines.flatMap((line, at) => drawLine(line, at, area)),
     "</svg>",
   ];
   return `${parts.join("\n")}\n`;
 }
 
 /** Converts values to coordinates in the image. */
-class Place {
+class PlotArea {
   readonly xs: Scale;
   readonly ys: Scale;
   readonly top: number;
@@ -119,36 +119,36 @@ function text(x: number, y: number, words: string, anchor: "start" | "middle" | 
   return `<text x="${x}" y="${y}" text-anchor="${anchor}"${style === "" ? "" : ` class="${style}"`}>${escapeXml(words)}</text>`;
 }
 
-function horizontals({ label, format = plainNumber }: Axis, place: Place): readonly string[] {
-  const middle = round((place.top + place.bottom) / 2);
+function horizontals({ label, format = plainNumber }: Axis, area: PlotArea): readonly string[] {
+  const middle = round((area.top + area.bottom) / 2);
   const title = `<text transform="translate(18 ${middle}) rotate(-90)" text-anchor="middle">${escapeXml(label)}</text>`;
-  const lines = place.ys.ticks.map((tick) => {
-    const y = place.y(tick);
+  const lines = area.ys.ticks.map((tick) => {
+    const y = area.y(tick);
     return `<line class="grid" x1="${room.left}" y1="${y}" x2="${width - room.right}" y2="${y}"/>${text(room.left - 8, round(y + 4), format(tick), "end")}`;
   });
   return [...lines, title];
 }
 
-function verticals({ label, format = plainNumber }: Axis, place: Place): readonly string[] {
-  const { bottom } = place;
-  const marks = place.xs.ticks.map((tick) => {
-    const x = place.x(tick);
+function verticals({ label, format = plainNumber }: Axis, area: PlotArea): readonly string[] {
+  const { bottom } = area;
+  const marks = area.xs.ticks.map((tick) => {
+    const x = area.x(tick);
     return `<line class="axis" x1="${x}" y1="${bottom}" x2="${x}" y2="${bottom + 5}"/>${text(x, bottom + 20, format(tick), "middle")}`;
   });
   const frame = `<line class="axis" x1="${room.left}" y1="${bottom}" x2="${width - room.right}" y2="${bottom}"/>`;
   return [frame, ...marks, text(round((room.left + width - room.right) / 2), height - 10, label, "middle")];
 }
 
-function drawLine({ name, points, dashed = false, colour }: Line, at: number, place: Place): readonly string[] {
+function drawLine({ name, points, dashed = false, colour }: Line, at: number, area: PlotArea): readonly string[] {
   const style = `c${colour}${dashed ? " dashed" : ""}`;
-  const path = points.map(({ x, y }) => `${place.x(x)},${place.y(y)}`).join(" ");
+  const path = points.map(({ x, y }) => `${area.x(x)},${area.y(y)}`).join(" ");
   const bars = points.flatMap(({ x, low, high }) => {
-    if (low === undefined || high === undefined || place.y(low) === place.y(high)) return [];
+    if (low === undefined || high === undefined || area.y(low) === area.y(high)) return [];
     return [
-      `<line class="${style} bar" x1="${place.x(x)}" y1="${place.y(low)}" x2="${place.x(x)}" y2="${place.y(high)}"/>`,
+      `<line class="${style} bar" x1="${area.x(x)}" y1="${area.y(low)}" x2="${area.x(x)}" y2="${area.y(high)}"/>`,
     ];
   });
-  const marks = points.map(({ x, y }) => mark(place.x(x), place.y(y), colour, dashed));
+  const marks = points.map(({ x, y }) => mark(area.x(x), area.y(y), colour, dashed));
   return [
     ...legend(name, style, at, colour, dashed),
     ...bars,

@@ -33,8 +33,8 @@ class Shares {
     // The sampler calls this function when it starts and stops.
     if (url === "" && functionName === "dispatch") return;
     const file = /\/((?:src|bench)\/.*)$/.exec(url)?.[1] ?? url;
-    const place = file === "" || values.functions ? `${file} ${functionName}` : file;
-    this.#amounts.set(place, (this.#amounts.get(place) ?? 0) + amount);
+    const location = file === "" || values.functions ? `${file} ${functionName}` : file;
+    this.#amounts.set(location, (this.#amounts.get(location) ?? 0) + amount);
   }
 
   get places(): readonly string[] {
@@ -45,8 +45,8 @@ class Shares {
     return [...this.#amounts.values()].reduce((sum, amount) => sum + amount, 0);
   }
 
-  of(place: string): number {
-    return this.#amounts.get(place) ?? 0;
+  of(location: string): number {
+    return this.#amounts.get(location) ?? 0;
   }
 }
 
@@ -128,12 +128,12 @@ for (const batch of values.batches.split(",").map(Number)) {
   process.stdout.write(
     `batches of ${batch}: ${cpu.toFixed(1)} µs a write, ${bytes.sum.toFixed(0)} bytes, of which ${old.sum.toFixed(0)} survive\n`,
   );
-  const places = [...new Set([...times.places, ...bytes.places])]
+  const locations = [...new Set([...times.places, ...bytes.places])]
     .sort((a, b) => times.of(b) - times.of(a))
     .slice(0, Number(values.places));
-  for (const place of places) {
-    const figures = [times.of(place).toFixed(2), bytes.of(place).toFixed(0), old.of(place).toFixed(0)];
-    process.stdout.write(`${figures.map((figure) => figure.padStart(8)).join("")}  ${place}\n`);
+  for (const location of locations) {
+    const figures = [times.of(location).toFixed(2), bytes.of(location).toFixed(0), old.of(location).toFixed(0)];
+    process.stdout.write(`${figures.map((figure) => figure.padStart(8)).join("")}  ${location}\n`);
   }
 }
 session.disconnect();

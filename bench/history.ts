@@ -53,14 +53,14 @@ async function growLog(address: string): Promise<void> {
 function eventsOf(index: number): readonly ShownEvent[] {
   const usual = ["start-asked", "running", "stop-asked", "stopped"][index % 4]!;
   const what = index === 1 ? "created" : index === files ? "deleted" : usual;
-  return vms.map(({ name, uuid }, place) => ({
+  return vms.map(({ name, uuid }, position) => ({
     index,
-    place,
-    timeMs: Math.floor(firstMs + (index + place / vms.length) * fileMs),
+    place: position,
+    timeMs: Math.floor(firstMs + (index + position / vms.length) * fileMs),
     kind: "vm",
     what,
     subject: name,
-    node: nodes[place % nodes.length]!,
+    node: nodes[position % nodes.length]!,
     text: "",
     vmUuid: uuid,
     ...(what.endsWith("-asked")

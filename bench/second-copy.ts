@@ -112,7 +112,7 @@ async function failCopy(): Promise<void> {
       stops.push(stopsMs(events, offset));
     }
     log(`${title}: no write for ${Math.round(median(gaps))} ms, at most ${Math.round(Math.max(...gaps))} ms`);
-    const [failed, linked] = [0, -1].map((place) => Math.round(median(stops.map((ms) => ms.at(place) ?? 0))));
+    const [failed, linked] = [0, -1].map((index) => Math.round(median(stops.map((ms) => ms.at(index) ?? 0))));
     if (signal !== undefined) log(`  the guest is stopped for ${failed} ms by the failure, ${linked} ms by linking`);
   }
 }

@@ -132,10 +132,10 @@ async function make() {
   renameSync(next, dist);
 }
 
-/** Writes the code caches of the bundles in `directory`, which will be used in `place`. */
-export async function warmCaches(directory, place) {
+/** Writes the code caches of the bundles in `directory`, which will be used in `location`. */
+export async function warmCaches(directory, location) {
   for (const kind of cachedBundles())
-    await runQuietly(process.execPath, [join(root, "bin/code-cache.js"), kind, root, directory, place]);
+    await runQuietly(process.execPath, [join(root, "bin/code-cache.js"), kind, root, directory, location]);
 }
 
 async function readSpecification() {

@@ -49,7 +49,7 @@ const options = {
 export async function bundle(root, dist, includedModules) {
   const { build } = await import("esbuild");
   const schema = await compiledSchema(dist);
-  const plugins = [schema, placesOf(root)];
+  const plugins = [schema, locationsOf(root)];
   const bundles = Object.entries(includedModules).map(([name, included]) =>
     build({
       ...options,
@@ -103,7 +103,7 @@ async function compiledSchema(dist) {
 }
 
 /** Makes modules see the location that they would have without the bundle. */
-function placesOf(root) {
+function locationsOf(root) {
   return {
     name: "places",
     setup(builder) {

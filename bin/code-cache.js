@@ -9,11 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Script } from "node:vm";
 
-const [kind, root, directory, place] = process.argv.slice(2);
+const [kind, root, directory, location] = process.argv.slice(2);
 const name = `${kind}.cjs`;
 const path = join(directory, name);
 // The cache is bound to the file name, so this is the final path of the bundle.
-const script = new Script(readFileSync(path, "latin1"), { filename: join(place, name) });
+const script = new Script(readFileSync(path, "latin1"), { filename: join(location, name) });
 const module = { exports: {} };
 const noImport = () => Promise.reject(new Error("nothing is imported here"));
 script.runInThisContext()(module.exports, createRequire(path), module, path, directory, noImport);

@@ -110,11 +110,13 @@ function copyNode(program, documents) {
 }
 
 /** Makes the program start with the Node of the package. */
-function fixLauncher(program, place) {
+function fixLauncher(program, location) {
   const path = join(program, "bin/blixard.js");
   const [shebang, shell, ...rest] = readFileSync(path, "utf8").split("\n");
-  const fixed = shell.replaceAll("exec node ", `exec ${place}/node `).replaceAll('"$0"', `${place}/bin/blixard.js`);
-  if (fixed.split(place).length !== 5) throw new BuildError("the second line of bin/blixard.js has another form");
+  const fixed = shell
+    .replaceAll("exec node ", `exec ${location}/node `)
+    .replaceAll('"$0"', `${location}/bin/blixard.js`);
+  if (fixed.split(location).length !== 5) throw new BuildError("the second line of bin/blixard.js has another form");
   writeFileSync(path, [shebang, fixed, ...rest].join("\n"));
 }
 
@@ -165,7 +167,7 @@ async function make({ out, version: given, fast }) {
   const time = timeOfSources();
   const version = given ?? versionAt(time);
   // Each version runs from a directory of its own: see share/debian/postinst.
-  const place = join(library, `program-${version}`);
+  const location = join(library, `program-${version}`);
   const work = mkdtempSync(join(tmpdir(), "blixard-deb-"));
   try {
     const tree = join(work, "tree");
@@ -175,10 +177,10 @@ async function make({ out, version: given, fast }) {
       copyPackages(program);
       copyNode(program, join(tree, "usr/share/doc/blixard"));
     });
-    await step("warm the code caches", () => warmCaches(join(program, "dist"), join(place, "dist")));
-    fixLauncher(program, place);
+    await step("warm the code caches", () => warmCaches(join(program, "dist"), join(location, "dist")));
+    fixLauncher(program, location);
     writeShared(tree, program);
-    writeControl(tree, { version, depends: libraries(work, program), place });
+    writeControl(tree, { version, depends: libraries(work, program), place: location });
     output("chmod", ["-R", "u=rwX,go=rX", tree]);
     const file = join(resolve(out), `blixard_${version}_${output("dpkg", ["--print-architecture"])}.deb`);
     mkdirSync(dirname(file), { recursive: true });

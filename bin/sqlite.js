@@ -12,8 +12,8 @@ import { installPackages, npm } from "./npm.js";
 
 /** The directory of sqlite3, or undefined: npm silently removes an optional package whose installation failed. */
 function findSqlite() {
-  const places = createRequire(import.meta.url).resolve.paths("sqlite3");
-  return places.map((place) => join(place, "sqlite3")).find(existsSync);
+  const directories = createRequire(import.meta.url).resolve.paths("sqlite3");
+  return directories.map((directory) => join(directory, "sqlite3")).find(existsSync);
 }
 
 function hasBinary() {

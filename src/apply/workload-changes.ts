@@ -139,8 +139,8 @@ function renaming(item: Wanted, plan: PlannedCreate): Change {
 }
 
 function refused(item: Wanted, { code, message, phrase, next }: NonNullable<PlannedChange["refusal"]>): UserError {
-  const place = { next: `${nothingChanged} ${next ?? ""}`.trim() };
-  return new UserError(code, titled(titleIn(item), message), place, phrase);
+  const details = { next: `${nothingChanged} ${next ?? ""}`.trim() };
+  return new UserError(code, titled(titleIn(item), message), details, phrase);
 }
 
 /** Returns the change with what the daemon has answered. */

@@ -67,26 +67,27 @@ export class ArchiveWriter {
   }
 
   /** Adds a piece of a file. */
-  async add(part: ArchivedFile["part"], place: number, sha256: Buffer, content: Buffer): Promise<void> {
+  async add(part: ArchivedFile["part"], chunkIndex: number, sha256: Buffer, content: Buffer): Promise<void> {
     const known = this.#shared.get(sha256.toString("latin1"));
-    if (known !== undefined) return this.#setEntry(part, place, known);
+    if (known !== undefined) return this.#setEntry(part, chunkIndex, known);
     const compressed = mayShrink(content) ? await deflate(content, { level: 1 }) : content;
     const isCompressed = compressed.length < content.length;
     const stored = isCompressed ? compressed : content;
     const offset = await this.#append(stored);
     const entry = { sha256: Buffer.from(sha256), offset, length: stored.length, isCompressed };
-    this.#setEntry(part, place, entry);
+    this.#setEntry(part, chunkIndex, entry);
     if (part === "image-disk") this.#shared.set(sha256.toString("latin1"), entry);
   }
 
   /** Records that a piece is in the base. */
-  keep(part: ArchivedFile["part"], place: number, sha256: Buffer): void {
-    this.#setEntry(part, place, { sha256, offset: 0, length: 0, isCompressed: false });
+  keep(part: ArchivedFile["part"], chunkIndex: number, sha256: Buffer): void {
+    this.#setEntry(part, chunkIndex, { sha256, offset: 0, length: 0, isCompressed: false });
   }
 
   /** Records that pieces are as in the base. None of them may have been recorded before. */
   keepAll(part: ArchivedFile["part"], first: number, count: number, base: VmArchive): void {
-    for (const place of base.dataPlaces(part, first, count)) this.keep(part, place, base.hashOf(part, place));
+    for (const chunkIndex of base.dataChunks(part, first, count))
+      this.keep(part, chunkIndex, base.hashOf(part, chunkIndex));
   }
 
   /** Returns the next section as it is recorded so far. It begins at `first`, and ends at `until` or earlier. */
@@ -138,7 +139,7 @@ export class ArchiveWriter {
     return firstEntries(this.#head.files)[this.#head.files.findIndex((file) => file.part === part)] ?? 0;
   }
 
-  #setEntry(part: ArchivedFile["part"], place: number, entry: Entry): void {
-    this.#table.set(this.#firstOf(part) + place, entry);
+  #setEntry(part: ArchivedFile["part"], chunkIndex: number, entry: Entry): void {
+    this.#table.set(this.#firstOf(part) + chunkIndex, entry);
   }
 }

@@ -17,7 +17,8 @@ type Base = Pick<ArchiveHead, "id" | "uuid" | "spec" | "files">;
 export function* sectionsOf(view: View, base: Base | null): Generator<Section> {
   const pieces = Math.ceil(view.bytes / pieceBytes);
   const isKnown = base !== null && knowsChanges(view, base);
-  const isRead = (place: number): boolean => ((view.changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+  const isRead = (chunkIndex: number): boolean =>
+    ((view.changed[chunkIndex >> 3] ?? 0) & (1 << (chunkIndex & 7))) !== 0;
   if (!isKnown) return yield { first: 0, count: pieces, isRead: true };
   for (let first = 0, count = 1; first < pieces; first += count) {
     count = 1;

@@ -43,17 +43,17 @@ export async function restoreInPlace(
   const { nodeId, layout } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
   await confirm();
   const wanted = JSON.parse(layout) as Volume;
-  const placeOf = placeMapping(spec, savedBytes / pieceBytes, wanted);
-  const places = [...archive.dataPlaces("disk")].filter((place) => placeOf(place) !== null);
-  const dataBytes = places.length * pieceBytes;
+  const chunkIndexOf = chunkMapping(spec, savedBytes / pieceBytes, wanted);
+  const chunkIndexes = [...archive.dataChunks("disk")].filter((chunkIndex) => chunkIndexOf(chunkIndex) !== null);
+  const dataBytes = chunkIndexes.length * pieceBytes;
   const { former } = await withSentVolume(
     daemon,
     { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true, replacedVm: name, isForTeam },
     async (send) => {
-      for (const [done, place] of places.entries()) {
+      for (const [done, chunkIndex] of chunkIndexes.entries()) {
         progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
-        const data = await archive.read("disk", place);
-        const to = placeOf(place);
+        const data = await archive.read("disk", chunkIndex);
+        const to = chunkIndexOf(chunkIndex);
         if (data === null || to === null) continue;
         const piece = data.length === pieceBytes ? data : Buffer.concat([data], pieceBytes);
         await send(to, sha256Of(piece), piece);
@@ -76,7 +76,7 @@ export async function restoreInPlace(
  * Returns a function that maps a MiB of the saved volume to its place in the layout `wanted`, or to null if no disk has
  * it. A disk that had grown before the backup may still be in a former range (`relocationsOf`).
  */
-function placeMapping(saved: Volume, savedMib: number, wanted: Volume): (place: number) => number | null {
+function chunkMapping(saved: Volume, savedMib: number, wanted: Volume): (chunkIndex: number) => number | null {
   const ranges = disksOf(saved).flatMap((disk) => {
     const { offsetMib, diskMib } = disk.former?.find(({ untilMib }) => savedMib < untilMib) ?? disk;
     const target = disksOf(wanted).find(({ name }) => name === disk.name);
@@ -84,9 +84,9 @@ function placeMapping(saved: Volume, savedMib: number, wanted: Volume): (place: 
   });
   if (saved.nvram !== undefined && wanted.nvram !== undefined)
     ranges.push({ offsetMib: saved.nvram.offsetMib, diskMib: nvramMib, toMib: wanted.nvram.offsetMib });
-  return (place) => {
-    const range = ranges.find(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
-    return range === undefined ? null : range.toMib + place - range.offsetMib;
+  return (chunkIndex) => {
+    const range = ranges.find(({ offsetMib, diskMib }) => offsetMib <= chunkIndex && chunkIndex < offsetMib + diskMib);
+    return range === undefined ? null : range.toMib + chunkIndex - range.offsetMib;
   };
 }
 

@@ -83,29 +83,30 @@ export class VmArchive {
   }
 
   /** Returns the hash of a piece of a file; zeros for a hole, and behind its end. */
-  hashOf(part: ArchivedFile["part"], place: number): Buffer {
-    return this.#entryOf(part, place)?.sha256 ?? Buffer.alloc(hashBytes);
+  hashOf(part: ArchivedFile["part"], chunkIndex: number): Buffer {
+    return this.#entryOf(part, chunkIndex)?.sha256 ?? Buffer.alloc(hashBytes);
   }
 
   /** Returns the numbers of the pieces of a file that contain more than zeros, in order. */
-  *dataPlaces(part: ArchivedFile["part"], first = 0, count = Infinity): Generator<number> {
+  *dataChunks(part: ArchivedFile["part"], first = 0, count = Infinity): Generator<number> {
     const { start, pieces } = this.#rangeOf(part);
     for (const index of this.#table.dataIndexes(start + first, Math.min(count, pieces - first))) yield index - start;
   }
 
   /** Returns a piece of a file; null if it contains only zeros. */
-  async read(part: ArchivedFile["part"], place: number): Promise<Buffer | null> {
-    const entry = this.#entryOf(part, place);
-    if (entry === null) throw damaged(this.path, `it has no MiB ${place} of the ${part}`);
-    return isHole(entry.sha256) ? null : this.#content(part, place, entry.sha256);
+  async read(part: ArchivedFile["part"], chunkIndex: number): Promise<Buffer | null> {
+    const entry = this.#entryOf(part, chunkIndex);
+    if (entry === null) throw damaged(this.path, `it has no MiB ${chunkIndex} of the ${part}`);
+    return isHole(entry.sha256) ? null : this.#content(part, chunkIndex, entry.sha256);
   }
 
   /** Reads and verifies all pieces that are in this file itself; `withBases`: also those that it needs of others. */
   async verify(withBases: boolean, progress: ProgressReport): Promise<void> {
     for (const file of this.head.files)
-      for (const place of this.dataPlaces(file.part)) {
-        progress.show(`verifying the ${file.part}`, shareDone(place * pieceBytes, file.bytes));
-        if (withBases || (this.#entryOf(file.part, place)?.length ?? 0) > 0) await this.read(file.part, place);
+      for (const chunkIndex of this.dataChunks(file.part)) {
+        progress.show(`verifying the ${file.part}`, shareDone(chunkIndex * pieceBytes, file.bytes));
+        if (withBases || (this.#entryOf(file.part, chunkIndex)?.length ?? 0) > 0)
+          await this.read(file.part, chunkIndex);
       }
   }
 
@@ -116,18 +117,18 @@ export class VmArchive {
     return { start: firstEntries(this.head.files)[at] ?? 0, pieces: file === undefined ? 0 : piecesOf(file) };
   }
 
-  #entryOf(part: ArchivedFile["part"], place: number): Entry | null {
+  #entryOf(part: ArchivedFile["part"], chunkIndex: number): Entry | null {
     const { start, pieces } = this.#rangeOf(part);
-    return place < pieces ? this.#table.get(start + place) : null;
+    return chunkIndex < pieces ? this.#table.get(start + chunkIndex) : null;
   }
 
-  async #content(part: ArchivedFile["part"], place: number, sha256: Buffer): Promise<Buffer> {
-    const entry = this.#entryOf(part, place);
-    const wrong = damaged(this.path, `its content is wrong at MiB ${place} of the ${part}`);
+  async #content(part: ArchivedFile["part"], chunkIndex: number, sha256: Buffer): Promise<Buffer> {
+    const entry = this.#entryOf(part, chunkIndex);
+    const wrong = damaged(this.path, `its content is wrong at MiB ${chunkIndex} of the ${part}`);
     if (entry === null || !entry.sha256.equals(sha256)) throw wrong;
     if (entry.length === 0) {
       if (this.#base === null) throw wrong;
-      return this.#base.#content(part, place, sha256);
+      return this.#base.#content(part, chunkIndex, sha256);
     }
     const stored = await this.#file.read(entry.offset, entry.length);
     const content = entry.isCompressed

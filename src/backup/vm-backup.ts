@@ -206,8 +206,8 @@ class VmReader {
     for await (const piece of pieces) yield pieceOf(piece);
   }
 
-  #showDisk(place: number): void {
-    this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(place * pieceBytes, this.#view.bytes));
+  #showDisk(chunkIndex: number): void {
+    this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(chunkIndex * pieceBytes, this.#view.bytes));
   }
 
   /** Returns the piece before which the worker has ended the section. */
@@ -232,13 +232,13 @@ class VmReader {
     const sha256 = blobOf(image, file.part)?.sha256 ?? "";
     if (this.#base !== null && blobOf(this.#base.head.image ?? null, file.part)?.sha256 === sha256)
       return writer.keepAll(file.part, 0, piecesOf(file), this.#base);
-    let place = 0;
+    let chunkIndex = 0;
     let rest: Buffer = Buffer.alloc(0);
     const add = async (content: Buffer): Promise<void> => {
       const hash = content.some((byte) => byte !== 0) ? sha256Of(content) : Buffer.alloc(hashBytes);
-      if (hash.some((byte) => byte !== 0)) await writer.add(file.part, place, hash, content);
-      else writer.keep(file.part, place, hash);
-      place += 1;
+      if (hash.some((byte) => byte !== 0)) await writer.add(file.part, chunkIndex, hash, content);
+      else writer.keep(file.part, chunkIndex, hash);
+      chunkIndex += 1;
     };
     const fetched = this.#daemon.stream((asked, options) =>
       asked.image.fetch({ sha256, offset: 0, anywhere: true }, options),
@@ -246,10 +246,10 @@ class VmReader {
     for await (const { data } of fetched) {
       rest = Buffer.concat([rest, data]);
       for (; rest.length >= pieceBytes; rest = rest.subarray(pieceBytes)) await add(rest.subarray(0, pieceBytes));
-      this.#progress.show(`reading image ${image?.name}`, shareDone(place * pieceBytes, file.bytes));
+      this.#progress.show(`reading image ${image?.name}`, shareDone(chunkIndex * pieceBytes, file.bytes));
     }
     if (rest.length > 0) await add(rest);
-    if (place !== piecesOf(file)) throw brokenOff(this.#nameOf());
+    if (chunkIndex !== piecesOf(file)) throw brokenOff(this.#nameOf());
   }
 
   /** The built-in image is not archived, because every worker creates it itself. */

@@ -91,8 +91,8 @@ export async function restoreVm(
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });
-  const places = [...archive.dataPlaces("disk")];
-  const dataBytes = places.length * pieceBytes;
+  const chunkIndexes = [...archive.dataChunks("disk")];
+  const dataBytes = chunkIndexes.length * pieceBytes;
   const wanted = {
     spec,
     bytes,
@@ -103,10 +103,10 @@ export async function restoreVm(
     isForTeam: options.team !== undefined,
   };
   const created = await createVmWithVolume(daemon, wanted, async (send) => {
-    for (const [done, place] of places.entries()) {
+    for (const [done, chunkIndex] of chunkIndexes.entries()) {
       progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
-      const data = await archive.read("disk", place);
-      if (data !== null) await send(place, sha256Of(data), data);
+      const data = await archive.read("disk", chunkIndex);
+      if (data !== null) await send(chunkIndex, sha256Of(data), data);
     }
     progress.end();
   });
@@ -147,9 +147,10 @@ async function provideImage(
     if (blob === undefined) continue;
     await uploadFile(daemon, blob, async (offset) => {
       progress.show(`sending ${part} of ${name}`, shareDone(offset, blob.bytes));
-      const place = Math.floor(offset / pieceBytes);
+      const chunkIndex = Math.floor(offset / pieceBytes);
       const piece =
-        (await archive.read(part, place)) ?? Buffer.alloc(Math.min(pieceBytes, blob.bytes - place * pieceBytes));
+        (await archive.read(part, chunkIndex)) ??
+        Buffer.alloc(Math.min(pieceBytes, blob.bytes - chunkIndex * pieceBytes));
       return piece.subarray(offset % pieceBytes);
     });
   }

@@ -19,20 +19,20 @@ const largeRunBytes = 64 * 1024;
 let slab: Buffer = Buffer.alloc(0);
 let used = 0;
 
-/** Memory for entries: it begins at `place` in `run`, and may be written once. */
-interface EntryPlace {
+/** Memory for entries: it begins at `offset` in `run`, and may be written once. */
+interface EntrySpace {
   readonly run: Buffer;
-  readonly place: number;
+  readonly offset: number;
 }
 
 /** Reserves `bytes` for a batch of entries. `first` is the size of the first entry. */
-export function placeForEntries(bytes: number, first: number): EntryPlace {
-  if (first >= largeEntryBytes && bytes >= largeRunBytes) return { run: Buffer.allocUnsafeSlow(bytes), place: 0 };
+export function allocateEntries(bytes: number, first: number): EntrySpace {
+  if (first >= largeEntryBytes && bytes >= largeRunBytes) return { run: Buffer.allocUnsafeSlow(bytes), offset: 0 };
   if (used + bytes > slab.length) {
     slab = Buffer.allocUnsafeSlow(Math.max(bytes, slabBytes));
     used = 0;
   }
-  const place = used;
+  const offset = used;
   used += bytes;
-  return { run: slab, place };
+  return { run: slab, offset };
 }

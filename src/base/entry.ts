@@ -6,7 +6,7 @@
  */
 
 import { assert } from "./assert.ts";
-import { placeForEntries } from "./entry-memory.ts";
+import { allocateEntries } from "./entry-memory.ts";
 
 /** `vm` is a command about a VM. Traces contain such commands in full; consensus treats them like any other command. */
 export type EntryKind = "noop" | "command" | "configuration" | "vm";
@@ -28,37 +28,37 @@ export class Entry {
   /** Size of the encoded entry in bytes, header included. */
   readonly size: number;
   readonly #run: Buffer;
-  readonly #place: number;
+  readonly #offset: number;
 
-  constructor(index: number, term: number, kind: EntryKind, run: Buffer, place: number, size: number) {
+  constructor(index: number, term: number, kind: EntryKind, run: Buffer, offset: number, size: number) {
     this.index = index;
     this.term = term;
     this.kind = kind;
     this.size = size;
     this.#run = run;
-    this.#place = place;
+    this.#offset = offset;
   }
 
   /** Wall clock of the leader when it appended the entry, in milliseconds since the epoch. */
   get timeMs(): number {
-    return this.#run.readDoubleLE(this.#place + timeAt);
+    return this.#run.readDoubleLE(this.#offset + timeAt);
   }
 
-  /** Buffer that contains the entry. The entry begins at `place`; its payload is between `start` and `end`. */
+  /** Buffer that contains the entry. The entry begins at `offset`; its payload is between `start` and `end`. */
   get run(): Buffer {
     return this.#run;
   }
 
-  get place(): number {
-    return this.#place;
+  get offset(): number {
+    return this.#offset;
   }
 
   get start(): number {
-    return this.#place + headerBytes;
+    return this.#offset + headerBytes;
   }
 
   get end(): number {
-    return this.#place + this.size;
+    return this.#offset + this.size;
   }
 
   /** The encoded entry, header included. A view, not a copy. */
@@ -71,17 +71,17 @@ export class Entry {
    * follow.
    */
   view(start: number, end: number): Buffer {
-    return this.#run.subarray(this.#place + start, this.#place + end);
+    return this.#run.subarray(this.#offset + start, this.#offset + end);
   }
 
   /** True when this entry begins in memory where `other` ends. */
   liesBehind(other: Entry): boolean {
-    return this.#run === other.#run && this.#place === other.#place + other.size;
+    return this.#run === other.#run && this.#offset === other.#offset + other.size;
   }
 
   /** True when both refer to the same bytes in memory. */
   isSame(other: Entry): boolean {
-    return this.#run === other.#run && this.#place === other.#place;
+    return this.#run === other.#run && this.#offset === other.#offset;
   }
 }
 
@@ -111,10 +111,10 @@ export function makeEntries(
   parts: readonly EntryPart[],
 ): readonly Entry[] {
   const length = parts.reduce((sum, { payload }) => sum + headerBytes + payload.length, 0);
-  const { run, place } = placeForEntries(length, headerBytes + (parts[0]?.payload.length ?? 0));
+  const { run, offset } = allocateEntries(length, headerBytes + (parts[0]?.payload.length ?? 0));
   const view = new DataView(run.buffer, run.byteOffset);
   const entries: Entry[] = [];
-  let at = place;
+  let at = offset;
   for (const { kind, payload } of parts) {
     const size = headerBytes + payload.length;
     view.setUint32(at, payload.length, true);
@@ -163,12 +163,12 @@ export function packEntries(entries: readonly Entry[]): Uint8Array {
 export function unpackEntries(packed: Uint8Array, firstIndex: number): readonly Entry[] | undefined {
   const first =
     packed.length < headerBytes ? 0 : headerBytes + new DataView(packed.buffer, packed.byteOffset).getUint32(0, true);
-  const { run, place } = placeForEntries(packed.length, first);
-  run.set(packed, place);
-  const end = place + packed.length;
+  const { run, offset } = allocateEntries(packed.length, first);
+  run.set(packed, offset);
+  const end = offset + packed.length;
   const view = new DataView(run.buffer, run.byteOffset);
   const entries: Entry[] = [];
-  let at = place;
+  let at = offset;
   while (at < end) {
     if (at + headerBytes > end) return undefined;
     const size = headerBytes + view.getUint32(at, true);

@@ -81,7 +81,7 @@ export type ErrorCode = keyof typeof codes;
 export const errorCodes = Object.keys(codes) as readonly ErrorCode[];
 
 /** Where an error occurred (row R9). All fields are optional. */
-export interface ErrorPlace {
+export interface ErrorDetails {
   readonly node?: string;
   readonly group?: string;
   /** Address of the leader, if the node that answers knows it. */
@@ -94,14 +94,14 @@ export interface ErrorPlace {
 export class UserError extends Error {
   override readonly name = "UserError";
   readonly code: ErrorCode;
-  readonly place: ErrorPlace;
+  readonly place: ErrorDetails;
   /** What the message says, as data. */
   readonly phrase: Phrase | undefined;
 
-  constructor(code: ErrorCode, message: string, place: ErrorPlace = {}, phrase?: Phrase) {
+  constructor(code: ErrorCode, message: string, details: ErrorDetails = {}, phrase?: Phrase) {
     super(message);
     this.code = code;
-    this.place = place;
+    this.place = details;
     this.phrase = phrase;
   }
 

@@ -70,10 +70,10 @@ export function encodeTpmRecord({ sequence, state }: TpmRecord): { readonly offs
 
 /** Returns the latest record in the part of the TPM; null for a new TPM. Throws if its state is lost. */
 export function latestTpmRecord(part: Buffer): TpmRecord | null {
-  const places = [part.subarray(0, record.bytes), part.subarray(record.bytes)] as const;
-  const [latest] = places.flatMap((place) => decodeTpmRecord(place) ?? []).sort((a, b) => b.sequence - a.sequence);
+  const slots = [part.subarray(0, record.bytes), part.subarray(record.bytes)] as const;
+  const [latest] = slots.flatMap((slot) => decodeTpmRecord(slot) ?? []).sort((a, b) => b.sequence - a.sequence);
   // Only the first write can be interrupted without leaving an older record.
-  if (latest !== undefined || places[1].every((byte) => byte === 0)) return latest ?? null;
+  if (latest !== undefined || slots[1].every((byte) => byte === 0)) return latest ?? null;
   throw new UserError("DISK_FAILED", "the state of the TPM is damaged", {
     next: "Restore a snapshot or a backup of the VM, or start it without the TPM: `blixard vm set NAME --unset tpm`.",
   });

@@ -11,7 +11,7 @@ import { isTraceName } from "../trace/reading/trace-files.ts";
 import { verdictText } from "../verify/report/report.ts";
 import type { RejectedVerdict } from "../verify/verdict.ts";
 
-export interface EvidencePlaces {
+export interface EvidenceDirectories {
   readonly checkpoints: string;
   readonly copies: string;
 }
@@ -20,19 +20,23 @@ export interface EvidencePlaces {
  * Returns the directory, or `""` if it cannot be written. One that exists for this line stays as it is. `without` names
  * the members whose last lines are missing.
  */
-export function keepEvidence(verdict: RejectedVerdict, without: readonly string[], places: EvidencePlaces): string {
+export function keepEvidence(
+  verdict: RejectedVerdict,
+  without: readonly string[],
+  directories: EvidenceDirectories,
+): string {
   const { event, nodes } = verdict;
   if (event === undefined) return "";
   const name = nodes.find(({ node }) => node === event.node)?.name ?? event.node;
   const title = `${name}-${event.node.slice(0, 8)}-line-${event.seq}`.replaceAll(/[^\w.-]/g, "_");
-  const directory = join(places.checkpoints, "violations", title);
+  const directory = join(directories.checkpoints, "violations", title);
   if (existsSync(directory)) return directory;
   const unfinished = `${directory}.unfinished`;
   try {
     rmSync(unfinished, { recursive: true, force: true });
-    keepFiles(places.copies, join(unfinished, "traces"));
-    for (const file of checkpointFiles(places.checkpoints).slice(-1))
-      copyFileSync(join(places.checkpoints, file), join(unfinished, file));
+    keepFiles(directories.copies, join(unfinished, "traces"));
+    for (const file of checkpointFiles(directories.checkpoints).slice(-1))
+      copyFileSync(join(directories.checkpoints, file), join(unfinished, file));
     const again = ["blixard verify --checkpoint . traces", ...without.map((member) => `--lost ${member}`)].join(" ");
     writeFileSync(join(unfinished, "report.txt"), `${verdictText(verdict)}\n\nTo check it again here: ${again}\n`);
     renameSync(unfinished, directory);

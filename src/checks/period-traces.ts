@@ -12,7 +12,7 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type Copies, type StoredCheckpoint, traceCopies } from "../trace/archive/stored-file.ts";
 import type { StoredFileSurvey } from "../trace/archive/stored-file-survey.ts";
 import { checkpointsBefore, clockAfter, gapsOf } from "../trace/archive/period-bounds.ts";
-import { checkpointOf, type CheckpointPlaces } from "../trace/checkpoint-files.ts";
+import { checkpointOf, type CheckpointPositions } from "../trace/checkpoint-files.ts";
 import { type TraceGap, writeTracePeriod } from "../trace/transfer/trace-period.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 import { ClusterCopies } from "./cluster-copies.ts";
@@ -56,7 +56,7 @@ export interface PeriodTraces {
 }
 
 interface Bounds {
-  readonly checkpoint?: (PeriodCheckpoint & { readonly places: CheckpointPlaces }) | undefined;
+  readonly checkpoint?: (PeriodCheckpoint & { readonly places: CheckpointPositions }) | undefined;
   readonly endClock: number;
 }
 
@@ -108,16 +108,16 @@ async function gather(options: PeriodOptions, directory: string, signal: AbortSi
   try {
     const survey = surveyThrough(session, signal);
     const bounds = await boundsOf(options, session, survey);
-    const places = bounds.checkpoint?.places;
-    const afterSeq = (node: string): number => placeOf(node, places).seq;
+    const positions = bounds.checkpoint?.places;
+    const afterSeq = (node: string): number => positionOf(node, positions).seq;
     copies = await ClusterCopies.open({ connect: options.connect, directory: join(directory, "copies"), afterSeq });
     const { members, lastClock } = await copyMembers(copies, bounds.endClock, signal);
     const run = join(directory, "traces");
     mkdirSync(run);
     const files = new PeriodFiles(run, afterSeq, bounds.endClock);
     for (const [node, copy] of copies.copies)
-      if (!isLost(node, places)) await files.takeCopy(node, copy.directory, signal);
-    const warnings = await fetchStored(files, members, survey, places);
+      if (!isLost(node, positions)) await files.takeCopy(node, copy.directory, signal);
+    const warnings = await fetchStored(files, members, survey, positions);
     const { nodes, gaps } = finish(files, members, bounds, options);
     const found = options.withoutCheckpoint === true ? undefined : bounds.checkpoint;
     const checkpoint = found && { text: found.text, hash: found.hash, timeMs: found.timeMs };
@@ -155,8 +155,8 @@ function fetchCheckpoint(copies: Copies<StoredCheckpoint>, survey: StoredFileSur
     const pieces: Buffer[] = [];
     for await (const { data } of survey.read(copy)) pieces.push(gunzipSync(data));
     const text = Buffer.concat(pieces).toString();
-    const places = checkpointOf(text);
-    return places?.hash === hash ? { text, hash, timeMs, places } : undefined;
+    const positions = checkpointOf(text);
+    return positions?.hash === hash ? { text, hash, timeMs, places: positions } : undefined;
   });
 }
 
@@ -165,13 +165,13 @@ async function fetchStored(
   files: PeriodFiles,
   members: readonly MemberCopy[],
   survey: StoredFileSurvey,
-  places: CheckpointPlaces | undefined,
+  positions: CheckpointPositions | undefined,
 ): Promise<readonly string[]> {
   const answering = members.filter(({ state }) => state === "complete").map(({ node }) => node);
   const offers = await survey.list(answering, answering);
   for (const copies of traceCopies(offers.traces)) {
     const [{ node }] = copies;
-    if (!isLost(node, places)) await files.fetch(copies, survey, answering.includes(node));
+    if (!isLost(node, positions)) await files.fetch(copies, survey, answering.includes(node));
   }
   return members.flatMap(({ node, name, state, reason }) => {
     if (state === "silent") return `the last lines of ${name} are missing, because it does not answer: ${reason}`;
@@ -186,20 +186,20 @@ function finish(
   { checkpoint, endClock }: Bounds,
   { withoutCheckpoint = false }: PeriodOptions,
 ): Pick<PeriodTraces, "nodes" | "gaps"> {
-  const places = checkpoint?.places;
+  const positions = checkpoint?.places;
   const present = new Map(members.map((member) => [member.node, member]));
-  const names = new Map([...(places?.nodes ?? []), ...members].map(({ node, name }) => [node, name]));
+  const names = new Map([...(positions?.nodes ?? []), ...members].map(({ node, name }) => [node, name]));
   // A new member receives old entries, which name nodes that had left before the checkpoint.
-  const joined = [...files.named].filter((node) => placeOf(node, places).seq === 0 && !isLost(node, places));
-  const ids = new Set([...(places?.members ?? []), ...joined, ...files.names.keys()]);
+  const joined = [...files.named].filter((node) => positionOf(node, positions).seq === 0 && !isLost(node, positions));
+  const ids = new Set([...(positions?.members ?? []), ...joined, ...files.names.keys()]);
   // The first files may name nodes that had left before the checkpoint, which only the checkpoint explains.
-  if (withoutCheckpoint) for (const node of [...names.keys(), ...(places?.lost ?? [])]) ids.add(node);
+  if (withoutCheckpoint) for (const node of [...names.keys(), ...(positions?.lost ?? [])]) ids.add(node);
   if (endClock === Infinity) for (const node of present.keys()) ids.add(node);
   const gaps = [...ids].flatMap((node) => {
-    const state = isLost(node, places) ? "lost" : (present.get(node)?.state ?? "former");
+    const state = isLost(node, positions) ? "lost" : (present.get(node)?.state ?? "former");
     const damage = files.withDamagedEnd.has(node) ? whyUnfinished.damaged : undefined;
     const why = state === "complete" || state === "partial" ? damage : whyUnfinished[state];
-    const extent = { node, before: placeOf(node, places), ...files.finish(node), whyUnfinished: why };
+    const extent = { node, before: positionOf(node, positions), ...files.finish(node), whyUnfinished: why };
     const toSeq = Math.min(extent.before.seq, (extent.files[0]?.firstSeq ?? Infinity) - 1);
     const missing = gapsOf(extent, endClock);
     return withoutCheckpoint && toSeq > 0 ? withLinesBefore(missing, node, toSeq) : missing;
@@ -221,11 +221,14 @@ function withLinesBefore(gaps: readonly TraceGap[], node: string, toSeq: number)
   return [{ ...first, fromSeq: 1, reason }, ...others];
 }
 
-function placeOf(id: string, places: CheckpointPlaces | undefined): { readonly seq: number; readonly clock: number } {
-  return places?.nodes.find(({ node }) => node === id) ?? { seq: 0, clock: 0 };
+function positionOf(
+  id: string,
+  positions: CheckpointPositions | undefined,
+): { readonly seq: number; readonly clock: number } {
+  return positions?.nodes.find(({ node }) => node === id) ?? { seq: 0, clock: 0 };
 }
 
 /** Whether the checkpoint treats the node as lost. The node's later lines would not fit the checkpoint's state. */
-function isLost(node: string, places: CheckpointPlaces | undefined): boolean {
-  return places?.lost.includes(node) === true;
+function isLost(node: string, positions: CheckpointPositions | undefined): boolean {
+  return positions?.lost.includes(node) === true;
 }

@@ -112,10 +112,10 @@ export class SettingsFile {
     const values = isSeq(value) ? value.items : [value];
     if (values.length > mostListValues)
       throw this.wrong(this.lineOf(value), `${setting} has more than ${mostListValues.toLocaleString("en")} values`);
-    return values.map((item) => `--${setting}=${this.#place(setting, this.text(item))}`);
+    return values.map((item) => `--${setting}=${this.#resolvePath(setting, this.text(item))}`);
   }
 
-  #place(setting: string, path: string): string {
+  #resolvePath(setting: string, path: string): string {
     return this.#options.fileFlags.has(setting) ? this.resolve(path) : path;
   }
 

@@ -159,13 +159,13 @@ function lineOf(event: ShownEvent): string {
 
 function eventIn(line: string, { after, upTo }: IndexRange): ShownEvent {
   const fields = JSON.parse(line) as [...Line, string?, Phrase?];
-  const [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid, ...more] =
+  const [index, position, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid, ...more] =
     fields;
   const [project, phrase] = more;
   if (!(index > after && index <= upTo) || vmUuid === undefined) throw new Error("a line is not one of its events");
   return {
     index,
-    place,
+    place: position,
     timeMs,
     kind,
     what,

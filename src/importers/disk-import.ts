@@ -128,9 +128,10 @@ const listNames = ["SHA512SUMS", "SHA256SUMS", "CHECKSUM"];
 
 async function checksumBeside(url: URL, readList: ReadList): Promise<Checksum> {
   const own = endings.map((ending) => new URL(`${shownUrl(url)}${ending}`));
-  for (const place of [...own, ...listNames.map((name) => new URL(name, url))]) {
-    const text = await readList(place).catch(emptyIfAbsent);
-    const found = checksumsIn(text).get(fileNameIn(url)) ?? (own.includes(place) ? checksumOf(text.trim()) : undefined);
+  for (const listUrl of [...own, ...listNames.map((name) => new URL(name, url))]) {
+    const text = await readList(listUrl).catch(emptyIfAbsent);
+    const found =
+      checksumsIn(text).get(fileNameIn(url)) ?? (own.includes(listUrl) ? checksumOf(text.trim()) : undefined);
     if (found !== undefined) return found;
   }
   const searched = [...endings.map((ending) => `*${ending}`), ...listNames].join(", ");

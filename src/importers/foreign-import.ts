@@ -91,7 +91,7 @@ export function findDisks(
     const given = givenFor(disk);
     if (given !== undefined) return [{ disk, path: given, how: "given" }];
     if (disk.isEmpty === true) return [];
-    const path = placesOf(disk, description, directory).find((place) => existsSync(place));
+    const path = locationsOf(disk, description, directory).find((location) => existsSync(location));
     if (path === undefined) missing.push(disk);
     if (path === undefined) return [];
     const isOwn = resolve(path) === resolve(dirname(description), disk.source);
@@ -142,7 +142,7 @@ function requireNetworks({ nics }: ForeignVm, description: string, { networks }:
 const endings = ["", ".qcow2", ".raw", ".img", ".vmdk"] as const;
 
 /** Returns where the content of a disk may be: where the description says, or beside it, under the same name. */
-function placesOf({ source }: ForeignDisk, description: string, directory: string | undefined): readonly string[] {
+function locationsOf({ source }: ForeignDisk, description: string, directory: string | undefined): readonly string[] {
   if (source === "") return [];
   const here = dirname(description);
   const name = nameOf({ source });
@@ -208,7 +208,7 @@ async function readNvram(vm: ForeignVm, spec: VmSpec, description: string, { fil
     const disk = vm.nvram[part];
     if (disk === undefined) continue;
     const { device, source } = disk;
-    const path = files.get(device) ?? files.get(source) ?? placesOf(disk, description, directory).find(existsSync);
+    const path = files.get(device) ?? files.get(source) ?? locationsOf(disk, description, directory).find(existsSync);
     if (path !== undefined) found[part] = { disk, path, how: "given" };
     else {
       const why = `its file was not found, so ${withoutFile[part]}; give --disk ${device}=FILE`;
@@ -271,23 +271,23 @@ export async function sendForeign(
     for (const { path, data: whole = Buffer.alloc(0), bytes: diskBytes } of disks) {
       const first = end;
       end += Math.ceil(diskBytes / pieceBytes);
-      for (let place = 0; place * pieceBytes < whole.length; place += 1) {
-        const data = whole.subarray(place * pieceBytes, (place + 1) * pieceBytes);
-        if (!data.equals(zeros)) await send(first + place, sha256Of(data), data);
+      for (let chunkIndex = 0; chunkIndex * pieceBytes < whole.length; chunkIndex += 1) {
+        const data = whole.subarray(chunkIndex * pieceBytes, (chunkIndex + 1) * pieceBytes);
+        if (!data.equals(zeros)) await send(first + chunkIndex, sha256Of(data), data);
       }
       if (path === null) continue;
       const { size: bytes } = await stat(path);
       const file = await open(path, "r");
       const holes = holesOfFile(() => file);
       try {
-        for (let place = 0; place * pieceBytes < bytes; place += 1) {
-          progress.show(`sending ${basename(path)}`, shareDone(place * pieceBytes, bytes));
+        for (let chunkIndex = 0; chunkIndex * pieceBytes < bytes; chunkIndex += 1) {
+          progress.show(`sending ${basename(path)}`, shareDone(chunkIndex * pieceBytes, bytes));
           limit.throwIfAborted();
-          if (await holes.cover(place * pieceBytes, pieceBytes)) continue;
+          if (await holes.cover(chunkIndex * pieceBytes, pieceBytes)) continue;
           // Behind the end of the file, the piece has zeros.
           const data = Buffer.alloc(pieceBytes);
-          await readWhole(file, data, place * pieceBytes);
-          if (!data.equals(zeros)) await send(first + place, sha256Of(data), data);
+          await readWhole(file, data, chunkIndex * pieceBytes);
+          if (!data.equals(zeros)) await send(first + chunkIndex, sha256Of(data), data);
         }
       } finally {
         await file.close();

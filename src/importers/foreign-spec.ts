@@ -114,12 +114,12 @@ const diskName = /^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$/;
 function disksFrom(found: readonly ForeignDisk[], sizesMib: readonly number[]): readonly VmDisk[] {
   const names = new Set<string>();
   let offsetMib = 0;
-  return found.map(({ device, serial = "" }, place) => {
-    const wanted = [serial, place === 0 ? "root" : device.toLowerCase(), `disk${place}`];
-    const name = wanted.find((one) => diskName.test(one) && one !== "seed" && !names.has(one)) ?? `disk-${place}`;
+  return found.map(({ device, serial = "" }, index) => {
+    const wanted = [serial, index === 0 ? "root" : device.toLowerCase(), `disk${index}`];
+    const name = wanted.find((one) => diskName.test(one) && one !== "seed" && !names.has(one)) ?? `disk-${index}`;
     names.add(name);
-    const diskMib = sizesMib[place] ?? 0;
+    const diskMib = sizesMib[index] ?? 0;
     offsetMib += diskMib;
-    return { name, port: place, offsetMib: offsetMib - diskMib, diskMib };
+    return { name, port: index, offsetMib: offsetMib - diskMib, diskMib };
   });
 }

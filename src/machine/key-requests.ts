@@ -46,9 +46,9 @@ export function keyEventsOf(meta: MachineState, asked: KeyRequest, by: string): 
   const { index, timeMs, client, sequence, operations, result: text } = asked;
   const user = by || (authorOf(meta, asked)?.by ?? null);
   const request = `${withoutRequester(client)}/${sequence}`;
-  return operations.map(({ kind, key: subject }, place) => {
+  return operations.map(({ kind, key: subject }, position) => {
     const what = kind.slice("kv-".length);
-    return { index, place, timeMs, kind: "key", what, subject, node: null, text, by: user, request };
+    return { index, place: position, timeMs, kind: "key", what, subject, node: null, text, by: user, request };
   });
 }
 

@@ -325,8 +325,8 @@ function executorSettings(
   { listen, diskPorts, bootDeadlineMs, stopGraceMs, scrubEveryMs }: DaemonConfig,
   confines: () => boolean,
 ) {
-  const copyPlace = { host: parseAddress(listen, 0).host, ports: diskPorts, confines };
-  return { copyPlace, bootDeadlineMs, stopGraceMs, scrubEveryMs };
+  const copyEndpoint = { host: parseAddress(listen, 0).host, ports: diskPorts, confines };
+  return { copyEndpoint, bootDeadlineMs, stopGraceMs, scrubEveryMs };
 }
 
 function pacerOf(node: LoadedNode, inForce: InForce, transport: () => PeerTransport): TransferPacer {

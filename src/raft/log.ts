@@ -17,7 +17,7 @@ export class RaftLog {
   readonly #terms = new IntervalMap<number>();
   readonly #runs = new IntervalMap<Buffer>();
   /** Position of each entry in its buffer. */
-  #places: number[] = [];
+  #offsets: number[] = [];
   /** Total size of all entries since the log was created, up to and including each entry. */
   #ends: number[] = [];
   /** The same total up to the last trimmed entry. */
@@ -38,7 +38,7 @@ export class RaftLog {
   }
 
   get lastIndex(): number {
-    return this.#startIndex + this.#places.length;
+    return this.#startIndex + this.#offsets.length;
   }
 
   /** Size of the entries in memory. */
@@ -103,15 +103,15 @@ export class RaftLog {
       this.#terms.add(index, term);
       this.#runs.add(index, entry.run);
       this.#ends.push(this.#endOf(index - 1) + entry.size);
-      this.#places.push(entry.place);
+      this.#offsets.push(entry.offset);
     }
   }
 
   /** Removes the entry at `index` and all after it. */
   truncateFrom(index: number): void {
     assert(index > this.#startIndex, "what was trimmed is committed and cannot be truncated");
-    const left = Math.min(index - this.#startIndex - 1, this.#places.length);
-    this.#places.length = left;
+    const left = Math.min(index - this.#startIndex - 1, this.#offsets.length);
+    this.#offsets.length = left;
     this.#ends.length = left;
     this.#cutBehind(this.lastIndex);
   }
@@ -121,7 +121,7 @@ export class RaftLog {
     if (index <= this.#startIndex) return;
     const term = present(this.termAt(index), "only entries that are there can be trimmed");
     this.#startEnd = this.#endOf(index);
-    this.#places.splice(0, index - this.#startIndex);
+    this.#offsets.splice(0, index - this.#startIndex);
     this.#ends.splice(0, index - this.#startIndex);
     this.#startIndex = index;
     this.#startTerm = term;
@@ -133,7 +133,7 @@ export class RaftLog {
   reset(index: number, term: number): void {
     this.#startIndex = index;
     this.#startTerm = term;
-    this.#places = [];
+    this.#offsets = [];
     this.#ends = [];
     this.#startEnd = 0;
     this.#cutBehind(0);
@@ -153,13 +153,13 @@ export class RaftLog {
 
   #entry(index: number): Entry {
     const run = this.#runs.at(index);
-    const place = this.#places[index - this.#startIndex - 1] as number;
+    const offset = this.#offsets[index - this.#startIndex - 1] as number;
     return new Entry(
       index,
       this.#terms.at(index),
-      kindOf(run, place),
+      kindOf(run, offset),
       run,
-      place,
+      offset,
       this.#endOf(index) - this.#endOf(index - 1),
     );
   }

@@ -72,10 +72,10 @@ export function gone(state: RaftState, peer: NodeId): void {
 /** Schedules a campaign after `freeMs`. The remaining voters campaign in the order of the configuration. */
 function campaignInOrder(state: RaftState, lost: NodeId, freeMs: number): void {
   const others = allVoters(configurationInForce(state).configuration).filter(({ id }) => id !== lost);
-  const place = others.findIndex(({ id }) => id === state.self);
+  const rank = others.findIndex(({ id }) => id === state.self);
   // Half a heartbeat, since the others may detect the failure a moment later. This replaces the random deadline, which
   // could coincide with the turn of another voter.
-  if (place !== -1) state.electionDeadlineMs = freeMs + (place + 0.5) * state.options.heartbeatMs;
+  if (rank !== -1) state.electionDeadlineMs = freeMs + (rank + 0.5) * state.options.heartbeatMs;
 }
 
 function tickLeader(state: RaftState): void {

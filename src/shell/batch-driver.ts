@@ -39,7 +39,7 @@ interface Progress {
 }
 
 /** A part changes when its shard is recovered or gives keys away. */
-const partKey = ({ group, places }: BatchPart): string => `${group}/${places.length}`;
+const partKey = ({ group, indexes }: BatchPart): string => `${group}/${indexes.length}`;
 
 function refusalKey(group: string, command: SpanningCommand): string {
   return `${group} ${command.kind} ${"id" in command ? command.id : ""}`;

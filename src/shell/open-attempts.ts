@@ -9,7 +9,7 @@ const idsInAll = 2 ** 30;
 
 export class OpenAttempts<Item extends { readonly id: number }> {
   /** Its length is a power of two, and at most half of it is used. */
-  #places: (Item | undefined)[] = new Array<Item | undefined>(firstRoom).fill(undefined);
+  #slots: (Item | undefined)[] = new Array<Item | undefined>(firstRoom).fill(undefined);
   #size = 0;
   #latestId = 0;
 
@@ -20,33 +20,33 @@ export class OpenAttempts<Item extends { readonly id: number }> {
   /** Returns an unused id. The item must be added before the next id is requested. */
   nextId(): number {
     do this.#latestId = (this.#latestId % idsInAll) + 1;
-    while (this.#places[this.#placeOf(this.#latestId)] !== undefined);
+    while (this.#slots[this.#slotOf(this.#latestId)] !== undefined);
     return this.#latestId;
   }
 
   add(item: Item): void {
-    this.#places[this.#placeOf(item.id)] = item;
+    this.#slots[this.#slotOf(item.id)] = item;
     this.#size += 1;
-    if (this.#size * 2 > this.#places.length) this.#grow();
+    if (this.#size * 2 > this.#slots.length) this.#grow();
   }
 
   /** Removes and returns the item with this id; undefined if there is none. */
   remove(id: number): Item | undefined {
-    const place = this.#placeOf(id);
-    const item = this.#places[place];
+    const slot = this.#slotOf(id);
+    const item = this.#slots[slot];
     if (item?.id !== id) return undefined;
-    this.#places[place] = undefined;
+    this.#slots[slot] = undefined;
     this.#size -= 1;
     return item;
   }
 
   /** Returns all items, in no particular order. */
   all(): readonly Item[] {
-    return this.#places.filter((item) => item !== undefined);
+    return this.#slots.filter((item) => item !== undefined);
   }
 
-  #placeOf(id: number): number {
-    return id & (this.#places.length - 1);
+  #slotOf(id: number): number {
+    return id & (this.#slots.length - 1);
   }
 
   /**
@@ -55,7 +55,7 @@ export class OpenAttempts<Item extends { readonly id: number }> {
    */
   #grow(): void {
     const items = this.all();
-    this.#places = new Array<Item | undefined>(this.#places.length * 2).fill(undefined);
-    for (const item of items) this.#places[this.#placeOf(item.id)] = item;
+    this.#slots = new Array<Item | undefined>(this.#slots.length * 2).fill(undefined);
+    for (const item of items) this.#slots[this.#slotOf(item.id)] = item;
   }
 }

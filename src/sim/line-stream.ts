@@ -25,7 +25,7 @@ export interface LineStream {
 export function streamLines(options: SimulationOptions): LineStream {
   let result: SimulationResult | undefined;
   function* lines(): Generator<PlacedLine, void> {
-    const places = new Map<string, NodePlace>();
+    const positions = new Map<string, NodePosition>();
     const run = eachPause(options);
     for (let step = run.next(); ; step = run.next()) {
       const traces =
@@ -34,7 +34,7 @@ export function streamLines(options: SimulationOptions): LineStream {
           : "world" in step.value
             ? drained(step.value.world)
             : [];
-      for (const line of mergedLines(traces)) yield placed(line, places);
+      for (const line of mergedLines(traces)) yield placed(line, positions);
       if (step.done !== true) continue;
       result = { ...step.value, lines: step.value.lines.map((node) => ({ ...node, lines: [] })) };
       return;
@@ -56,23 +56,24 @@ function drained(world: World): readonly (readonly TraceLine[])[] {
   return [...world.nodes.values()].map(({ trace }) => trace.drain());
 }
 
-interface NodePlace {
+interface NodePosition {
   readonly order: NodeOrder;
   file: string;
   number: number;
 }
 
 /** Checks a line like those in files: its schema and its order. */
-function placed(line: TraceLine, places: Map<string, NodePlace>): PlacedLine {
-  let place = places.get(line.node);
-  if (place === undefined) places.set(line.node, (place = { order: new NodeOrder(line.node), file: "", number: 0 }));
+function placed(line: TraceLine, positions: Map<string, NodePosition>): PlacedLine {
+  let position = positions.get(line.node);
+  if (position === undefined)
+    positions.set(line.node, (position = { order: new NodeOrder(line.node), file: "", number: 0 }));
   if (line.event === "Header") {
-    place.file = `${line.node}/${line.incarnation}`;
-    place.number = 0;
+    position.file = `${line.node}/${line.incarnation}`;
+    position.number = 0;
   }
-  place.number += 1;
+  position.number += 1;
   const problem = lineProblem(line);
-  if (problem !== null) throw new TraceFault("TRACE_INVALID", place.file, place.number, problem);
-  place.order.check(line, place.file, place.number);
-  return { line, file: place.file, number: place.number };
+  if (problem !== null) throw new TraceFault("TRACE_INVALID", position.file, position.number, problem);
+  position.order.check(line, position.file, position.number);
+  return { line, file: position.file, number: position.number };
 }

@@ -13,7 +13,7 @@ import type { GroupId } from "../raft/message.ts";
 import { recordChecksum, runChecksum } from "./disk/checksum.ts";
 import type { Connection } from "./disk/connection.ts";
 import { damaged } from "./disk/disk-error.ts";
-import type { LogPart, Place } from "./log/log-record.ts";
+import type { LogPart, LogPosition } from "./log/log-record.ts";
 import { Log } from "./log/log.ts";
 import { sealState, type Sealed } from "./rows/record.ts";
 import { applicationId } from "./schema.ts";
@@ -34,7 +34,7 @@ interface FormerGroup {
   readonly hardState: HardState;
   readonly reached: Omit<AppliedState, "configuration">;
   readonly configuration: Configuration;
-  readonly start: Place & { readonly chain: number };
+  readonly start: LogPosition & { readonly chain: number };
   readonly end: { readonly index: number; readonly chain: number };
 }
 

@@ -6,7 +6,7 @@ import type { GroupId } from "../raft/message.ts";
 import { Connection } from "./disk/connection.ts";
 import { fromDisk } from "./disk/disk-error.ts";
 import { openRows, type OpenedRows } from "./rows/group-rows.ts";
-import type { MergedPlace } from "./rows/merged-rows.ts";
+import type { MergedPosition } from "./rows/merged-rows.ts";
 import { PageMemory } from "./rows/page-memory.ts";
 import type { RowFiles } from "./rows/row-files.ts";
 import type { RowPage } from "./rows/row-page.ts";
@@ -20,7 +20,7 @@ export interface SnapshotLimit {
 }
 
 /** What the reader needs, and how long it may stay open. `onClose` is called when it is closed. */
-interface Place {
+interface ReaderOptions {
   readonly database: string;
   readonly directory: string;
   readonly files: RowFiles;
@@ -39,7 +39,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   #buffered: RowPage | null = null;
   /** Number of rows of `buffered` that were returned, and the position of that page. */
   #taken = 0;
-  #begin: MergedPlace;
+  #begin: MergedPosition;
   #rewound: SnapshotMark | undefined;
   #ended: UserError | undefined;
   readonly #queue = new SerialQueue();
@@ -47,28 +47,28 @@ export class SqliteSnapshotReader implements SnapshotReader {
 
   readonly #onClose: () => void;
 
-  private constructor(connection: Connection, place: Place, opened: OpenedRows) {
+  private constructor(connection: Connection, options: ReaderOptions, opened: OpenedRows) {
     this.#connection = connection;
-    this.#directory = place.directory;
-    this.#group = place.group;
-    this.#onClose = place.onClose;
+    this.#directory = options.directory;
+    this.#group = options.group;
+    this.#onClose = options.onClose;
     this.applied = opened.applied;
     this.#opened = opened;
-    this.#begin = opened.rows.place;
-    const { limit } = place;
+    this.#begin = opened.rows.position;
+    const { limit } = options;
     if (limit !== null) this.#timer = setInterval(() => this.#check(limit), limit.checkEveryMs).unref();
   }
 
   /** Begins the read transaction from which all pages come. No file of rows may be deleted until that is done. */
-  static async open(place: Place): Promise<SqliteSnapshotReader> {
-    const { directory, group } = place;
-    const connection = await Connection.open(place.database, "read", 5000);
+  static async open(options: ReaderOptions): Promise<SqliteSnapshotReader> {
+    const { directory, group } = options;
+    const connection = await Connection.open(options.database, "read", 5000);
     try {
       await connection.exec("PRAGMA query_only = ON; BEGIN");
       return new SqliteSnapshotReader(
         connection,
-        place,
-        await openRows(connection, directory, place.files, group, new PageMemory()),
+        options,
+        await openRows(connection, directory, options.files, group, new PageMemory()),
       );
     } catch (error) {
       await connection.close();
@@ -96,7 +96,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   /** Reads the next page. After `rewind`, skips the rows that were already returned before the mark. */
   async #fill(): Promise<void> {
     const { skip } = this.#rewound ?? { skip: 0 };
-    this.#begin = this.#opened.rows.place;
+    this.#begin = this.#opened.rows.position;
     this.#rewound = undefined;
     this.#buffered = await this.#read();
     this.#taken = this.#buffered === null ? 0 : skip;
@@ -105,12 +105,12 @@ export class SqliteSnapshotReader implements SnapshotReader {
   }
 
   mark(): SnapshotMark {
-    return this.#rewound ?? { place: this.#begin, skip: this.#taken };
+    return this.#rewound ?? { position: this.#begin, skip: this.#taken };
   }
 
   rewind(mark: SnapshotMark): void {
     void this.#queue.run(() => {
-      this.#opened.rows.place = mark.place as MergedPlace;
+      this.#opened.rows.position = mark.position as MergedPosition;
       this.#buffered = null;
       this.#taken = 0;
       this.#rewound = mark;

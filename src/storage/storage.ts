@@ -31,13 +31,13 @@ export interface Row {
 }
 
 /**
- * Verified rows in key order, in the packed format of the disk. `places` describes where each row is in `bytes`: the
+ * Verified rows in key order, in the packed format of the disk. `offsets` describes where each row is in `bytes`: the
  * position of its text (table, a zero, key, a zero, value), and the lengths of the three. `rows` returns them as
  * strings.
  */
 export interface PackedRows extends Iterable<Row> {
   readonly bytes: Buffer;
-  readonly places: Uint32Array;
+  readonly offsets: Uint32Array;
   /** CRC-32 of `bytes`, if it is known. */
   readonly checksum?: number | undefined;
   /** Releases the memory of the page. It may be called once, and the page must not be read afterwards. */
@@ -144,7 +144,7 @@ export type Retirement =
 /** A position between two pages of a snapshot, for the reader that returned it. */
 export interface SnapshotMark {
   /** Position of the page that contains the mark. */
-  readonly place: unknown;
+  readonly position: unknown;
   /** Number of rows of that page that were already returned. */
   readonly skip: number;
 }

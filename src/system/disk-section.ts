@@ -74,9 +74,9 @@ export function isHole(sha256: Uint8Array): boolean {
 }
 
 /** Records the hash of a chunk in the hashes of a section. */
-export function setHash(hashes: Map<number, Uint8Array>, place: number, sha256: Uint8Array): void {
-  if (isHole(sha256)) hashes.delete(place);
-  else hashes.set(place, Uint8Array.from(sha256));
+export function setHash(hashes: Map<number, Uint8Array>, chunkIndex: number, sha256: Uint8Array): void {
+  if (isHole(sha256)) hashes.delete(chunkIndex);
+  else hashes.set(chunkIndex, Uint8Array.from(sha256));
 }
 
 export function slotOf(hashes: Uint8Array, slot: number): Uint8Array {
@@ -84,12 +84,16 @@ export function slotOf(hashes: Uint8Array, slot: number): Uint8Array {
 }
 
 /** Returns the numbers of the chunks that contain more than zeros, in order. */
-export function placesOf({ hashes }: Section): readonly number[] {
+export function dataChunksOf({ hashes }: Section): readonly number[] {
   return [...hashes.keys()].sort((one, other) => one - other);
 }
 
 export function partOf({ hashes }: Section, first: number, until: number): Section {
-  return { first, until, hashes: new Map([...hashes].filter(([place]) => first <= place && place < until)) };
+  return {
+    first,
+    until,
+    hashes: new Map([...hashes].filter(([chunkIndex]) => first <= chunkIndex && chunkIndex < until)),
+  };
 }
 
 /** Returns the section as the receiver has it. */
@@ -97,23 +101,27 @@ export function sectionIn({ first, hashes: dense, sparse = null }: SectionReques
   const listed = sparse?.hashes ?? dense;
   const count = sparse?.places.length ?? Math.floor(dense.length / hashBytes);
   const until = sparse?.until ?? first + count;
-  const places = sparse?.places ?? Array.from({ length: count }, (_, slot) => first + slot);
-  if (listed.length !== count * hashBytes || until <= first || places.some((place) => place < first || place >= until))
+  const chunkIndexes = sparse?.places ?? Array.from({ length: count }, (_, slot) => first + slot);
+  if (
+    listed.length !== count * hashBytes ||
+    until <= first ||
+    chunkIndexes.some((chunkIndex) => chunkIndex < first || chunkIndex >= until)
+  )
     throw new UserError("INVALID_ARGUMENT", "the request for a section of a disk is malformed");
   const hashes = new Map<number, Uint8Array>();
-  for (const [slot, place] of places.entries()) setHash(hashes, place, slotOf(listed, slot));
+  for (const [slot, chunkIndex] of chunkIndexes.entries()) setHash(hashes, chunkIndex, slotOf(listed, slot));
   return { first, until, hashes };
 }
 
 function sparseRequest(section: Section): SectionRequest & { readonly sparse: SparseHashes } {
-  const places = placesOf(section);
-  const hashes = Buffer.concat(places.map((place) => section.hashes.get(place) ?? holeHash));
-  return { ...sizeRequest, first: section.first, sparse: { until: section.until, places, hashes } };
+  const chunkIndexes = dataChunksOf(section);
+  const hashes = Buffer.concat(chunkIndexes.map((chunkIndex) => section.hashes.get(chunkIndex) ?? holeHash));
+  return { ...sizeRequest, first: section.first, sparse: { until: section.until, places: chunkIndexes, hashes } };
 }
 
 function denseRequest({ first, until, hashes }: Section): SectionRequest {
   const dense = new Uint8Array((until - first) * hashBytes);
-  for (const [place, sha256] of hashes) dense.set(sha256, (place - first) * hashBytes);
+  for (const [chunkIndex, sha256] of hashes) dense.set(sha256, (chunkIndex - first) * hashBytes);
   return { first, hashes: dense };
 }
 
@@ -131,7 +139,7 @@ export function endOf(request: SectionRequest, own: Section): SectionEnd {
 
 export interface SectionFailures {
   /** The answer is wrong at this chunk, or in the section that begins there. */
-  readonly damaged: (place: number) => Error;
+  readonly damaged: (chunkIndex: number) => Error;
   readonly brokenOff: () => Error;
 }
 

@@ -39,11 +39,11 @@ export class GeneratedCode {
   invariant(definition: string): (state: State) => boolean {
     const code = this.#linked(this.#invariants, this.#loaded.find(definition, 0), "value");
     const { variables } = this.#loaded.compilation;
-    const places = [...this.#readSet(definition)].map((name) => variables.indexOf(name));
+    const indexes = [...this.#readSet(definition)].map((name) => variables.indexOf(name));
     let holds: ((values: readonly Value[]) => boolean) | undefined;
     return (state) => {
       const run = code();
-      return run !== undefined && (holds ??= this.#invariants.predicate(run, places))(state.values);
+      return run !== undefined && (holds ??= this.#invariants.predicate(run, indexes))(state.values);
     };
   }
 

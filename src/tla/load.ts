@@ -10,7 +10,7 @@ import { sequenceExtModules } from "./builtins/sequences-ext.ts";
 import { setModules } from "./builtins/sets.ts";
 import { tlcModules } from "./builtins/tlc.ts";
 import { operatorCode } from "./compile/compile-operator.ts";
-import { TlaError, type Place } from "./values/fault.ts";
+import { TlaError, type SourceLocation } from "./values/fault.ts";
 import type { Host } from "./values/host.ts";
 import { ModuleLoader, type BuiltinModule } from "./module-loader.ts";
 import type { ModuleOverride } from "./parse/configuration.ts";
@@ -57,8 +57,8 @@ export interface Loaded {
   readonly textOrder: ReadonlyMap<string, number> | undefined;
   readonly session: Session;
   readonly scope: Scope;
-  readonly at: Place;
-  readonly assumptions: readonly { readonly operator: Operator; readonly at: Place }[];
+  readonly at: SourceLocation;
+  readonly assumptions: readonly { readonly operator: Operator; readonly at: SourceLocation }[];
   readonly operators: ReadonlyMap<string, Operator>;
   /** Returns the operator `name`, which may be `M!Op`. If `arity` is given, it must have that many parameters. */
   find(name: string, arity?: number): Operator;
@@ -172,7 +172,7 @@ class LoadedModules implements Loaded {
   readonly textOrder: Loaded["textOrder"];
   readonly session: Session;
   readonly scope: Scope;
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly assumptions: Loaded["assumptions"];
   readonly operators: Map<string, Operator>;
   readonly #steps = new Map<string, Operator>();
@@ -182,7 +182,7 @@ class LoadedModules implements Loaded {
     textOrder: Loaded["textOrder"],
     session: Session,
     scope: Scope,
-    at: Place,
+    at: SourceLocation,
     assumptions: Loaded["assumptions"],
     operators: Map<string, Operator>,
   ) {

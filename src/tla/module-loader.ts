@@ -1,4 +1,4 @@
-import { TlaError, type Place } from "./values/fault.ts";
+import { TlaError, type SourceLocation } from "./values/fault.ts";
 import { FrameLayout } from "./compile/registers.ts";
 import { identity, makeOperator, Scope, type Binding, type Builtin, type Compilation } from "./compile/scope.ts";
 import type { Declaration, Definition, Expression, InstanceDefinition, Module, Statement } from "./parse/syntax.ts";
@@ -183,7 +183,7 @@ export class ModuleLoader {
     return { scope: this.#load(definition.module, universe, scope, definition.at), declared: universe.declared };
   }
 
-  #load(name: string, universe: Universe, from: Scope | null, at: Place | undefined): Scope {
+  #load(name: string, universe: Universe, from: Scope | null, at: SourceLocation | undefined): Scope {
     const known = universe.scopes.get(name);
     if (known !== undefined) return known;
     const inner = from?.findInnerModule(name);

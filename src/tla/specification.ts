@@ -4,7 +4,7 @@ import { truth } from "./compile/compile.ts";
 import { GeneratedCode } from "./generated-code.ts";
 import { temporal, type Temporal } from "./compile/temporal.ts";
 import { useTextOrder } from "./values/equality.ts";
-import { Fault, located, textAt, TlaError, type Place } from "./values/fault.ts";
+import { Fault, located, textAt, TlaError, type SourceLocation } from "./values/fault.ts";
 import { conjunctsOfStep, split } from "./compile/formula.ts";
 import { loadModules, type Loaded, type SpecificationInput } from "./load.ts";
 import { Labels, type StepName } from "./compile/labels.ts";
@@ -48,7 +48,7 @@ export interface Formula {
   /** A for each `[][A]_v`. */
   readonly actions: readonly string[];
   /** The other temporal formulas: liveness and fairness. */
-  readonly liveness: readonly { readonly name: string; readonly text: string; readonly at: Place }[];
+  readonly liveness: readonly { readonly name: string; readonly text: string; readonly at: SourceLocation }[];
 }
 
 /** A loaded specification that can be evaluated. */
@@ -148,15 +148,15 @@ export class Specification {
       this.#labelled.set(action, (known = { labels, compiled: this.#actions.compile(action, 0, "next", { labels }) }));
     }
     const { labels, compiled } = known;
-    const fallback = this.placeOf(action) ?? this.#loaded.at;
+    const fallback = this.locationOf(action) ?? this.#loaded.at;
     let name: StepName | undefined;
     this.#emit = () => {
-      name = labels.current ?? { name: undefined, args: [], at: labels.place ?? fallback };
+      name = labels.current ?? { name: undefined, args: [], at: labels.location ?? fallback };
       return true;
     };
     this.#inStates(before, after, () => compiled.run(frameFor(compiled, [])));
     labels.current = undefined;
-    labels.place = undefined;
+    labels.location = undefined;
     return name;
   }
 
@@ -176,7 +176,7 @@ export class Specification {
   }
 
   /** Returns where a definition that has been used stands in the text. */
-  placeOf(definition: string): Place | undefined {
+  locationOf(definition: string): SourceLocation | undefined {
     return this.#loaded.operators.get(definition)?.definition.at;
   }
 
@@ -320,7 +320,7 @@ export class Specification {
     while (given < this.variables.length && values[given] !== undefined) given += 1;
     const missing = this.variables[given];
     if (missing !== undefined)
-      throw new TlaError(`${action} gives no value to ${missing}${prime}`, this.placeOf(action));
+      throw new TlaError(`${action} gives no value to ${missing}${prime}`, this.locationOf(action));
     return new State(this.#table, values.slice() as Value[]);
   }
 
@@ -347,7 +347,7 @@ export class Specification {
 
   #truth(definition: string, value: Value): boolean {
     if (typeof value === "boolean") return value;
-    throw new TlaError(`${definition} is ${printShort(value)}, not TRUE or FALSE`, this.placeOf(definition));
+    throw new TlaError(`${definition} is ${printShort(value)}, not TRUE or FALSE`, this.locationOf(definition));
   }
 
   #reachable(definition: string): readonly Dependencies[] {

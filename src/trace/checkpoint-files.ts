@@ -24,7 +24,7 @@ export const checkpointEnd = "}\n";
 const contentPattern = /^\{"hash":"([0-9a-f]{64})","body":(.*)\}\n$/;
 
 /** The part of a checkpoint that says which lines it covers. */
-export interface CheckpointPlaces {
+export interface CheckpointPositions {
   readonly hash: string;
   /** The number and the clock of the last line of each node that was checked. */
   readonly nodes: readonly {
@@ -40,10 +40,10 @@ export interface CheckpointPlaces {
 }
 
 /** Parses the content of a file. Returns undefined if its hash is wrong. */
-export function checkpointOf(text: string): CheckpointPlaces | undefined {
+export function checkpointOf(text: string): CheckpointPositions | undefined {
   const [, hash = "", body = ""] = contentPattern.exec(text) ?? [];
   if (createHash("sha256").update(body).digest("hex") !== hash) return undefined;
-  const parsed = parseJson<Omit<CheckpointPlaces, "hash">>(body);
+  const parsed = parseJson<Omit<CheckpointPositions, "hash">>(body);
   return parsed && [parsed.nodes, parsed.members, parsed.lost].every(Array.isArray) ? { ...parsed, hash } : undefined;
 }
 

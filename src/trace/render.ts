@@ -14,8 +14,8 @@ export const lineTitles = "   CLOCK  NODE          GROUP     EVENT              
  */
 export function renderLine(line: TraceLine, names: ReadonlyMap<string, string>): string {
   const node = shortName(line.node, names).padEnd(12);
-  const place = `${String(line.clock).padStart(8)}  ${node}  ${line.group.padEnd(8)}  ${line.event.padEnd(27)}  `;
-  return (place + details(line, names)).trimEnd();
+  const prefix = `${String(line.clock).padStart(8)}  ${node}  ${line.group.padEnd(8)}  ${line.event.padEnd(27)}  `;
+  return (prefix + details(line, names)).trimEnd();
 }
 
 /** Returns the names of nodes by id. If several nodes have one name, each also gets the beginning of its id. */

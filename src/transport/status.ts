@@ -4,7 +4,7 @@
  */
 
 import { Metadata, status } from "@grpc/grpc-js";
-import { type ErrorCode, type ErrorPlace, UserError, isErrorCode } from "../base/errors.ts";
+import { type ErrorCode, type ErrorDetails, UserError, isErrorCode } from "../base/errors.ts";
 import { parseObject } from "../base/json.ts";
 import type { ErrorDetail } from "./messages.generated.ts";
 import type { Init } from "./wire.ts";
@@ -81,14 +81,14 @@ export function toDetail(error: UserError): Init<ErrorDetail> {
 /** Converts a message to an error. A code that this version does not know becomes FAILED. */
 export function fromDetail(detail: Init<ErrorDetail>): UserError {
   const { code = "", message = "", node, group, leader, next } = detail;
-  const place: ErrorPlace = {
+  const details: ErrorDetails = {
     ...(node ? { node } : {}),
     ...(group ? { group } : {}),
     ...(leader ? { leader } : {}),
     ...(next ? { next } : {}),
   };
-  if (!isErrorCode(code)) return new UserError("FAILED", message || code, place);
-  return new UserError(code, message, place, readPhrase(detail.phrase));
+  if (!isErrorCode(code)) return new UserError("FAILED", message || code, details);
+  return new UserError(code, message, details, readPhrase(detail.phrase));
 }
 
 /** Maximum length of a message. The status is sent in headers, whose size is limited. */

@@ -137,7 +137,7 @@ export class History {
     for (let step = Math.max(1, lastStep - points + 1); step <= lastStep; step++) {
       const at = offsetOf(range, step);
       if (bytes.readUInt32LE(at + field.step) !== step) continue;
-      const values = valuesOf((_, place) => (secondsIn(bytes, at, place) > 0 ? averageIn(bytes, at, place) : null));
+      const values = valuesOf((_, index) => (secondsIn(bytes, at, index) > 0 ? averageIn(bytes, at, index) : null));
       found.push({ timeMs: step * stepMs, ...values });
     }
     return found;
@@ -152,8 +152,8 @@ export class History {
     if (overlap && theirs.last - theirs.first <= ours.last - ours.first) return;
     if (overlap) this.#bytes.fill(0, at, at + slotBytes);
     this.#extend(at, theirs.step, theirs.first, theirs.last);
-    for (const place of seriesNames.keys())
-      this.#weigh(at, place, averageIn(other, at, place), secondsIn(other, at, place));
+    for (const index of seriesNames.keys())
+      this.#weigh(at, index, averageIn(other, at, index), secondsIn(other, at, index));
   }
 
   /** Extends the slot at `at` to cover `first` to `last` of `step`. A slot that holds another step is cleared first. */

@@ -79,7 +79,7 @@ export class Meter {
       this.#count(names[1], output);
     }
     const all = [...known.values()].flatMap(({ rates }) => (rates === undefined ? [] : [rates]));
-    const sum = (place: 0 | 1) => (all.length === 0 ? null : all.reduce((total, rates) => total + rates[place], 0));
+    const sum = (index: 0 | 1) => (all.length === 0 ? null : all.reduce((total, rates) => total + rates[index], 0));
     return [sum(0), sum(1)] as const;
   }
 

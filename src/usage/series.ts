@@ -23,6 +23,6 @@ export const ranges = {
 export type RangeName = keyof typeof ranges;
 export const rangeNames = Object.keys(ranges) as readonly RangeName[];
 
-export function valuesOf(valueOf: (name: SeriesName, place: number) => number | null): Values {
+export function valuesOf(valueOf: (name: SeriesName, index: number) => number | null): Values {
   return Object.fromEntries(seriesNames.map((name, index) => [name, valueOf(name, index)])) as Values;
 }

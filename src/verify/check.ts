@@ -134,7 +134,7 @@ export function somethingChecked(verdict: Verdict, where: string, group: string 
 /** Returns the error with which a command ends, or undefined if the traces were accepted. */
 export function errorOf(verdict: Verdict): UserError | undefined {
   if (verdict.kind === "accepted") return undefined;
-  const place = verdict.line === 0 ? verdict.file : `${verdict.file}:${verdict.line}`;
+  const location = verdict.line === 0 ? verdict.file : `${verdict.file}:${verdict.line}`;
   const next = verdict.next === undefined ? {} : { next: verdict.next };
-  return new UserError(verdict.kind === "undecided" ? "UNDECIDED" : verdict.code, `${place}: ${verdict.what}`, next);
+  return new UserError(verdict.kind === "undecided" ? "UNDECIDED" : verdict.code, `${location}: ${verdict.what}`, next);
 }

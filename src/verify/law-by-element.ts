@@ -39,10 +39,10 @@ export class ElementwiseCheck {
   /** The images of an element for which P was true, by the largest table among them. */
   readonly #trueFor = new WeakMap<LargeFunction, readonly Value[]>();
 
-  constructor(law: LawByElement, placeOf: (variable: string) => number) {
+  constructor(law: LawByElement, indexOf: (variable: string) => number) {
     this.#law = law;
-    this.#at = [...law.at].map(placeOf);
-    this.#whole = [...law.whole].map(placeOf);
+    this.#at = [...law.at].map(indexOf);
+    this.#whole = [...law.whole].map(indexOf);
   }
 
   /**
@@ -110,21 +110,21 @@ export class ElementwiseCheck {
   }
 
   #isWholeUnchanged(before: State, after: State): boolean {
-    for (const place of this.#whole) if (before.values[place] !== after.values[place]) return false;
+    for (const index of this.#whole) if (before.values[index] !== after.values[index]) return false;
     return true;
   }
 
   /** Discards the earlier results if other variables that P reads have changed. */
   #clearIfChanged({ values }: State): void {
-    if (this.#whole.every((place, index) => this.#checkedWhole[index] === values[place])) return;
+    if (this.#whole.every((position, index) => this.#checkedWhole[index] === values[position])) return;
     this.#checkedImages = [];
-    this.#checkedWhole = this.#whole.map((place) => values[place] as Value);
+    this.#checkedWhole = this.#whole.map((index) => values[index] as Value);
   }
 
   #images({ values }: State): Images | undefined {
     const images: (readonly Value[])[] = [];
-    for (const place of this.#at) {
-      const found = imagesAt(values[place] as Value, this.#law.elements);
+    for (const index of this.#at) {
+      const found = imagesAt(values[index] as Value, this.#law.elements);
       if (found === undefined) return undefined;
       images.push(found);
     }

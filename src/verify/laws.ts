@@ -111,13 +111,13 @@ export class Laws {
       if (
         still &&
         checkedValues !== undefined &&
-        reads.every((place, index) => checkedValues[index] === after.values[place])
+        reads.every((position, index) => checkedValues[index] === after.values[position])
       )
         continue;
       const byParts = byElement !== undefined && this.#isTrue(() => byElement.holdsOfStep(before, after));
       if (!byParts && this.#evaluate(law, () => this.#rules.holdsAction(definition, before, after)) !== undefined)
         return false;
-      if (still) conjunct.checkedValues = reads.map((place) => after.values[place] as Value);
+      if (still) conjunct.checkedValues = reads.map((index) => after.values[index] as Value);
     }
     return true;
   }
@@ -146,7 +146,7 @@ export class Laws {
 }
 
 function unchanged(reads: readonly number[], before: State, after: State): boolean {
-  for (const place of reads) if (before.values[place] !== after.values[place]) return false;
+  for (const index of reads) if (before.values[index] !== after.values[index]) return false;
   return true;
 }
 

@@ -210,7 +210,7 @@ class LoadedTraceSpecification implements TraceSpecification {
    */
   #partsOf(name: string): { readonly always: readonly string[]; readonly steps: readonly string[] } {
     const { always, steps, initial, liveness } = this.#specification.formula(name);
-    const [other] = [...liveness.map(({ at }) => at), ...initial.map((part) => this.#specification.placeOf(part))];
+    const [other] = [...liveness.map(({ at }) => at), ...initial.map((part) => this.#specification.locationOf(part))];
     if (other !== undefined) {
       throw new TlaError(`the property ${name} says more than []P and [][A]_v, which is not checked of traces`, other);
     }

@@ -1,7 +1,7 @@
 /** Checks runs, and groups of one run, in several threads. */
 
 import type { Worker } from "node:worker_threads";
-import { type ErrorCode, type ErrorPlace, UserError } from "../base/errors.ts";
+import { type ErrorCode, type ErrorDetails, UserError } from "../base/errors.ts";
 import { reportedElsewhere } from "../system/expected-errors.ts";
 import { groupsAhead, hasPeriod, type TraceRun } from "../trace/reading/trace-files.ts";
 import { startThread } from "./start-thread.ts";
@@ -19,7 +19,7 @@ export interface ThreadTask {
 export type ThreadAnswer =
   | { readonly kind: "progress"; readonly lines: number }
   | { readonly kind: "verdict"; readonly verdict: Verdict }
-  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorPlace }
+  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorDetails }
   | { readonly kind: "error"; readonly error: Error };
 
 /** Returns the verdicts in the order of `runs`. The threads end when the caller stops the iteration. */

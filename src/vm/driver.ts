@@ -192,7 +192,7 @@ export interface VmLink {
   comparedMs(): Promise<number>;
   noteCompared(atMs?: number): Promise<void>;
   /** Returns those of these chunks of 1 MiB that belong to a disk of the guest. */
-  amongDisks(places: readonly number[]): Promise<readonly number[]>;
+  amongDisks(chunkIndexes: readonly number[]): Promise<readonly number[]>;
   /** Runs `work` with the guest paused and all its writes in both files. Rejects if a file may lack a write. */
   whileStill<T>(work: () => Promise<T>): Promise<T>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */

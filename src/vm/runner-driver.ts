@@ -67,8 +67,8 @@ async function prepare(runners: string, spec: VmSpec, uuid: string, dir: RunDir)
 
 /** Returns the path of the runner with all links resolved, so that later changes of `current` do not affect this VM. */
 async function findRunner(runners: string, { name, image }: VmSpec): Promise<string> {
-  for (const place of [join(runners, image, "current"), join(runners, image)]) {
-    const runner = await realpath(place).catch(fallBack(null, "absent"));
+  for (const directory of [join(runners, image, "current"), join(runners, image)]) {
+    const runner = await realpath(directory).catch(fallBack(null, "absent"));
     if (runner === null || !(await isExecutable(join(runner, "bin/microvm-run")))) continue;
     return runner;
   }

@@ -102,7 +102,9 @@ function planFor(state: MachineState, network: NetworkRecord, node: NodeId): Net
   if (self === undefined) return null;
   const guests = vms.filter((vm) => holders(vm).includes(node)).flatMap((vm) => guestsOf(vm, name));
   const hosts = new Map(members.map((member) => [member.node, member.host]));
-  const places = vms.flatMap((vm) => interfacesIn(vm.spec, vm.uuid, name).map(({ mac }) => [mac, hosts.get(vm.owner)]));
+  const locations = vms.flatMap((vm) =>
+    interfacesIn(vm.spec, vm.uuid, name).map(({ mac }) => [mac, hosts.get(vm.owner)]),
+  );
   const zones = new Set([name, ...guests.flatMap(({ networks }) => networks)]);
   return {
     name,
@@ -115,7 +117,7 @@ function planFor(state: MachineState, network: NetworkRecord, node: NodeId): Net
     self,
     peers: members.filter((member) => member !== self),
     guests,
-    places: Object.fromEntries(places.filter(([, host]) => host !== undefined)),
+    places: Object.fromEntries(locations.filter(([, host]) => host !== undefined)),
     names: Object.fromEntries(
       [...zones].map((zone) => [zone, namesIn(zone, zone === name ? vms : vmsIn(state, zone))]),
     ),

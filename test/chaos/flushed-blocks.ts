@@ -56,8 +56,8 @@ export class FlushedBlocks {
     for (const word of content.split(/[\s\0]+/)) {
       const area = Math.floor(Number(word) / perArea);
       const block = Number(word) % perArea;
-      const place = area * areaBlocks + (block % areaBlocks);
-      if (word !== "") found.set(place, Math.max(block, found.get(place) ?? 0));
+      const index = area * areaBlocks + (block % areaBlocks);
+      if (word !== "") found.set(index, Math.max(block, found.get(index) ?? 0));
     }
     for (const [area, last] of this.#last.entries()) {
       for (let block = Math.max(1, last - areaBlocks + 1); block <= last; block += 1) {

@@ -7,7 +7,7 @@
 
 import { join } from "node:path";
 import { type Damage, damage } from "./make-samples.ts";
-import { append, type Files, find, type Line, type NewLine, type Place, restartFrom } from "./sample-files.ts";
+import { append, type Files, find, type Line, type NewLine, type Location, restartFrom } from "./sample-files.ts";
 
 /** A run of real daemons. `lease-sample.test.ts` checks that it is accepted. */
 const leaseSample = join(import.meta.dirname, "../samples/worker-paused");
@@ -19,8 +19,8 @@ const changeOf = (line: Line, field: string): Record<string, unknown> | undefine
  * Returns the places at which the first owner of the VM applies the expiry of its lease and the reassignment of the VM.
  */
 function expiryOf(files: Files): {
-  readonly expired: Place;
-  readonly reassigned: Place;
+  readonly expired: Location;
+  readonly reassigned: Location;
   readonly vm: { readonly vm: string; readonly uuid: string };
 } {
   const { line } = find(files, (one) => one.event === "LaunchVm" && one["generation"] === 1);

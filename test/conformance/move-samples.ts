@@ -109,9 +109,9 @@ const damages: readonly Damage[] = [
             lines.filter(({ event }) => event !== "VmEnded" && event !== "LoseLease"),
           );
       }
-      const place = ownerChange(files);
-      const { generation } = (place.line["vmChanges"] as Line[]).at(-1)!;
-      append(files, place, [{ event: "ContinueVm", vm: name, uuid, generation }]);
+      const location = ownerChange(files);
+      const { generation } = (location.line["vmChanges"] as Line[]).at(-1)!;
+      append(files, location, [{ event: "ContinueVm", vm: name, uuid, generation }]);
     },
   },
   {

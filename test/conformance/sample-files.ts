@@ -38,7 +38,7 @@ export function renumber(files: Files): void {
   }
 }
 
-export interface Place {
+export interface Location {
   readonly path: string;
   readonly lines: Line[];
   readonly at: number;
@@ -52,7 +52,7 @@ export const isEvent =
     line.event === event && path.startsWith(node);
 
 /** Returns the first line for which `wanted` is true. */
-export function find(files: Files, wanted: (line: Line, path: string) => boolean): Place {
+export function find(files: Files, wanted: (line: Line, path: string) => boolean): Location {
   for (const [path, lines] of files) {
     const at = lines.findIndex((line) => wanted(line, path));
     const line = lines[at];
@@ -71,7 +71,7 @@ export function insertAfter(lines: Line[], at: number, line: Line): void {
 export type NewLine = Readonly<Record<string, unknown>> & { readonly event: string };
 
 /** Ends the run at a line and appends these lines on the same node. */
-export function append(files: Files, { path, line }: Place, lines: readonly NewLine[]): void {
+export function append(files: Files, { path, line }: Location, lines: readonly NewLine[]): void {
   const { group, node, incarnation, clock } = line;
   endAt(files, clock);
   files
@@ -93,7 +93,7 @@ function endAt(files: Files, clock: number): void {
  */
 export function restartFrom(
   files: Files,
-  { path, lines, at, line }: Place,
+  { path, lines, at, line }: Location,
   index: number,
   then: readonly NewLine[],
   clock = line.clock,

@@ -156,12 +156,12 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
       return journalIn(pathOf(await settled()));
     }
 
-    function lineOf(command: Command, id: string, vm: { ownerName: string; diskMib: number }, place: number): string {
+    function lineOf(command: Command, id: string, vm: { ownerName: string; diskMib: number }, index: number): string {
       const other = vm.ownerName === "n1" ? "n2" : "n1";
       return {
         backup: `vm backup ${db} ${join(target, id)}.vmbackup`,
         snapshot: `snapshot create ${db} ${id}`,
-        resize: `vm resize ${db} --disk ${vm.diskMib + place}`,
+        resize: `vm resize ${db} --disk ${vm.diskMib + index}`,
         rollback: `snapshot restore ${db} base --yes`,
         restore: `vm restore ${base} --in-place --yes`,
         live: `vm migrate ${db} --to ${other} --live --wait`,

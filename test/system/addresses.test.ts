@@ -95,9 +95,9 @@ describe.skipIf(reason !== null)("addresses", () => {
 
   step("100 simultaneous creates get 100 different addresses, which `cluster restore` keeps", async () => {
     await Promise.all(
-      cluster.nodes.map((one, place) =>
+      cluster.nodes.map((one, index) =>
         one.ask(({ vm }) => {
-          const names = Array.from({ length: place === 0 ? 34 : 33 }, (_, at) => `vm-${place}-${at}`);
+          const names = Array.from({ length: index === 0 ? 34 : 33 }, (_, at) => `vm-${index}-${at}`);
           const settings = { driver: "qemu", nics: [{ network: "lan" }] };
           return Promise.all(names.map((name) => vm.create({ ...newId(), name, ...settings }, { timeoutMs: 60_000 })));
         }),

@@ -39,8 +39,8 @@ function write(name: string, text: string | Buffer): void {
 
 /** Runs a command that has none of the variables with secrets. */
 function cli(line: string, variables: Readonly<Record<string, string>> = {}): Promise<Outcome> {
-  const places = { XDG_CONFIG_HOME: join(run.directory, "config"), BLIXARD_ADDR: node.address };
-  return run.cli(line.split(" "), { environment: { ...places, ...variables } });
+  const locations = { XDG_CONFIG_HOME: join(run.directory, "config"), BLIXARD_ADDR: node.address };
+  return run.cli(line.split(" "), { environment: { ...locations, ...variables } });
 }
 
 function apply(content: string | object, flags = "--yes", variables = {}): Promise<Outcome> {
@@ -266,9 +266,9 @@ step("`export --all`, then `apply` on an empty cluster, gives the same export", 
   write("secrets/services/report/TOKEN", "my-token\n");
   write("secrets/schedules/nightly/access-key", "my-access-key\n");
   write("secrets/schedules/nightly/secret-key", "my-new");
-  const place = (name: string): string => join(run.directory, "secrets", name);
-  cpSync(place("nightly.key"), place("schedules/nightly/recovery-key"));
-  cpSync(place("web.yaml"), place("vms/web/user-data"));
+  const location = (name: string): string => join(run.directory, "secrets", name);
+  cpSync(location("nightly.key"), location("schedules/nightly/recovery-key"));
+  cpSync(location("web.yaml"), location("vms/web/user-data"));
   succeeded(await apply(whole));
   expect(await exported()).toBe(whole);
   expect([await keysOf("nightly"), await keysOf("state")]).toEqual(keys);

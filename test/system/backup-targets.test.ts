@@ -69,9 +69,9 @@ test("a restore takes the VM of its own cluster, also after a new name and after
   await json(north, "vm delete renamed --wait");
   await expectFrom(north, "vm restore db --at latest");
 
-  const place = ["--data-dir", join(root, "r1"), "--id", "r1", "--address", "127.0.0.1:1", "--json"];
+  const nodeFlags = ["--data-dir", join(root, "r1"), "--id", "r1", "--address", "127.0.0.1:1", "--json"];
   const restore = (...flags: string[]) =>
-    blixard("cluster", "restore", "--from", `${root}/nightly`, ...place, ...flags);
+    blixard("cluster", "restore", "--from", `${root}/nightly`, ...nodeFlags, ...flags);
   const { clusterId } = await json(north, "node status");
   const source = `${clusterId.slice(0, 8)}-1`;
   expect(await restore()).toMatchObject({ exit: 6, stdout: expect.stringContaining(`--source ${source} (state of`) });

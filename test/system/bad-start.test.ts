@@ -112,7 +112,7 @@ function flip(path: string, bytes: Buffer, at: number): void {
 }
 
 /** Returns the positions of the values in the database. */
-function places(bytes: Buffer): readonly number[] {
+function offsets(bytes: Buffer): readonly number[] {
   const found: number[] = [];
   for (let at = bytes.indexOf(needle); at >= 0; at = bytes.indexOf(needle, at + 1)) found.push(at);
   return found;
@@ -151,7 +151,7 @@ async function isRefused(directory: string): Promise<boolean> {
 test("a flipped bit of a value is never returned: it is noticed, or is in unused data", async () => {
   await n1.stop();
   const bytes = readFileSync(join(n1.dataDir, "blixard.db"));
-  const all = places(bytes);
+  const all = offsets(bytes);
   expect(all.length).toBeGreaterThan(0);
   const chosen = all.filter((_, at) => at % Math.ceil(all.length / 6) === 0);
   const refused: boolean[] = [];

@@ -33,10 +33,10 @@ beforeAll(async () => {
  * Copies the traces and changes lines of n1. By default, they are from its first file, which ends when the cluster is
  * formed.
  */
-function altered(change: (lines: string[]) => readonly string[], place = 0): string {
+function altered(change: (lines: string[]) => readonly string[], index = 0): string {
   const directory = join(run.directory, `altered-${++copies}`);
   cpSync(original, directory, { recursive: true });
-  const file = traceFiles(join(directory, "n1")).at(place);
+  const file = traceFiles(join(directory, "n1")).at(index);
   const lines = readFileSync(file!, "utf8").trimEnd().split("\n");
   writeFileSync(file!, change(lines).join("\n") + "\n");
   return directory;
@@ -56,10 +56,10 @@ function lineOf(lines: readonly string[], event: string): number {
 }
 
 /** Expects exit status 8, the code, and the place with file and line. */
-function expectRejected(outcome: Outcome, code: string, place: RegExp = /altered-\d+\/n\d\/.*\.jsonl:\d+/): void {
+function expectRejected(outcome: Outcome, code: string, location: RegExp = /altered-\d+\/n\d\/.*\.jsonl:\d+/): void {
   expect(outcome.status, outcome.stdout + outcome.stderr).toBe(8);
   expect(outcome.stdout).toContain(code);
-  expect(outcome.stdout).toMatch(place);
+  expect(outcome.stdout).toMatch(location);
   expect(outcome.stdout + outcome.stderr).not.toMatch(/^\s+at .+:\d+:\d+/m);
 }
 

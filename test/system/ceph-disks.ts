@@ -21,8 +21,8 @@ export const until = (what: string, check: () => Promise<unknown>): Promise<unkn
 
 /** Writes the letters and dots of a picture to the disk that begins at `offsetMib`. A space leaves its MiB alone. */
 export function draw(vm: WrittenVm, picture: string, offsetMib = 0): Promise<void> {
-  const writes = [...picture].flatMap((letter, place) =>
-    letter === " " ? [] : [`write ${letter === "." ? "-z -u" : `-P ${letter.charCodeAt(0)}`} ${place}M 1M`],
+  const writes = [...picture].flatMap((letter, index) =>
+    letter === " " ? [] : [`write ${letter === "." ? "-z -u" : `-P ${letter.charCodeAt(0)}`} ${index}M 1M`],
   );
   return vm.io([...writes, "flush"], offsetMib);
 }
@@ -106,8 +106,8 @@ export class CephDisks {
 
   pictureOf(content: Buffer): string {
     const loader = readFileSync(join(this.#directory, "loader.raw"));
-    return Array.from({ length: content.length / mib }, (_, place) => {
-      const chunk = content.subarray(place * mib, (place + 1) * mib);
+    return Array.from({ length: content.length / mib }, (_, index) => {
+      const chunk = content.subarray(index * mib, (index + 1) * mib);
       if (!chunk.equals(Buffer.alloc(mib, chunk[0]))) return chunk.equals(loader) ? "L" : "?";
       return chunk[0] === 0 ? "." : chunk.toString("latin1", 0, 1);
     }).join("");

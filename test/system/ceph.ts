@@ -49,7 +49,7 @@ export function newCephKey(): string {
 
 export type CephServer = "mon" | "osd" | "mgr";
 
-export interface CephPlace {
+export interface CephLocation {
   /** The name of a network namespace that the test has made. */
   readonly network: string;
   readonly host: string;
@@ -57,7 +57,7 @@ export interface CephPlace {
 
 export interface CephOptions {
   /** Default: loopback. `runner` does not reach another place. */
-  readonly place?: CephPlace;
+  readonly place?: CephLocation;
   /** The size of the OSD, which is a sparse file. Default: 4 GiB. */
   readonly sizeMib?: number;
   /** Only with a manager does Ceph know its free space. It needs `ceph-mgr`. */
@@ -164,7 +164,10 @@ export class TestCeph {
   }
 
   /** Starts another OSD in this place, which keeps its data in memory. Resolves when it has taken over all data. */
-  async replaceOsd({ network, host }: CephPlace): Promise<{ readonly process: ChildProcess; readonly port: number }> {
+  async replaceOsd({
+    network,
+    host,
+  }: CephLocation): Promise<{ readonly process: ChildProcess; readonly port: number }> {
     const uuid = randomUUID();
     const data = join(this.directory, "added-osd");
     mkdirSync(data);

@@ -258,9 +258,9 @@ test("other origins, frames and oversized requests get nothing", async () => {
 });
 
 test("slow requests are ended", async () => {
-  const place = { host: "127.0.0.1", port: Number(new URL(site.urlOf()).port) };
+  const startOptions = { host: "127.0.0.1", port: Number(new URL(site.urlOf()).port) };
   const answerTo = async (text: string | null, drop = ""): Promise<string> => {
-    const socket = text === null ? connect(place) : connectTls({ ...place, ca: site.authority });
+    const socket = text === null ? connect(startOptions) : connectTls({ ...startOptions, ca: site.authority });
     let answer = "";
     socket.on("error", () => {}).on("data", (bytes) => (answer += bytes));
     if (text) socket.write(text);

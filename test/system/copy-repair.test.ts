@@ -96,18 +96,18 @@ async function pair(other?: "owner" | "copy") {
   /** Sends one round as a patch. Returns the sent MiB, or why the worker of the copy has not taken a patch. */
   async function patch(isLast = false): Promise<number | "compare" | null> {
     const { base, isNew } = await link.base();
-    const place = { ...listening, link: randomUUID(), bytes: statSync(volume).size };
+    const endpoint = { ...listening, link: randomUUID(), bytes: statSync(volume).size };
     const sizes = { usedBytes: statSync(volume).blocks * 512, changedBytes: await link.changedBytes() };
-    const served = await server.startPatch({ ...place, ...sizes, base, compare: isNew ? compare : undefined });
+    const served = await server.startPatch({ ...endpoint, ...sizes, base, compare: isNew ? compare : undefined });
     if (served === null || served === "compare") return served;
-    const target = { ...place, ...served, since: 7, forgetsFormerLinks: true };
+    const target = { ...endpoint, ...served, since: 7, forgetsFormerLinks: true };
     let sent = 0;
     const apply = async (sentBytes: number) => {
       await beforeApply();
-      await server.applyPatch(place.link, base, (sent = sentBytes));
+      await server.applyPatch(endpoint.link, base, (sent = sentBytes));
       if (!isLast) return target;
       name = randomUUID();
-      return { ...target, link: name, ...(await server.openPatched({ ...place, link: name })) };
+      return { ...target, link: name, ...(await server.openPatched({ ...endpoint, link: name })) };
     };
     const receiver = { apply, watched: <T>(_server: unknown, work: () => Promise<T>) => work() };
     await (isLast ? link.sendLastPatch(target, receiver) : link.sendPatch(target, receiver, () => undefined));
@@ -154,17 +154,17 @@ async function pair(other?: "owner" | "copy") {
       number | "all"
     > {
       name = randomUUID();
-      const place = { link: name, bytes: statSync(volume).size, host: "127.0.0.1" };
+      const endpoint = { link: name, bytes: statSync(volume).size, host: "127.0.0.1" };
       const { base, isNew } = await link.base();
       const target = await server.start({
-        ...place,
+        ...endpoint,
         ...listening,
         base,
         compare: isNew ? compare : undefined,
         usedBytes,
       });
       let sent = 0;
-      await link.attach({ ...place, ...target, ...paced, since: 7 }, ({ total }) => (sent = total / mib));
+      await link.attach({ ...endpoint, ...target, ...paced, since: 7 }, ({ total }) => (sent = total / mib));
       await server.complete(name, target.base);
       expect(readFileSync(copy).equals(readFileSync(volume)), "the copy equals the volume").toBe(true);
       return target.base === "" ? "all" : sent;
@@ -440,10 +440,10 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
       const jobs = answer.value as object[];
       return { ...answer, value: jobs.map((job) => ({ ...job, "current-progress": 0 })) };
     });
-    const place = { link: "link", bytes, host: "127.0.0.1" };
-    const target = await server.start({ ...place, base: "", usedBytes: 0, ports: { first: 7300, last: 7999 } });
+    const endpoint = { link: "link", bytes, host: "127.0.0.1" };
+    const target = await server.start({ ...endpoint, base: "", usedBytes: 0, ports: { first: 7300, last: 7999 } });
     const seen: Promise<readonly [number, boolean]>[] = [];
-    await link().attach({ ...place, ...target, since: 7 }, () => {
+    await link().attach({ ...endpoint, ...target, since: 7 }, () => {
       const { sendsInBackground } = link();
       seen.push(
         link()
@@ -489,10 +489,10 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
     async (other, context) => {
       skipWithoutRelease(context, other);
       const { server, link, copy, connect } = await pair(other);
-      const place = { link: "link", bytes, host: "127.0.0.1" };
-      const target = await server.start({ ...place, base: "", usedBytes: 0, ports: { first: 7300, last: 7999 } });
+      const endpoint = { link: "link", bytes, host: "127.0.0.1" };
+      const target = await server.start({ ...endpoint, base: "", usedBytes: 0, ports: { first: 7300, last: 7999 } });
       process.kill(Number(readFileSync(join(copy, "..", "copy-server", "pid"), "utf8")), "SIGSTOP");
-      await expect(link().attach({ ...place, ...target, since: 7 }, () => {})).rejects.toThrow("QEMU refused");
+      await expect(link().attach({ ...endpoint, ...target, since: 7 }, () => {})).rejects.toThrow("QEMU refused");
       await link().detach();
       expect(await connect()).toBe("all");
     },

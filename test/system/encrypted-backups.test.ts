@@ -54,9 +54,9 @@ async function expectRestored(into: TestNode, ...words: readonly string[]): Prom
 
 async function restoredCluster(name: string, ...words: readonly string[]): Promise<TestNode> {
   const restored = await (await run.cluster(0)).make(name);
-  const place = ["--data-dir", restored.dataDir, "--id", name, "--address", restored.address];
+  const flags = ["--data-dir", restored.dataDir, "--id", name, "--address", restored.address];
   const environment = { BLIXARD_S3_ACCESS_KEY: s3Key.accessKey, BLIXARD_S3_SECRET_KEY: s3Key.secretKey };
-  succeeded(await run.cli(["cluster", "restore", ...words, ...place], { environment }));
+  succeeded(await run.cli(["cluster", "restore", ...words, ...flags], { environment }));
   restored.launchOptions = steadyVms;
   await restored.start();
   await restored.json(["cluster", "wait", "--leader"]);
@@ -173,9 +173,9 @@ test("`vm backup` and `cluster backup` encrypt with any key file, and damage is 
   expectRefusal(await node.cli(backUp("1.vmbackup", "--replace")), 6, "CONFLICT", /builds on/);
   expect(await node.json(backUp("3.vmbackup", "--incremental"))).toMatchObject({ base: null });
   await expectRestored(fresh, file, ...key);
-  const place = ["--data-dir", pathOf("r3"), "--id", "r3", "--address", "127.0.0.1:1"];
+  const flags = ["--data-dir", pathOf("r3"), "--id", "r3", "--address", "127.0.0.1:1"];
   expectRefusal(
-    await run.cli(["cluster", "restore", join(target, "state"), ...place]),
+    await run.cli(["cluster", "restore", join(target, "state"), ...flags]),
     1,
     "BACKUP_KEY_WRONG",
     /is encrypted/,

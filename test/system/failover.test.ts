@@ -192,13 +192,13 @@ test("after a migration and a drain the VM runs exactly once, on another worker"
 });
 
 test("lease times with which a VM could run twice are refused", async () => {
-  const place = ["--listen", "127.0.0.1:0", "--data-dir", join(run.directory, "hasty")];
+  const flags = ["--listen", "127.0.0.1:0", "--data-dir", join(run.directory, "hasty")];
   const outcome = await run.cli([
     "node",
     "start",
     "--id",
     "hasty",
-    ...place,
+    ...flags,
     "--worker-lease",
     "20s",
     "--failover-after",

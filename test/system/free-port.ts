@@ -45,10 +45,10 @@ async function isFree(port: number): Promise<boolean> {
   return server !== null && new Promise((resolve) => server.close(() => resolve(true)));
 }
 
-function listen(place: ListenOptions): Promise<Server | null> {
+function listen(endpoint: ListenOptions): Promise<Server | null> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(null));
-    server.listen(place, () => resolve(server));
+    server.listen(endpoint, () => resolve(server));
   });
 }

@@ -43,8 +43,8 @@ const tokenAt = async (seed: string, name: string): Promise<string> =>
 function typed(name: string, command: string, words: Record<string, string> = {}, ...more: readonly string[]) {
   expect(manual).toContain(`$ blixard ${command}\n`);
   const replaced = command.split(" ").map((word) => ({ ...words, "/var/lib/blixard": dataOf(name) })[word] ?? word);
-  const place = /^(init|join)/.test(command) ? ["--data-dir", dataOf(name)] : [];
-  return on(name, replaced.join(" "), ...place, ...more);
+  const flags = /^(init|join)/.test(command) ? ["--data-dir", dataOf(name)] : [];
+  return on(name, replaced.join(" "), ...flags, ...more);
 }
 
 const diskOf = (vm: string): string => (["two", "copy"].includes(vm) ? "/dev/vda" : "disk.raw");

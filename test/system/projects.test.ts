@@ -22,9 +22,9 @@ test("simultaneous requests get exactly what is left, and a lower limit stops no
   const { pid } = await sleeper();
   expect(pid).toBeGreaterThan(0);
   const codes = await Promise.all(
-    cluster.nodes.map((one, place) =>
+    cluster.nodes.map((one, index) =>
       one.ask(async ({ vm }) => {
-        const names = Array.from({ length: place === 0 ? 34 : 33 }, (_, at) => `vm-${place}-${at}`);
+        const names = Array.from({ length: index === 0 ? 34 : 33 }, (_, at) => `vm-${index}-${at}`);
         const asked = names.map((name) =>
           vm.create({ ...newId(), name, driver: "process", project: "web" }, { timeoutMs: 60_000 }),
         );

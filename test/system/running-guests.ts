@@ -5,7 +5,7 @@ import { relative } from "node:path";
 
 /** Returns, for each guest of this name in the directory of a run, the name of the data directory that has it. */
 export function guestsIn(directory: string, vm: string): readonly string[] {
-  const places = readdirSync("/proc").flatMap((pid) => {
+  const locations = readdirSync("/proc").flatMap((pid) => {
     try {
       const [program = "", ...words] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
       const isGuest = /(?:node|qemu-system-\w+)$/.test(program) && words.includes("-uuid");
@@ -15,7 +15,7 @@ export function guestsIn(directory: string, vm: string): readonly string[] {
       return [];
     }
   });
-  return places
+  return locations
     .filter((path) => !path.startsWith(".."))
     .map((path) => path.split("/vms/")[0] ?? "")
     .sort();

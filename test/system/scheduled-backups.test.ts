@@ -140,8 +140,8 @@ test(
     const environment = { BLIXARD_S3_ACCESS_KEY: s3Key.accessKey, BLIXARD_S3_SECRET_KEY: s3Key.secretKey };
     const from = ["--from", target, ...endpoint];
     const r1 = await cluster.make("r1");
-    const place = ["--data-dir", r1.dataDir, "--id", "r1", "--address", r1.address];
-    succeeded(await run.cli(["cluster", "restore", ...from, ...place], { environment }));
+    const flags = ["--data-dir", r1.dataDir, "--id", "r1", "--address", r1.address];
+    succeeded(await run.cli(["cluster", "restore", ...from, ...flags], { environment }));
     r1.launchOptions = shortLeases();
     await r1.start();
     await r1.json(["cluster", "wait", "--leader"]);

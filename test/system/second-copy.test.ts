@@ -106,14 +106,14 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     const logged = home.log.length;
     await eventually(() => home.log.slice(logged).includes("is equal to its replica"), waitMs, "a comparison");
     expect(await events()).not.toContain("differs from the disk");
-    const place = 33 * 2 ** 20 + 5;
+    const offset = 33 * 2 ** 20 + 5;
     const before = node.log.length;
     const file = openSync(join(node.dataDir, "vms", writer.uuid, "disk.raw"), "r+");
-    writeSync(file, Buffer.of(1), 0, 1, place);
+    writeSync(file, Buffer.of(1), 0, 1, offset);
     closeSync(file);
     await eventually(async () => (await events()).includes("differs from the disk at 33 MiB"), waitMs, "the event");
     await expectAllInCopy(server);
-    expect([fileOn(node)[place], fileOn(home)[place]]).toEqual([0, 0]);
+    expect([fileOn(node)[offset], fileOn(home)[offset]]).toEqual([0, 0]);
     expect(node.log.slice(before)).toMatch(/"from":"comparison","into":"new file"/);
   });
 

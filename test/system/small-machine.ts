@@ -78,9 +78,9 @@ export class SmallMachine {
 
   /** Starts a daemon, and resolves when it answers. Its data directory is `id` in that of the run. */
   async startDaemon(flags: readonly string[], id = this.name, listen = this.address): Promise<void> {
-    const place = ["--id", id, "--listen", listen, "--data-dir", join(this.#directory, id)];
+    const nodeFlags = ["--id", id, "--listen", listen, "--data-dir", join(this.#directory, id)];
     const environment = { BLIXARD_CHECK_AFTER: this.checkAfter, ...this.environment };
-    const started = await blixard(["node", "start", ...place, "--daemon", "--json", ...flags], {
+    const started = await blixard(["node", "start", ...nodeFlags, "--daemon", "--json", ...flags], {
       under: this.under,
       environment,
     });

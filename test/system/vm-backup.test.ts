@@ -278,7 +278,7 @@ test(
     await inGuest("revived", "mount -o ro,noload /dev/vda /mnt");
     const numbers = await numbersIn("revived");
     expect(numbers.length).toBeGreaterThanOrEqual(after);
-    expect(numbers).toEqual(numbers.map((_, place) => place + 1));
+    expect(numbers).toEqual(numbers.map((_, index) => index + 1));
   },
   waitMs,
 );

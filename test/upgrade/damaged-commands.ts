@@ -39,7 +39,7 @@ export function* damaged(value: Json, name = ""): Generator<Json> {
     const items = value as readonly Json[];
     yield [...items, ...items];
     yield Array.from({ length: 1_025 }, () => items[0] ?? "a=b");
-    for (const [place, item] of items.entries()) for (const wrong of damaged(item)) yield items.with(place, wrong);
+    for (const [index, item] of items.entries()) for (const wrong of damaged(item)) yield items.with(index, wrong);
     return;
   }
   const fields = value as { readonly [field: string]: Json };
@@ -56,6 +56,6 @@ export function* damaged(value: Json, name = ""): Generator<Json> {
 /** Yields versions of a payload that are truncated or have one changed byte. */
 export function* damagedBytes(payload: Uint8Array): Generator<Uint8Array> {
   for (let end = 0; end < payload.length; end += 1) yield payload.slice(0, end);
-  for (const [place, byte] of payload.entries())
-    for (const other of [0, 0x7f, 0xff, byte ^ 1]) yield Uint8Array.from(payload).fill(other, place, place + 1);
+  for (const [index, byte] of payload.entries())
+    for (const other of [0, 0x7f, 0xff, byte ^ 1]) yield Uint8Array.from(payload).fill(other, index, index + 1);
 }

@@ -467,6 +467,6 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
   const third = diskLogsAt(3);
   writeLines(
     fourthLevelLog,
-    diskLogsAt(4).map((log, place) => playRaised(third[place] ?? [], log, 4)),
+    diskLogsAt(4).map((log, index) => playRaised(third[index] ?? [], log, 4)),
   );
 }

@@ -31,8 +31,8 @@ export class LogWriter {
 
   /** Repeats these commands `times` times, with `#` replaced by the number of the repetition. */
   series(times: number, ...commands: readonly object[]): void {
-    const texts = commands.map((command, place) =>
-      JSON.stringify({ client: `s${place}-#`, sequence: 1, acknowledged: 1, command }).replaceAll('"#"', "#"),
+    const texts = commands.map((command, index) =>
+      JSON.stringify({ client: `s${index}-#`, sequence: 1, acknowledged: 1, command }).replaceAll('"#"', "#"),
     );
     this.steps.push({ step: "series", ...this.#next(), times, texts });
     this.index += times * texts.length - 1;

@@ -89,8 +89,8 @@ class LogMaker {
     const lines: GoldenLine[] = [{ step: "log", title }];
     const play = (step: Step): void => void lines.push({ ...step, ...player.play(step) });
     const restartAt = steps.some(({ step }) => step === "restart") ? -1 : steps.length >> 1;
-    for (const [place, step] of steps.entries()) {
-      if (place === restartAt) play({ step: "restart" });
+    for (const [index, step] of steps.entries()) {
+      if (index === restartAt) play({ step: "restart" });
       play(step);
     }
     this.#addIfUseful(lines, always);

@@ -52,7 +52,7 @@ const { readLines, writeLines } = await import("./golden-log.ts");
 const former = diskLogsAt(level - 1);
 writeLines(
   levelLogOf(level),
-  diskLogsAt(level).map((log, place) => playRaised(former[place] ?? [], log, level)),
+  diskLogsAt(level).map((log, index) => playRaised(former[index] ?? [], log, level)),
 );
 for (let frozen = 5; frozen < level; frozen += 1)
   for (const { steps } of readLines<OwnLog>(ownLogOf(frozen))) playOwn(steps, frozen);

@@ -37,12 +37,12 @@ function recordEntry(state: { readonly lastIndex: number }, ...applied: Applied)
   const step = stepOf(applied);
   if (log === 0 || step === undefined || applied[1].index <= state.lastIndex) return;
   const { currentTestName: test = "", testPath = "" } = expect.getState();
-  const place = { file: testPath.slice(testPath.lastIndexOf("/") + 1), test, log };
+  const location = { file: testPath.slice(testPath.lastIndexOf("/") + 1), test, log };
   const rows = isShard
     ? [...rowsOf(state as MachineState)].map(({ table, key, value }) => [table, key, value] as const)
     : null;
   for (const one of rows === null ? [step] : [{ step: "rows", rows } as const, step])
-    lines.push(JSON.stringify({ ...place, step: one } satisfies RecordedStep));
+    lines.push(JSON.stringify({ ...location, step: one } satisfies RecordedStep));
 }
 
 /** Returns undefined if the payload is part of a run of entries. Only tests about memory do that. */

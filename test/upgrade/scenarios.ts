@@ -59,8 +59,8 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     log.restart();
     log.run(drain("n1"));
     // More members than are kept from one entry.
-    const after = Array.from({ length: 1_010 }, (_, place) => ({
-      id: `m${place}`,
+    const after = Array.from({ length: 1_010 }, (_, index) => ({
+      id: `m${index}`,
       name: "m",
       address: "10.0.0.1:7201",
       role: "learner" as const,

@@ -76,8 +76,8 @@ export function atLevel(log: readonly GoldenLine[], level: number): readonly Gol
     ? []
     : log
         .slice(first)
-        .map((line, place) =>
-          place === 0 && "text" in line ? { ...line, text: line.text.replace(init, `$1,"level":${level}}`) } : line,
+        .map((line, index) =>
+          index === 0 && "text" in line ? { ...line, text: line.text.replace(init, `$1,"level":${level}}`) } : line,
         );
 }
 
@@ -86,9 +86,9 @@ export function atLevel(log: readonly GoldenLine[], level: number): readonly Gol
  * indexes of earlier ones.
  */
 export function raisedInMiddle(log: readonly Step[], level: number): readonly Step[] {
-  const middle = log.findIndex(({ step }, place) => step === "command" && place >= log.length / 2 && place > 2);
-  return log.map((line, place) =>
-    place === middle && line.step === "command" ? commandStep(line, { kind: "cluster-level", level }) : line,
+  const middle = log.findIndex(({ step }, index) => step === "command" && index >= log.length / 2 && index > 2);
+  return log.map((line, index) =>
+    index === middle && line.step === "command" ? commandStep(line, { kind: "cluster-level", level }) : line,
   );
 }
 

@@ -51,8 +51,8 @@ const scenarios: Readonly<Record<string, (log: LogWriter) => void>> = {
       { kind: "kv-batch", operations: [{ kind: "kv-delete", key: "/b" }] },
       token("t"),
     ];
-    for (const [place, command] of operations.entries())
-      log.send(request("c", place + 1, command, place < 7 ? {} : { request: place }));
+    for (const [index, command] of operations.entries())
+      log.send(request("c", index + 1, command, index < 7 ? {} : { request: index }));
     log.restart();
     for (const sequence of operations.keys()) {
       log.send(request("c", sequence + 1, put("two"), { opened: 1 }));
@@ -61,11 +61,11 @@ const scenarios: Readonly<Record<string, (log: LogWriter) => void>> = {
   },
   "the clocks of leaders are wrong": (log) => {
     const startMs = log.timeMs;
-    for (const [place, aheadMs] of [0, 864_000_000, 0, 500, -9_000, -864_000_000, 30_000, 0].entries()) {
-      log.timeMs = startMs + place * 20_000 + aheadMs;
-      log.run(token(`t${place}`), useOf(`t${place}`), token(`late${place}`));
-      log.push(({ index }) => ({ step: "leader", index, timeMs: 0, term: place + 1, leader: "n1" }));
-      for (let former = 0; former < place; former += 1) log.run(useOf(`late${former}`));
+    for (const [position, aheadMs] of [0, 864_000_000, 0, 500, -9_000, -864_000_000, 30_000, 0].entries()) {
+      log.timeMs = startMs + position * 20_000 + aheadMs;
+      log.run(token(`t${position}`), useOf(`t${position}`), token(`late${position}`));
+      log.push(({ index }) => ({ step: "leader", index, timeMs: 0, term: position + 1, leader: "n1" }));
+      for (let former = 0; former < position; former += 1) log.run(useOf(`late${former}`));
       log.restart();
     }
   },
@@ -112,6 +112,6 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
   const second = logsAt(2);
   writeLines(
     thirdLevelLog,
-    logsAt(3).map((log, place) => play(second[place] ?? [], log)),
+    logsAt(3).map((log, index) => play(second[index] ?? [], log)),
   );
 }

@@ -3,7 +3,7 @@
 import type { UnreachedBlock } from "./block-coverage.ts";
 
 /** `FILE`, `FILE FUNCTION`, or `FILE FUNCTION: TEXT` with the beginning of the part. */
-const places: Readonly<Record<string, readonly string[]>> = {
+const locations: Readonly<Record<string, readonly string[]>> = {
   "It reads the state for commands, executors and the leader. `apply` does not call it.": [
     "apply.js validateCommand",
     "carry.js arrivalsAt",
@@ -108,8 +108,8 @@ const places: Readonly<Record<string, readonly string[]>> = {
 
 /** Returns why no log can reach this part, or undefined. */
 export function whyUnreachable({ file, functionName, text }: UnreachedBlock): string | undefined {
-  const place = `${file} ${functionName}: ${text.replaceAll(/\s+/g, " ")}`;
+  const location = `${file} ${functionName}: ${text.replaceAll(/\s+/g, " ")}`;
   const isThis = (known: string): boolean =>
-    known.includes(": ") ? place.startsWith(known) : [file, `${file} ${functionName}`].includes(known);
-  return Object.entries(places).find(([, known]) => known.some(isThis))?.[0];
+    known.includes(": ") ? location.startsWith(known) : [file, `${file} ${functionName}`].includes(known);
+  return Object.entries(locations).find(([, known]) => known.some(isThis))?.[0];
 }

@@ -70,7 +70,7 @@ export function killAllIn(directory: string): void {
     const pids = readdirSync("/proc")
       .map(Number)
       .filter(
-        (pid) => pid > 0 && pid !== process.pid && `${placeOf(pid)}/`.startsWith(`${directory}/`) && isAlive(pid),
+        (pid) => pid > 0 && pid !== process.pid && `${directoryOf(pid)}/`.startsWith(`${directory}/`) && isAlive(pid),
       );
     if (pids.length === 0) return;
     for (const pid of pids) kill(pid);
@@ -79,7 +79,7 @@ export function killAllIn(directory: string): void {
 }
 
 /** Returns the working directory of a process. `qemu-nbd` leaves it; its last argument is the file that it serves. */
-function placeOf(pid: number): string {
+function directoryOf(pid: number): string {
   try {
     const directory = readlinkSync(`/proc/${pid}/cwd`);
     const words = directory === "/" ? readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0") : [];

@@ -25,8 +25,8 @@ export async function refuseUnexpandedPaths(command: Command.Class, argv: readon
   for (const [name, flag] of defined)
     if (flag.type === "option" && pathValue.test(String(flag.helpValue))) refuse(`--${name}`, parsed.flags[name]);
   const names = Object.keys(command.args ?? {});
-  for (const [place, word] of parsed.argv.entries())
-    if (pathArgument.test(names[place] ?? names.at(-1) ?? "")) refuse("an argument", word);
+  for (const [index, word] of parsed.argv.entries())
+    if (pathArgument.test(names[index] ?? names.at(-1) ?? "")) refuse("an argument", word);
 }
 
 function refuse(what: string, values: unknown): void {

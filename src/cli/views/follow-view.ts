@@ -106,13 +106,13 @@ async function writeMessages<Message extends Pick<EventsResponse, "index" | "pos
       else for (const line of view.lines(message)) await writeLine(line);
     }
     if (last !== null) {
-      const place = last.position ? `position ${last.position}` : `index ${last.index}`;
-      notify(`${view.whole?.() ?? "everything"} up to ${place} is shown`);
+      const position = last.position ? `position ${last.position}` : `index ${last.index}`;
+      notify(`${view.whole?.() ?? "everything"} up to ${position} is shown`);
     }
   } catch (error) {
     if (!(error instanceof UserError) || last === null || error.code === "COMPACTED") throw error;
-    const place = last.position ? `--position ${last.position}` : `--since ${last.index}`;
-    const next = `Continue at any member with ${place} --epoch ${last.epoch}.`;
+    const position = last.position ? `--position ${last.position}` : `--since ${last.index}`;
+    const next = `Continue at any member with ${position} --epoch ${last.epoch}.`;
     throw new UserError(error.code, error.message, { ...error.place, next });
   }
 }

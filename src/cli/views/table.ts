@@ -23,17 +23,17 @@ interface Shown {
 export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], paint: Paint): string {
   const headings = columns.map(({ heading }): Shown => ({ text: heading, tone: "heading" }));
   const cells = rows.map((row) => columns.map(({ cell }) => show(cell(row))));
-  const longest = columns.map((_, place) =>
-    [headings, ...cells].reduce((most, line) => Math.max(most, width(line[place]?.text ?? "")), 0),
+  const longest = columns.map((_, index) =>
+    [headings, ...cells].reduce((most, line) => Math.max(most, width(line[index]?.text ?? "")), 0),
   );
   const widths = fitted(columns, longest, paint.columns ?? Infinity);
   const lines = [headings, ...cells].map((line) =>
     line
-      .map(({ text: whole, tone }, place) => {
-        const text = width(whole) > (widths[place] ?? 0) ? shortened(whole, widths[place] ?? 0) : whole;
-        const padding = " ".repeat((widths[place] ?? 0) - width(text));
+      .map(({ text: whole, tone }, index) => {
+        const text = width(whole) > (widths[index] ?? 0) ? shortened(whole, widths[index] ?? 0) : whole;
+        const padding = " ".repeat((widths[index] ?? 0) - width(text));
         const painted = tone === null ? text : paint(tone, text);
-        return columns[place]?.right === true ? padding + painted : painted + padding;
+        return columns[index]?.right === true ? padding + painted : painted + padding;
       })
       .join("  ")
       .trimEnd(),
@@ -53,8 +53,8 @@ function fitted<Row>(columns: readonly Column<Row>[], longest: readonly number[]
   let excess = widths.reduce((sum, one) => sum + one + 2, -2) - room;
   for (; excess > 0; excess -= 1) {
     const widest = widths.reduce(
-      (best, one, place) =>
-        columns[place]?.right !== true && columns[place]?.isWhole !== true && one > (widths[best] ?? 0) ? place : best,
+      (best, one, index) =>
+        columns[index]?.right !== true && columns[index]?.isWhole !== true && one > (widths[best] ?? 0) ? index : best,
       -1,
     );
     if ((widths[widest] ?? 0) <= leastWidth) break;

@@ -116,12 +116,12 @@ export function checkGoals(
  */
 export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: number, target = 0): PeerState {
   const { name, address, status, failure } = node;
-  const place = { name: name || node.id, address, group: group.group };
-  if (status === null) return { ...place, state: "failed", appliedIndex: null, lastError: failure };
+  const identity = { name: name || node.id, address, group: group.group };
+  if (status === null) return { ...identity, state: "failed", appliedIndex: null, lastError: failure };
   const own = status.groups.find((other) => other.group === group.group);
   if (own === undefined)
-    return { ...place, state: "forming", appliedIndex: null, lastError: "it is not in the group yet" };
-  const known = { ...place, appliedIndex: own.appliedIndex };
+    return { ...identity, state: "forming", appliedIndex: null, lastError: "it is not in the group yet" };
+  const known = { ...identity, appliedIndex: own.appliedIndex };
   const isSpare = node.memberRole === "learner" && hasEnoughVoters(group, wantedVoters);
   if (node.memberRole !== "voter" && node.memberRole !== "standby" && !isSpare)
     return { ...known, state: "forming", lastError: `it is a ${node.memberRole}` };

@@ -63,12 +63,12 @@ async function transferLeadership(daemon: DaemonSession): Promise<void> {
   const { groups } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
   const led = groups.filter(({ role, members }) => role === "leader" && members.length > 1);
   const transfers = led.map(async (own) => {
-    const place = isShard(own) ? { group: own.group } : {};
-    const request = { node: "", ...place };
+    const scope = isShard(own) ? { group: own.group } : {};
+    const request = { node: "", ...scope };
     const { leaderId } = await daemon.once((asked, options) => asked.cluster.transferLeadership(request, options));
     if (leaderId === "")
       throw new UserError("NO_LEADER", "leadership was given up, but no new leader is known yet; the node still runs", {
-        ...place,
+        ...scope,
         next: "See `blixard cluster health`, then try again.",
       });
   });

@@ -110,15 +110,15 @@ function peerOf(
   voterIds: readonly string[],
   target: number,
 ): PeerState {
-  const place = { name: name || id, address, group: shard.group, appliedIndex: own?.appliedIndex ?? null };
-  const forming = (lastError: string): PeerState => ({ ...place, state: "forming", lastError });
-  if (status === null) return { ...place, state: "failed", lastError: failure };
+  const identity = { name: name || id, address, group: shard.group, appliedIndex: own?.appliedIndex ?? null };
+  const forming = (lastError: string): PeerState => ({ ...identity, state: "forming", lastError });
+  if (status === null) return { ...identity, state: "failed", lastError: failure };
   if (shard.leavingIds.includes(id)) return forming("it is being replaced");
   if (own?.members.some((member) => member.id === id) !== true) return forming("it is not in the group yet");
   if (shard.voterIds.includes(id) && !voterIds.includes(id)) return forming("it does not vote yet");
   if (votersIn(own).join() !== voterIds.join()) return forming("it knows other voters");
   if (own.appliedIndex < target) return forming(`it has applied ${own.appliedIndex} of ${target}`);
-  return { ...place, state: "formed", lastError: null };
+  return { ...identity, state: "formed", lastError: null };
 }
 
 /** Returns the state of the shard in one line. */

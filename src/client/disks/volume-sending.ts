@@ -25,7 +25,7 @@ export interface NewVm {
 }
 
 /** Sends a piece of the volume that contains data. */
-export type SendPiece = (place: number, sha256: Buffer, data: Buffer) => Promise<void>;
+export type SendPiece = (chunkIndex: number, sha256: Buffer, data: Buffer) => Promise<void>;
 
 /** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
 export function createVmWithVolume(
@@ -66,8 +66,10 @@ export async function withSentVolume<T>(
       continue;
     }
     let chunks = 0;
-    const send: SendPiece = async (place, sha256, data) => {
-      await daemon.read((worker, options) => worker.vm.writeDisk({ uuid, nodeId, place, sha256, data }, options));
+    const send: SendPiece = async (chunkIndex, sha256, data) => {
+      await daemon.read((worker, options) =>
+        worker.vm.writeDisk({ uuid, nodeId, place: chunkIndex, sha256, data }, options),
+      );
       chunks += 1;
     };
     if (!shared) await sendVolume(send);

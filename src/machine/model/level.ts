@@ -8,7 +8,7 @@
  */
 
 import type { EntryKind } from "../../base/entry.ts";
-import { type ErrorPlace, UserError } from "../../base/errors.ts";
+import { type ErrorDetails, UserError } from "../../base/errors.ts";
 import type { Command } from "./commands.ts";
 import { plainSettings } from "./vms/vm-settings.ts";
 
@@ -580,9 +580,9 @@ export const stopTimeoutLevel = 7;
 export const targetOptionLevel = 7;
 
 /** `what` says what the cluster can do from the level `needed` on. */
-export function levelTooLow(level: number, needed: number, what: string, place: ErrorPlace = {}): UserError {
+export function levelTooLow(level: number, needed: number, what: string, details: ErrorDetails = {}): UserError {
   return new UserError("WRONG_STATE", `the cluster is at level ${level}; from level ${needed} on, ${what}`, {
-    ...place,
+    ...details,
     next: "Upgrade all nodes; see `blixard cluster upgrade`.",
   });
 }

@@ -96,14 +96,14 @@ export function keepEvents(
 ): void {
   const level = levelOf(store);
   const { by = null, request = null, ...origin } = author;
-  for (const [place, { kind, what, subject, node, text, vmUuid, project }] of happened
+  for (const [position, { kind, what, subject, node, text, vmUuid, project }] of happened
     .slice(0, perEntryLimit)
     .entries()) {
-    const key = eventKey(index, place);
+    const key = eventKey(index, position);
     changes.push(
       store.events.set(key, {
         index,
-        place,
+        place: position,
         timeMs: dateMs,
         kind,
         what,
@@ -222,15 +222,15 @@ export const eventCodec: RowCodec<EventRecord> = {
       (string | null)?,
       EventDetails?,
     ];
-    const [index, place] = key.split(".").map(Number) as [number, number];
-    return { index, place, timeMs, kind, what, subject, node, text, by, request, ...details };
+    const [index, position] = key.split(".").map(Number) as [number, number];
+    return { index, place: position, timeMs, kind, what, subject, node, text, by, request, ...details };
   },
   hash: (into, seed, key, record) => hashRow(into, seed, key, eventText(record)),
 };
 
 /** Pads the numbers, so that keys have the same order as the numbers. */
-function eventKey(index: number, place: number): string {
-  return `${String(index).padStart(16, "0")}.${String(place).padStart(4, "0")}`;
+function eventKey(index: number, position: number): string {
+  return `${String(index).padStart(16, "0")}.${String(position).padStart(4, "0")}`;
 }
 
 function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRecord | null): readonly Happening[] {

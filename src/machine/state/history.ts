@@ -169,7 +169,7 @@ export class KeyHistory {
     assert(since >= this.floor, "what is not known cannot be read");
     const entries: EntryChanges[] = [];
     const end = this.#sources.length;
-    let at = this.#placeAfter(since);
+    let at = this.#positionAfter(since);
     let remainingBytes = bytes;
     for (let looked = 0; at < end && looked < limit && remainingBytes > 0; at += 1, looked += 1) {
       const changes = this.#changesAt(at, prefix);
@@ -202,28 +202,28 @@ export class KeyHistory {
     );
   }
 
-  #changesAt(place: number, prefix: string): readonly KeyChange[] {
-    const source = this.#sources.at(place);
+  #changesAt(position: number, prefix: string): readonly KeyChange[] {
+    const source = this.#sources.at(position);
     if (typeof source === "object") return changesIn(source.writes, prefix);
-    const key = this.#keys.at(place);
+    const key = this.#keys.at(position);
     if (!key.startsWith(prefix)) return [];
-    const index = this.#indexes.at(place);
-    const version = this.#versions.at(place);
-    const end = this.#ends.at(place);
+    const index = this.#indexes.at(position);
+    const version = this.#versions.at(position);
+    const end = this.#ends.at(position);
     const record = recordOf(
       key,
       version,
-      this.#createdIndexes.at(place),
+      this.#createdIndexes.at(position),
       index,
       end === 0 ? source : this.#runs.at(index),
-      this.#starts.at(place),
+      this.#starts.at(position),
       end,
     );
     return [{ key, record, version }];
   }
 
   /** Returns the position of the first entry after `since`. */
-  #placeAfter(since: number): number {
+  #positionAfter(since: number): number {
     let low = 0;
     let high = this.#sources.length;
     while (low < high) {

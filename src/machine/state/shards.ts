@@ -52,7 +52,7 @@ export interface BatchPart {
   readonly shard: number;
   readonly group: string | null;
   readonly operations: KvOperation[];
-  readonly places: number[];
+  readonly indexes: number[];
 }
 
 /** Divides a batch by the shards that have its keys now. */
@@ -61,9 +61,9 @@ export function partsOf(meta: MachineState, operations: readonly KvOperation[]):
   const parts = new Map<number, BatchPart>();
   for (const [index, operation] of operations.entries()) {
     const shard = shardOf(operation.key, layout);
-    const part = parts.get(shard) ?? { shard, group: openGroupOf(meta, shard), operations: [], places: [] };
+    const part = parts.get(shard) ?? { shard, group: openGroupOf(meta, shard), operations: [], indexes: [] };
     part.operations.push(operation);
-    part.places.push(index);
+    part.indexes.push(index);
     parts.set(shard, part);
   }
   return [...parts.values()];

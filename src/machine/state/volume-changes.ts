@@ -9,7 +9,7 @@ import { getVmByUuid, listCopies } from "./query.ts";
 import type { MachineState } from "./state.ts";
 
 /** See `TracedDisk`. */
-interface VolumePlaces {
+interface VolumeLocations {
   readonly home: NodeId;
   readonly state: Exclude<VolumeState, "shared"> | "unknown" | "none";
   readonly target: NodeId;
@@ -34,8 +34,8 @@ export interface VolumeChange {
   readonly op: Command["kind"];
   readonly node: NodeId;
   readonly since: number;
-  readonly before: VolumePlaces;
-  readonly after: VolumePlaces;
+  readonly before: VolumeLocations;
+  readonly after: VolumeLocations;
 }
 
 /** Call this function before the writes are carried out, and the returned callback afterwards. */
@@ -48,10 +48,10 @@ export function watchVolumes(
   const isReplacement = command.kind === "volume-replace" && writes.length > 0;
   const changed = isReplacement ? [command.uuid] : writes.flatMap((it) => volumesOf(state, it));
   const uuids = levelOf(state) < volumeTraceLevel ? [] : [...new Set(changed)];
-  const former = uuids.map((uuid) => ({ uuid, ...causeOf(state, command), before: placesOf(state, uuid) }));
+  const former = uuids.map((uuid) => ({ uuid, ...causeOf(state, command), before: locationsOf(state, uuid) }));
   return () =>
     former
-      .map((change) => ({ ...change, after: placesOf(state, change.uuid) }))
+      .map((change) => ({ ...change, after: locationsOf(state, change.uuid) }))
       .filter(({ before, after }) => isReplacement || JSON.stringify(before) !== JSON.stringify(after));
 }
 
@@ -72,7 +72,7 @@ function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op"
   return { op, node, since: command.kind === "volume-in-sync" ? command.since : 0 };
 }
 
-function placesOf(state: MachineState, uuid: string): VolumePlaces {
+function locationsOf(state: MachineState, uuid: string): VolumeLocations {
   const found = getVmByUuid(state, uuid);
   const disk = found !== undefined && hasVolume(found.spec) ? (found.disk ?? "unknown") : "none";
   // A volume in Ceph is on no worker. `spec/SharedVolumes.tla` follows it.
@@ -92,6 +92,6 @@ function placesOf(state: MachineState, uuid: string): VolumePlaces {
   };
 }
 
-function stateOf({ isForgotten, isOnly, state }: CopyRecord): VolumePlaces["copies"][number]["state"] {
+function stateOf({ isForgotten, isOnly, state }: CopyRecord): VolumeLocations["copies"][number]["state"] {
   return isForgotten === true ? "forgotten" : isOnly === true ? "only" : (state ?? "kept");
 }

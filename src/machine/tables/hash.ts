@@ -85,9 +85,9 @@ function putDecimal(at: number, number: number): number {
   if (number > 0x7fffffff) return putText(at, String(number));
   let end = at + 1;
   for (let rest = number; rest >= 10; rest = (rest / 10) | 0) end += 1;
-  for (let rest = number, place = end - 1; place >= at; place -= 1) {
+  for (let rest = number, offset = end - 1; offset >= at; offset -= 1) {
     const next = (rest / 10) | 0;
-    words[place] = 48 + rest - next * 10;
+    words[offset] = 48 + rest - next * 10;
     rest = next;
   }
   return end;

@@ -69,18 +69,18 @@ const notPlain = beyondAscii.map((is, byte) => (is === 1 || byte === 0x5c || byt
  * format differs.
  */
 function absorbFields(into: Lanes, bytes: Uint8Array, at: number): number {
-  let place = at;
+  let offset = at;
   for (let field = 0; field < 3; field += 1) {
     let number = 0;
-    for (let digit = (bytes[place] as number) - 48; digit >= 0 && digit <= 9; digit = (bytes[place] as number) - 48) {
+    for (let digit = (bytes[offset] as number) - 48; digit >= 0 && digit <= 9; digit = (bytes[offset] as number) - 48) {
       number = number * 10 + digit;
-      place += 1;
+      offset += 1;
     }
-    if (number < 1 || bytes[place] !== 0x2c) return 0;
+    if (number < 1 || bytes[offset] !== 0x2c) return 0;
     absorbNumber(into, number);
-    place += 1;
+    offset += 1;
   }
-  return bytes[place] === 0x22 ? place : 0;
+  return bytes[offset] === 0x22 ? offset : 0;
 }
 
 /** A row that stores the fields of its record instead of the record, so that a put leaves no object behind. */

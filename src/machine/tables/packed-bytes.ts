@@ -5,14 +5,14 @@ const scratch = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** Writes an integer from 0 to 2^53 - 1 at `at`. Returns the position after it. */
 function putNumber(buffer: Buffer, at: number, value: number): number {
-  let place = at;
+  let offset = at;
   let rest = value;
   while (rest > 0x7f) {
-    buffer[place++] = (rest % 0x80) | 0x80;
+    buffer[offset++] = (rest % 0x80) | 0x80;
     rest = Math.floor(rest / 0x80);
   }
-  buffer[place++] = rest;
-  return place;
+  buffer[offset++] = rest;
+  return offset;
 }
 
 /**

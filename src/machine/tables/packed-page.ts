@@ -7,7 +7,7 @@ const perRow = 4;
 const numberBytes = 4;
 
 /** Position of a packed row in the buffer. The value begins one byte after the end of the key. */
-export interface PackedPlace {
+export interface PackedPosition {
   readonly keyAt: number;
   readonly keyEnd: number;
   readonly valueEnd: number;
@@ -23,14 +23,14 @@ export class PackedPage {
   readonly bytes: Buffer;
   readonly length: number;
   readonly first: string;
-  readonly #places: Uint32Array;
+  readonly #offsets: Uint32Array;
   /** 1 for each row that was removed from the page. */
   readonly #removed: Uint8Array;
 
-  constructor(bytes: Buffer, places: Uint32Array, removed: Uint8Array = new Uint8Array(places.length / perRow)) {
+  constructor(bytes: Buffer, offsets: Uint32Array, removed: Uint8Array = new Uint8Array(offsets.length / perRow)) {
     this.bytes = bytes;
     this.length = removed.length;
-    this.#places = places;
+    this.#offsets = offsets;
     this.#removed = removed;
     this.first = this.key(0);
   }
@@ -43,30 +43,30 @@ export class PackedPage {
     if (to - from === this.length) return this;
     return new PackedPage(
       this.bytes,
-      this.#places.subarray(from * perRow, to * perRow),
+      this.#offsets.subarray(from * perRow, to * perRow),
       this.#removed.subarray(from, to),
     );
   }
 
   /** Number of bytes from the first row to the end of the last, including rows that were removed. */
   get textBytes(): number {
-    return this.place(this.length - 1).valueEnd - this.place(0).keyAt;
+    return this.position(this.length - 1).valueEnd - this.position(0).keyAt;
   }
 
-  place(row: number): PackedPlace {
+  position(row: number): PackedPosition {
     const at = row * perRow;
-    const keyAt = (this.#places[at] as number) + (this.#places[at + 1] as number) + 1;
-    const keyEnd = keyAt + (this.#places[at + 2] as number);
-    return { keyAt, keyEnd, valueEnd: keyEnd + 1 + (this.#places[at + 3] as number) };
+    const keyAt = (this.#offsets[at] as number) + (this.#offsets[at + 1] as number) + 1;
+    const keyEnd = keyAt + (this.#offsets[at + 2] as number);
+    return { keyAt, keyEnd, valueEnd: keyEnd + 1 + (this.#offsets[at + 3] as number) };
   }
 
   key(row: number): string {
-    const { keyAt, keyEnd } = this.place(row);
+    const { keyAt, keyEnd } = this.position(row);
     return this.bytes.toString("latin1", keyAt, keyEnd);
   }
 
   text(row: number): string {
-    const { keyEnd, valueEnd } = this.place(row);
+    const { keyEnd, valueEnd } = this.position(row);
     return this.bytes.toString("latin1", keyEnd + 1, valueEnd);
   }
 
@@ -81,8 +81,8 @@ export class PackedPage {
   /** Compares `key` with the key of the row: negative if it comes before it, 0 if they are equal. */
   compare(key: string, row: number): number {
     const { bytes } = this;
-    const at = (this.#places[row * perRow] as number) + (this.#places[row * perRow + 1] as number) + 1;
-    const length = this.#places[row * perRow + 2] as number;
+    const at = (this.#offsets[row * perRow] as number) + (this.#offsets[row * perRow + 1] as number) + 1;
+    const length = this.#offsets[row * perRow + 2] as number;
     const common = Math.min(key.length, length);
     for (let index = 0; index < common; index += 1) {
       const difference = key.charCodeAt(index) - (bytes[at + index] as number);
@@ -110,8 +110,8 @@ export class PackedPage {
   }
 
   /** Returns the positions of the rows that were not removed. */
-  *left(): Generator<PackedPlace> {
-    for (let row = 0; row < this.length; row += 1) if (!this.isRemoved(row)) yield this.place(row);
+  *left(): Generator<PackedPosition> {
+    for (let row = 0; row < this.length; row += 1) if (!this.isRemoved(row)) yield this.position(row);
   }
 }
 
@@ -145,16 +145,16 @@ export function mergedPage(pages: readonly PackedPage[], added: readonly PackedL
  * garbage, and start a full garbage collection for each 64 MB.
  */
 class PageWriter {
-  readonly #places: Uint32Array;
+  readonly #offsets: Uint32Array;
   readonly #bytes: Buffer;
   #row = 0;
   #at = 0;
 
   constructor(rows: number, bytes: number) {
-    const placesBytes = rows * perRow * numberBytes;
-    const memory = new SharedArrayBuffer(placesBytes + bytes);
-    this.#places = new Uint32Array(memory, 0, rows * perRow);
-    this.#bytes = Buffer.from(memory, placesBytes, bytes);
+    const offsetsBytes = rows * perRow * numberBytes;
+    const memory = new SharedArrayBuffer(offsetsBytes + bytes);
+    this.#offsets = new Uint32Array(memory, 0, rows * perRow);
+    this.#bytes = Buffer.from(memory, offsetsBytes, bytes);
   }
 
   add({ key, line }: PackedLine): void {
@@ -163,7 +163,7 @@ class PageWriter {
   }
 
   copy(page: PackedPage, row: number): void {
-    const { keyAt, keyEnd, valueEnd } = page.place(row);
+    const { keyAt, keyEnd, valueEnd } = page.position(row);
     page.bytes.copy(this.#bytes, this.#at, keyAt - 1, valueEnd);
     this.#note(keyEnd - keyAt, valueEnd - keyEnd - 1);
   }
@@ -171,14 +171,14 @@ class PageWriter {
   /** Records the position of a row. The length of the table name is 0, because the page does not contain it. */
   #note(key: number, text: number): void {
     const at = this.#row * perRow;
-    this.#places[at] = this.#at;
-    this.#places[at + 2] = key;
-    this.#places[at + 3] = text;
+    this.#offsets[at] = this.#at;
+    this.#offsets[at + 2] = key;
+    this.#offsets[at + 3] = text;
     this.#row += 1;
     this.#at += key + text + 2;
   }
 
   page(): PackedPage {
-    return new PackedPage(this.#bytes, this.#places);
+    return new PackedPage(this.#bytes, this.#offsets);
   }
 }

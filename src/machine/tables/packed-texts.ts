@@ -5,17 +5,17 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { mergedPage, PackedPage, type PackedLine, type PackedPlace } from "./packed-page.ts";
+import { mergedPage, PackedPage, type PackedLine, type PackedPosition } from "./packed-page.ts";
 import type { RowText } from "./row-change.ts";
 import type { KeyRun } from "./sorted-keys.ts";
 
 /**
- * Packed rows, ordered by table and key. `places` has four numbers for each row: the position of its text (table, NUL,
+ * Packed rows, ordered by table and key. `offsets` has four numbers for each row: the position of its text (table, NUL,
  * key, NUL, value), and the lengths of these three parts.
  */
 export interface PackedRows {
   readonly bytes: Buffer;
-  readonly places: Uint32Array;
+  readonly offsets: Uint32Array;
   readonly length: number;
   /** True if each row comes after the previous one. */
   readonly isInOrder: boolean;
@@ -26,10 +26,10 @@ export interface PackedRows {
 const keysPerRun = 256;
 
 /** Returns the numbers of the first row of `table` and of the first row after the table. */
-export function rowsOfTable(table: string, { bytes, places, length }: PackedRows): readonly [number, number] {
+export function rowsOfTable(table: string, { bytes, offsets, length }: PackedRows): readonly [number, number] {
   const isOf = (row: number): boolean =>
-    places[row * 4 + 1] === table.length &&
-    bytes.toString("latin1", places[row * 4], (places[row * 4] as number) + table.length) === table;
+    offsets[row * 4 + 1] === table.length &&
+    bytes.toString("latin1", offsets[row * 4], (offsets[row * 4] as number) + table.length) === table;
   let from = 0;
   while (from < length && !isOf(from)) from += 1;
   let to = length;
@@ -57,12 +57,12 @@ export class PackedTexts {
    * Adds the rows `from` to `to`, which must come after all rows that are present. Calls `each` with the position of
    * each row.
    */
-  add(rows: PackedRows, from: number, to: number, each: (bytes: Buffer, place: PackedPlace) => void): void {
-    const page = new PackedPage(rows.bytes, rows.places.subarray(from * 4, to * 4));
+  add(rows: PackedRows, from: number, to: number, each: (bytes: Buffer, position: PackedPosition) => void): void {
+    const page = new PackedPage(rows.bytes, rows.offsets.subarray(from * 4, to * 4));
     const last = this.#pages.at(-1);
     const isBehind = last === undefined || page.compare(last.key(last.length - 1), 0) < 0;
     assert(isBehind && rows.isInOrder, "packed rows come in the order of their keys, each once");
-    for (let row = 0; row < page.length; row += 1) each(page.bytes, page.place(row));
+    for (let row = 0; row < page.length; row += 1) each(page.bytes, page.position(row));
     this.#pages.push(page);
     this.#size += page.length;
     this.#missed = null;

@@ -42,7 +42,7 @@ export class Ring<T> {
   #grow(): void {
     const capacity = this.#items.length;
     const grown = new Array<T>(capacity * 2).fill(this.#blank);
-    for (let place = 0; place < this.#length; place += 1) grown[place] = this.at(place);
+    for (let index = 0; index < this.#length; index += 1) grown[index] = this.at(index);
     this.#items = grown;
     this.#first = 0;
   }

@@ -55,9 +55,9 @@ export class SortedKeys {
     const at = this.#runOf(key);
     const run = this.#run(at);
     if (run === undefined) return;
-    const place = firstNotBelow(run, key);
-    if (run[place] !== key) return;
-    run.splice(place, 1);
+    const index = firstNotBelow(run, key);
+    if (run[index] !== key) return;
+    run.splice(index, 1);
     if (run.length === 0) this.#runs.splice(at, 1);
   }
 
@@ -77,8 +77,8 @@ export class SortedKeys {
     for (let at = Math.max(0, this.#runOf(key)); at < this.#runs.length; at += 1) {
       const run = this.#runs[at] as string[];
       const keys = this.#all.get(run)?.() ?? run;
-      const place = firstNotBelow(keys, key);
-      const next = keys[place] === key ? place + 1 : place;
+      const index = firstNotBelow(keys, key);
+      const next = keys[index] === key ? index + 1 : index;
       if (next < keys.length) return keys.slice(next);
     }
     return [];

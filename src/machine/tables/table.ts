@@ -2,7 +2,7 @@
 
 import { assert, present } from "../../base/assert.ts";
 import { addLanes, subtractLanes, tableSeed, type Lanes } from "./hash.ts";
-import type { PackedLine, PackedPlace } from "./packed-page.ts";
+import type { PackedLine, PackedPosition } from "./packed-page.ts";
 import { PackedTexts, type PackedRows } from "./packed-texts.ts";
 import { StoredRow, type RowChange, type RowText } from "./row-change.ts";
 import { inOrder, type KeyRun } from "./sorted-keys.ts";
@@ -15,11 +15,11 @@ export interface RowCodec<R> {
   /** Calculates the hash of the row, from its record or its text, whichever is cheaper. */
   hash(into: Lanes, seed: Lanes, key: string, record: R): void;
   /** Calculates the hash of a packed row. Returns false if the record must be decoded first. */
-  hashPacked?(into: Lanes, seed: Lanes, bytes: Buffer, place: PackedPlace): boolean;
+  hashPacked?(into: Lanes, seed: Lanes, bytes: Buffer, position: PackedPosition): boolean;
   /** Returns what the row adds to `bytes` of its table. */
   bytesOf?(record: R): number;
   /** Returns the same for a row for which `hashPacked` is true. */
-  bytesOfPacked?(bytes: Buffer, place: PackedPlace): number;
+  bytesOfPacked?(bytes: Buffer, position: PackedPosition): number;
 }
 
 /** The read access to a table. */
@@ -205,12 +205,12 @@ export class Table<R> implements ReadableTable<R> {
   loadPacked(rows: PackedRows, from: number, to: number): void {
     this.#packed ??= new PackedTexts();
     const hash = { low: 0, high: 0 };
-    this.#packed.add(rows, from, to, (bytes, place) => {
-      if (this.#codec.hashPacked?.(hash, this.#seed, bytes, place) === true)
-        this.bytes += this.#codec.bytesOfPacked?.(bytes, place) ?? 0;
+    this.#packed.add(rows, from, to, (bytes, position) => {
+      if (this.#codec.hashPacked?.(hash, this.#seed, bytes, position) === true)
+        this.bytes += this.#codec.bytesOfPacked?.(bytes, position) ?? 0;
       else {
-        const key = bytes.toString("latin1", place.keyAt, place.keyEnd);
-        const record = this.#codec.decode(key, bytes.toString("latin1", place.keyEnd + 1, place.valueEnd));
+        const key = bytes.toString("latin1", position.keyAt, position.keyEnd);
+        const record = this.#codec.decode(key, bytes.toString("latin1", position.keyEnd + 1, position.valueEnd));
         this.#codec.hash(hash, this.#seed, key, record);
         this.bytes += this.#codec.bytesOf?.(record) ?? 0;
       }

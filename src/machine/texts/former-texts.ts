@@ -126,14 +126,14 @@ const title = `(?:VM|service|task) ${short}`;
 const full = `(?:service/|task/)?${short}`;
 
 /** Where releases up to 0.4.0 name another workload. They also fit a text whose end was cut off. */
-const formerPlaces = [
+const formerPatterns = [
   `(?<=\\b(?:publishes|keeps) (?:tcp|udp) \\S+ for )${title}`,
   `${title}(?= has (?:it on the bridge|it in network|this one))`,
   `(?<=\\bpreempted by )${full}`,
   `(?<=\\b(?:waits until|room when) (?:${full}, )*)${full}(?=(?:, ${full})* made way)`,
 ];
 
-const workloads = new RegExp(`\\b(?!${anotherVm})(?:(${formerPlaces.join("|")})|${title})`, "g");
+const workloads = new RegExp(`\\b(?!${anotherVm})(?:(${formerPatterns.join("|")})|${title})`, "g");
 
 /**
  * Masks the workload names that `hides` selects. `isCertain` means that a known wording names another workload at this

@@ -31,7 +31,7 @@ import { projectWordings } from "./project-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
 import { cephWordings } from "./ceph-wording.ts";
 import { answerWordings } from "./answer-wording.ts";
-import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
+import { type ErrorCode, type ErrorDetails, UserError } from "../../base/errors.ts";
 import { validationWordings } from "./validation-wording.ts";
 import { standardWordings } from "./standard-wording.ts";
 
@@ -146,8 +146,8 @@ export function isKnown(said: Phrase): boolean {
 export const valueCount = (name: WordingName): number => wordings[name].length;
 
 /** Returns an error that has the text of a phrase, and the phrase beside it. */
-export function phrasedError(code: ErrorCode, said: Phrase, place: ErrorPlace = {}): UserError {
-  return new UserError(code, textOf(said), place, said);
+export function phrasedError(code: ErrorCode, said: Phrase, details: ErrorDetails = {}): UserError {
+  return new UserError(code, textOf(said), details, said);
 }
 
 /** Returns whether a phrase names a second workload, at any depth. */

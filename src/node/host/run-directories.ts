@@ -62,7 +62,7 @@ async function removeRemains(parent: string, pool: string | null): Promise<void>
   await undoReplacements(parent, pool);
 }
 
-interface VolumePlaces {
+interface VolumeLocator {
   readonly pools: MachinePools;
   /** Returns the pool of this machine in which the files of a VM belong. */
   readonly poolOf: (uuid: string) => Name;
@@ -71,7 +71,10 @@ interface VolumePlaces {
 }
 
 /** Without `storage`, no pool is checked, and none gets new files. */
-export function openRunDirectories({ dataDir }: Pick<DaemonConfig, "dataDir">, storage?: VolumePlaces): RunDirectories {
+export function openRunDirectories(
+  { dataDir }: Pick<DaemonConfig, "dataDir">,
+  storage?: VolumeLocator,
+): RunDirectories {
   const parent = join(dataDir, "vms");
   return {
     dataDir,

@@ -87,14 +87,14 @@ function fromFormerEpoch({ name, epoch }: JoiningNode, seed: Seed): UserError {
 }
 
 function isFormer({ nodeId, name, epoch, dataDir }: JoiningNode, seed: Seed): UserError {
-  const place = {
+  const details = {
     node: nodeId,
     next: `Repeat the command with --keep-disks. The machine then joins as a new node, with the disks in ${dataDir}.`,
   };
   if ((seed.epoch || 1) === epoch)
-    return new UserError("REMOVED", `this machine was node ${name}, which the cluster has removed`, place);
+    return new UserError("REMOVED", `this machine was node ${name}, which the cluster has removed`, details);
   const message = `this machine is node ${name} of epoch ${epoch}, but the cluster was recovered, and is in epoch ${seed.epoch}`;
-  return new UserError("WRONG_EPOCH", message, place);
+  return new UserError("WRONG_EPOCH", message, details);
 }
 
 export function seedIsSilent(seeds: readonly string[]): UserError {

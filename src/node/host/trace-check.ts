@@ -73,7 +73,7 @@ export class TraceCheck {
   /** The error that the process has printed as its verdict. */
   #error = "";
   /** The arguments that `start` adds to the command. */
-  #place: readonly string[] = [];
+  #startArguments: readonly string[] = [];
   #status = starting;
   #reportedMs = 0;
 
@@ -93,7 +93,7 @@ export class TraceCheck {
 
   /** Starts the check of the cluster of the daemon at `address`. It continues at its checkpoints in `directory`. */
   start(address: string, directory: string): void {
-    this.#place = ["--addr", address, "--checkpoint", directory];
+    this.#startArguments = ["--addr", address, "--checkpoint", directory];
     this.#begin();
   }
 
@@ -110,7 +110,9 @@ export class TraceCheck {
 
   #begin(): void {
     if (this.#isStopped) return;
-    const child = (this.#child = new ChildProgram([...this.#command, ...this.#place], { hasLowPriority: true }));
+    const child = (this.#child = new ChildProgram([...this.#command, ...this.#startArguments], {
+      hasLowPriority: true,
+    }));
     this.#error = "";
     let said = "";
     child.stderr.setEncoding("utf8").on("data", (text: string) => (said = (said + text).slice(-1_000)));

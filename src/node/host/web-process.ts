@@ -14,7 +14,7 @@ export interface WebAccount {
 }
 
 /** The first line on stdin: settings that cannot change while the process runs. */
-export interface WebPlace {
+export interface WebStartOptions {
   readonly host: string;
   readonly port: number;
   /** Null: the process keeps the user of the daemon. */
@@ -62,7 +62,7 @@ export class WebProcess {
   readonly #child: ChildProgram;
   #orders = "";
 
-  constructor(command: readonly string[], place: WebPlace, log: Log) {
+  constructor(command: readonly string[], startOptions: WebStartOptions, log: Log) {
     const child = (this.#child = new ChildProgram(command, { cwd: "/", env: webEnvironment() }));
     let printed = "";
     let said = "";
@@ -81,7 +81,7 @@ export class WebProcess {
       if (this.report === null || "port" in this.report) this.report = { problem: `its process ${how}` };
       this.hasEnded = true;
     });
-    child.send(place);
+    child.send(startOptions);
   }
 
   /** Sends the orders if they have changed. */

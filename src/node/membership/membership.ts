@@ -300,7 +300,7 @@ export class Membership {
     if (!isMember(placed, joiner.id)) {
       await this.#useToken(joiner, token, caller, timeoutMs);
       await this.#dialBack(joiner);
-      requireUnusedPlace(placed, joiner);
+      requireUnusedAddress(placed, joiner);
       await addMember(requests, joiner, timeoutMs);
       await requests.linearize(timeoutMs);
     }
@@ -391,7 +391,7 @@ export class Membership {
   }
 }
 
-function requireUnusedPlace(configuration: Configuration, { name, address }: Member): void {
+function requireUnusedAddress(configuration: Configuration, { name, address }: Member): void {
   const other = members(configuration).find((member) => member.address === address || member.name === name);
   if (other === undefined) return;
   const message =

@@ -322,7 +322,7 @@ export class Requests {
     const { leader } = this.#replica.raft;
     const address = leader === null ? null : this.#parts.addressOf(leader);
     const advice = code === "NO_CAPACITY" ? capacityAdvice(received(message, phrase)) : undefined;
-    const place = {
+    const details = {
       node: this.#parts.self,
       group: groupName(this.#group),
       ...(address === null ? {} : { leader: address }),
@@ -330,7 +330,7 @@ export class Requests {
       ...(code === "NO_QUORUM" ? { next: "The same request may be sent again: it is applied once." } : {}),
       ...(advice === undefined ? {} : { next: advice }),
     };
-    return new UserError(code, message, place, phrase);
+    return new UserError(code, message, details, phrase);
   }
 }
 

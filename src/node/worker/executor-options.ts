@@ -30,7 +30,7 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   readonly vmCount: VmCount;
   readonly pacer: TransferPacer;
   /** Where this worker receives replicas. */
-  readonly copyPlace: { readonly host: string; readonly ports: PortRange; readonly confines?: () => boolean };
+  readonly copyEndpoint: { readonly host: string; readonly ports: PortRange; readonly confines?: () => boolean };
   readonly scrubEveryMs: number;
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;

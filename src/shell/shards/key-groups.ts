@@ -198,12 +198,12 @@ export class KeyGroups {
 
   #failure(last: UserError, timeoutMs: number, isInDoubt: boolean): UserError {
     const { group = this.#meta.id } = last.place;
-    const place = { node: this.#meta.replica.raft.self, group };
+    const details = { node: this.#meta.replica.raft.self, group };
     const what = `${group} did not answer within ${(timeoutMs / 1000).toFixed(1)} s`;
     const health = `Is a majority of ${group} up? See \`blixard cluster health\`.`;
-    if (!isInDoubt) return new UserError("NO_LEADER", `${what}: ${last.message}`, { ...place, next: health });
+    if (!isInDoubt) return new UserError("NO_LEADER", `${what}: ${last.message}`, { ...details, next: health });
     return new UserError("NO_QUORUM", `${what}; whether the request will be applied is not known`, {
-      ...place,
+      ...details,
       next: `The same request may be sent again: it is applied once. ${health}`,
     });
   }

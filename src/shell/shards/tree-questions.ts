@@ -256,14 +256,14 @@ export function takesAll(shard: number, prefix: string, depth: number): boolean 
   return shard === 1 || (isInOneDirectory(prefix, depth) && shardOf(prefix, { count: shard, depth }) === shard);
 }
 
-const placeOf = ({ raft }: Replica) => ({ node: raft.self, group: groupName(raft.group) });
+const detailsOf = ({ raft }: Replica) => ({ node: raft.self, group: groupName(raft.group) });
 
 export function notYet(replica: Replica, since: number): UserError {
   return new UserError(
     "INVALID_ARGUMENT",
     `index ${since} does not exist yet: the last one is ${replica.appliedIndex}`,
     {
-      ...placeOf(replica),
+      ...detailsOf(replica),
       next: "Give the index of the last message that you have.",
     },
   );
@@ -271,7 +271,7 @@ export function notYet(replica: Replica, since: number): UserError {
 
 export function compacted(replica: Replica, what: string, after: number, floor: number, instead: string): UserError {
   return phrasedError("COMPACTED", phrase("compacted", what, after, floor), {
-    ...placeOf(replica),
+    ...detailsOf(replica),
     next: `Ask another member, or begin with --since ${floor} and miss the earlier ones. ${instead}`,
   });
 }

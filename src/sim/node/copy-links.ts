@@ -157,7 +157,7 @@ export class CopyLinks {
         if (link.isBroken) return waiting.failed("the link is broken");
         host.volumes.advance(uuid);
         if (world.planted?.links !== "not-synced") link.file.durable = link.file.records;
-        other.host.volumes.place(uuid, link.file);
+        other.host.volumes.install(uuid, link.file);
         other.host.volumes.bases.set(uuid, link.file);
         volume.marked = { file: link.file, after: link.file.durable };
         done(isWhole);
@@ -190,7 +190,7 @@ export class CopyLinks {
       other.host.links.endServer(uuid);
       const records = host.volumes.sync(uuid);
       step((_, volume) => {
-        other.host.volumes.place(uuid, { records, durable: records, sinceMs: null, origin: volume.origin });
+        other.host.volumes.install(uuid, { records, durable: records, sinceMs: null, origin: volume.origin });
         volume.equalSince = request.since;
         done(true);
       });

@@ -78,7 +78,7 @@ export class GuestVolumes {
   receive(uuid: string, records: number, origin?: string): void {
     const { planted } = this.#world;
     const come = planted?.disks === "reported-too-early" ? Math.floor(records / 2) : records;
-    this.place(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null, origin });
+    this.install(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null, origin });
   }
 
   /** Deletes a copy. Unless the VM was deleted, another host must have all that its guest has flushed. */
@@ -158,7 +158,7 @@ export class GuestVolumes {
   }
 
   /** Replaces the file of a replica after a resync. The new file inherits the stamp. */
-  place(uuid: string, file: GuestVolume): void {
+  install(uuid: string, file: GuestVolume): void {
     this.#volumes.set(uuid, file);
     this.bases.delete(uuid);
     const note = this.notes.get(uuid);

@@ -11,10 +11,10 @@ import { aroundStep, changingMessage, received } from "./planted-step.ts";
 /** Changes options of the node for one step. */
 function withOptions(raft: RaftState, changed: Partial<RaftOptions>): () => void {
   const { options } = raft;
-  const place = raft as { options: RaftOptions };
-  place.options = { ...options, ...changed };
+  const mutable = raft as { options: RaftOptions };
+  mutable.options = { ...options, ...changed };
   return () => {
-    place.options = options;
+    mutable.options = options;
     if (raft.electionDeadlineMs <= raft.nowMs) resetElectionTimer(raft);
   };
 }

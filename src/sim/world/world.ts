@@ -147,6 +147,6 @@ export function describeError(error: unknown): string {
 
 function firstFrame(error: Error): string {
   const frame = error.stack?.split("\n").find((line) => line.includes("src/") && !line.includes("assert.ts"));
-  const place = frame?.match(/src\/[^):]+:\d+/)?.[0];
-  return place === undefined ? "" : ` (${place})`;
+  const location = frame?.match(/src\/[^):]+:\d+/)?.[0];
+  return location === undefined ? "" : ` (${location})`;
 }

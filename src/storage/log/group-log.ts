@@ -6,11 +6,11 @@
 import { assert, present } from "../../base/assert.ts";
 import { packEntries, unpackEntries, type Entry } from "../../base/entry.ts";
 import type { GroupId } from "../../raft/message.ts";
-import type { LogPart, LogRecord, Place } from "./log-record.ts";
+import type { LogPart, LogRecord, LogPosition } from "./log-record.ts";
 import type { AppliedState, GroupWrite, HardState } from "../storage.ts";
 
 /** Where a record of the log begins. */
-export interface RecordPlace {
+export interface RecordPosition {
   readonly segment: number;
   readonly at: number;
 }
@@ -26,7 +26,7 @@ export interface ReadRecord {
  * Then it is joined with the run before it in the same segment: a single client causes a record for each entry, and a
  * hundred thousand runs would take 10 MB.
  */
-interface PlacedRun extends RecordPlace {
+interface PlacedRun extends RecordPosition {
   readonly first: number;
   last: number;
   /** Term of the last entry. */
@@ -46,19 +46,19 @@ export class GroupLog {
   readonly group: GroupId;
   hardState: HardState = { currentTerm: 0, votedFor: null };
   /** The entry before the first one that is kept. */
-  start: Place = { index: 0, term: 0 };
+  start: LogPosition = { index: 0, term: 0 };
   #runs: PlacedRun[] = [];
   #isNew = true;
-  readonly #read: (place: RecordPlace) => ReadRecord;
+  readonly #read: (position: RecordPosition) => ReadRecord;
 
   /** `read` returns a durable record. */
-  constructor(group: GroupId, read: (place: RecordPlace) => ReadRecord) {
+  constructor(group: GroupId, read: (position: RecordPosition) => ReadRecord) {
     this.group = group;
     this.#read = read;
   }
 
   /** The last entry. */
-  get end(): Place {
+  get end(): LogPosition {
     const last = this.#runs.at(-1);
     return last === undefined ? this.start : { index: last.last, term: last.term };
   }
@@ -68,8 +68,8 @@ export class GroupLog {
     return this.#runs[0]?.segment;
   }
 
-  /** Applies a part that the record at `place` contains. Throws `InvariantViolation` if it violates an invariant. */
-  apply(part: LogPart, place: RecordPlace): void {
+  /** Applies a part that the record at `position` contains. Throws `InvariantViolation` if it violates an invariant. */
+  apply(part: LogPart, position: RecordPosition): void {
     if (part.at !== undefined) this.#checkContinues(part.at);
     this.#isNew = false;
     if (part.base !== undefined) {
@@ -83,7 +83,7 @@ export class GroupLog {
         "appended entries follow the log's end without a gap",
       );
       const { first, last, term, packed } = part.run;
-      this.#runs.push({ first, last, term, packed, segment: place.segment, at: place.at, isCut: false });
+      this.#runs.push({ first, last, term, packed, segment: position.segment, at: position.at, isCut: false });
     }
     if (part.hardState !== undefined) this.hardState = part.hardState;
     if (part.trimTo !== undefined) this.trim(part.trimTo);
@@ -135,10 +135,10 @@ export class GroupLog {
     const { truncateFrom } = part;
     if (part.base !== undefined || truncateFrom === undefined || truncateFrom > this.end.index) return part;
     assert(truncateFrom > this.start.index, "what is behind the log's start is never truncated");
-    return { ...part, left: this.#placeAt(truncateFrom - 1) };
+    return { ...part, left: this.#positionAt(truncateFrom - 1) };
   }
 
-  #placeAt(index: number): Place {
+  #positionAt(index: number): LogPosition {
     const run = this.#runs.find(({ first, last }) => first <= index && index <= last);
     if (run === undefined) return this.start;
     return {
@@ -147,12 +147,12 @@ export class GroupLog {
     };
   }
 
-  #checkContinues(at: Place): void {
+  #checkContinues(at: LogPosition): void {
     if (this.#isNew) this.start = at;
     assert(this.end.index === at.index && this.end.term === at.term, "a segment goes on where the one before it ends");
   }
 
-  #truncate(from: number, left: Place | undefined): void {
+  #truncate(from: number, left: LogPosition | undefined): void {
     if (left !== undefined && left.index < this.start.index) {
       // The log is read without its oldest segments: the entries before the truncation have been trimmed since.
       this.start = left;

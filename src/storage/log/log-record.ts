@@ -20,7 +20,7 @@ export const headBytes = 28;
 const coveredFrom = 16;
 
 /** Position of an entry in the log. */
-export interface Place {
+export interface LogPosition {
   readonly index: number;
   readonly term: number;
 }
@@ -37,9 +37,9 @@ export interface Run {
 export interface LogPart {
   readonly group: GroupId;
   /** The log already ended here before this record, according to older segments, which may have been deleted. */
-  readonly at?: Place;
+  readonly at?: LogPosition;
   /** The log begins again after this entry. */
-  readonly base?: Place;
+  readonly base?: LogPosition;
   /**
    * With `base`: a transaction of the database follows, which stores the rows of a snapshot. If it is missing, the
    * whole record is invalid.
@@ -51,7 +51,7 @@ export interface LogPart {
    * With `truncateFrom`: the entry before it. If older segments were deleted, this may be all that is known about the
    * log.
    */
-  readonly left?: Place;
+  readonly left?: LogPosition;
   readonly run?: Run;
   readonly hardState?: HardState;
   /** Runs that end at this index or before are trimmed. */

@@ -16,7 +16,7 @@ import type { GroupId } from "../../raft/message.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { damaged } from "../disk/disk-error.ts";
 import { DurableMark } from "../disk/durable-mark.ts";
-import { GroupLog, type ReadRecord, type RecordPlace } from "./group-log.ts";
+import { GroupLog, type ReadRecord, type RecordPosition } from "./group-log.ts";
 import { findRecords, readRecord, segmentName, type PlacedRecord } from "./log-reader.ts";
 import type { LogPart, LogRecord } from "./log-record.ts";
 import { LogSegment } from "./log-segment.ts";
@@ -116,12 +116,12 @@ export class Log {
       await writeAgain(join(this.#directory, segmentName(segment)), at, stored);
   }
 
-  #apply({ identity, parts }: LogRecord, place: RecordPlace): void {
+  #apply({ identity, parts }: LogRecord, position: RecordPosition): void {
     if (identity !== undefined) this.identity = identity;
-    for (const part of parts) this.of(part.group).apply(part, place);
+    for (const part of parts) this.of(part.group).apply(part, position);
   }
 
-  readonly #recordAt = ({ segment, at }: RecordPlace): ReadRecord => {
+  readonly #recordAt = ({ segment, at }: RecordPosition): ReadRecord => {
     const record = readRecord(join(this.#directory, segmentName(segment)), at);
     if (record === undefined)
       throw damaged(dirname(this.#directory), `segment ${segment} of the log`, `the record at ${at} is gone`);

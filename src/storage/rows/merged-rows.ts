@@ -30,11 +30,11 @@ class Reading {
     return this.#isAtEnd ? null : this.#page;
   }
 
-  get place(): ReadingPlace {
+  get position(): ReadingPosition {
     return { before: this.#before, from: this.from };
   }
 
-  set place({ before, from }: ReadingPlace) {
+  set position({ before, from }: ReadingPosition) {
     this.#walk.position = before;
     this.#before = before;
     this.#page = null;
@@ -43,15 +43,15 @@ class Reading {
   }
 }
 
-interface ReadingPlace {
+interface ReadingPosition {
   readonly before: WalkPosition;
   readonly from: number;
 }
 
 /** A position between two merged pages. */
-export interface MergedPlace {
-  readonly stored: ReadingPlace;
-  readonly changed: ReadingPlace;
+export interface MergedPosition {
+  readonly stored: ReadingPosition;
+  readonly changed: ReadingPosition;
 }
 
 /** The rows of a page from `from` up to, but without, `to`. */
@@ -71,13 +71,13 @@ export class MergedRows {
     this.#changed = new Reading(changed);
   }
 
-  get place(): MergedPlace {
-    return { stored: this.#stored.place, changed: this.#changed.place };
+  get position(): MergedPosition {
+    return { stored: this.#stored.position, changed: this.#changed.position };
   }
 
-  set place({ stored, changed }: MergedPlace) {
-    this.#stored.place = stored;
-    this.#changed.place = changed;
+  set position({ stored, changed }: MergedPosition) {
+    this.#stored.position = stored;
+    this.#changed.position = changed;
   }
 
   /** Returns the next rows in key order, each once; null at the end. */

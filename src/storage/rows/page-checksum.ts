@@ -41,11 +41,11 @@ function afterZeros(register: number, power: number): number {
 }
 
 /**
- * True when every row matches its checksum. `places` and `bytes`: see `PackedRows`. `seed` is the CRC-32 of the prefix
+ * True when every row matches its checksum. `offsets` and `bytes`: see `PackedRows`. `seed` is the CRC-32 of the prefix
  * that all row checksums include. `whole` is the CRC-32 of all bytes, which end with the last row.
  */
 export function rowsMatchChecksums(
-  { bytes, places }: Pick<PackedRows, "bytes" | "places">,
+  { bytes, offsets }: Pick<PackedRows, "bytes" | "offsets">,
   sums: Uint32Array,
   seed: number,
   whole: number,
@@ -53,9 +53,9 @@ export function rowsMatchChecksums(
   let sum = 0;
   let at = 0;
   for (let row = 0; row < sums.length; row += 1) {
-    const begin = places[row * 4] as number;
+    const begin = offsets[row * 4] as number;
     const length =
-      (places[row * 4 + 1] as number) + (places[row * 4 + 2] as number) + (places[row * 4 + 3] as number) + 2;
+      (offsets[row * 4 + 1] as number) + (offsets[row * 4 + 2] as number) + (offsets[row * 4 + 3] as number) + 2;
     let register = ~sum;
     for (; at < begin; at += 1)
       register = (byByte[(register ^ (bytes[at] as number)) & 255] as number) ^ (register >>> 8);

@@ -24,13 +24,13 @@ export const goneMark = 2 ** 32;
 const newline = 0x0a;
 const blank = 0x20;
 const zero = 0x30;
-/** Numbers for each row in `places`. */
+/** Numbers for each row in `offsets`. */
 const perRow = 4;
 
 /**
  * Buffers for parsing, before the number of rows is known. So a page from another node cannot cause large allocations.
  */
-const foundPlaces = new Uint32Array(rowsPerPage * perRow);
+const foundOffsets = new Uint32Array(rowsPerPage * perRow);
 const foundSums = new Uint32Array(rowsPerPage);
 const foundGone = new Set<number>();
 const none: ReadonlySet<number> = new Set();
@@ -38,7 +38,7 @@ const none: ReadonlySet<number> = new Set();
 /** A page with a valid structure. Its content is valid if `firstBroken` returns undefined. */
 export class RowPage implements PackedRows {
   readonly bytes: Buffer;
-  readonly places: Uint32Array;
+  readonly offsets: Uint32Array;
   readonly #sums: Uint32Array;
   /** See `PackedRows`. */
   checksum: number | undefined;
@@ -53,7 +53,7 @@ export class RowPage implements PackedRows {
   private constructor(bytes: Buffer, count: number, verified?: number) {
     this.bytes = bytes;
     this.#verified = verified;
-    this.places = foundPlaces.slice(0, count * perRow);
+    this.offsets = foundOffsets.slice(0, count * perRow);
     this.#sums = foundSums.slice(0, count);
     this.#gone = foundGone.size === 0 ? none : new Set(foundGone);
   }
@@ -106,14 +106,14 @@ export class RowPage implements PackedRows {
 
   /** Returns the first row with a wrong checksum. */
   firstBroken(group: GroupId): Row | undefined {
-    const { bytes, places } = this;
+    const { bytes, offsets } = this;
     const sums = this.#sums;
     const groupSum = crc32(`${group}\0`);
     this.checksum ??= crc32(bytes);
     if (this.checksum === this.#verified) return undefined;
     if (rowsMatchChecksums(this, sums, groupSum, this.checksum)) return undefined;
     for (let at = 0; at < sums.length; at += 1) {
-      if (crc32(bytes.subarray(places[at * perRow], this.#endOf(at)), groupSum) !== sums[at])
+      if (crc32(bytes.subarray(offsets[at * perRow], this.#endOf(at)), groupSum) !== sums[at])
         return this.#row(at, "utf8");
     }
     return undefined;
@@ -146,25 +146,25 @@ export class RowPage implements PackedRows {
     const otherAt = other * perRow;
     const tables = compareBytes(
       this,
-      this.places[at] as number,
-      this.places[at + 1] as number,
+      this.offsets[at] as number,
+      this.offsets[at + 1] as number,
       page,
-      page.places[otherAt] as number,
-      page.places[otherAt + 1] as number,
+      page.offsets[otherAt] as number,
+      page.offsets[otherAt + 1] as number,
     );
     if (tables !== 0) return tables;
     return compareBytes(
       this,
       this.#keyAt(at),
-      this.places[at + 2] as number,
+      this.offsets[at + 2] as number,
       page,
       page.#keyAt(otherAt),
-      page.places[otherAt + 2] as number,
+      page.offsets[otherAt + 2] as number,
     );
   }
 
   #keyAt(at: number): number {
-    return (this.places[at] as number) + (this.places[at + 1] as number) + 1;
+    return (this.offsets[at] as number) + (this.offsets[at + 1] as number) + 1;
   }
 
   rows(from = 0, to = this.length): readonly Row[] {
@@ -177,7 +177,7 @@ export class RowPage implements PackedRows {
   }
 
   #row(row: number, encoding: "latin1" | "utf8"): Row {
-    const [at = 0, table = 0, key = 0] = this.places.subarray(row * perRow);
+    const [at = 0, table = 0, key = 0] = this.offsets.subarray(row * perRow);
     const text = (from: number, to: number): string => this.bytes.toString(encoding, from, to);
     const valueAt = at + table + key + 2;
     return {
@@ -192,10 +192,14 @@ export class RowPage implements PackedRows {
   }
 
   #endOf(row: number): number {
-    const { places } = this;
+    const { offsets } = this;
     const at = row * perRow;
     return (
-      (places[at] as number) + (places[at + 1] as number) + (places[at + 2] as number) + (places[at + 3] as number) + 2
+      (offsets[at] as number) +
+      (offsets[at + 1] as number) +
+      (offsets[at + 2] as number) +
+      (offsets[at + 3] as number) +
+      2
     );
   }
 }
@@ -231,8 +235,8 @@ export function receivedPage(group: GroupId, bytes: Buffer, checksum?: number): 
 }
 
 /**
- * Parses the rows into `foundPlaces`, `foundSums` and `foundGone`. Returns their number; 0 if the bytes are not a valid
- * page.
+ * Parses the rows into `foundOffsets`, `foundSums` and `foundGone`. Returns their number; 0 if the bytes are not a
+ * valid page.
  */
 function findRows(bytes: Buffer, mayBeGone: boolean): number {
   const highestSum = mayBeGone ? 2 * goneMark : goneMark;
@@ -249,7 +253,7 @@ function findRows(bytes: Buffer, mayBeGone: boolean): number {
       for (; byte >= zero && byte <= zero + 9; byte = bytes[at++] as number) number = number * 10 + byte - zero;
       if (at - 1 === begin || byte !== (part < perRow ? blank : newline)) return 0;
       if (part < perRow) {
-        foundPlaces[count * perRow + part] = number;
+        foundOffsets[count * perRow + part] = number;
         end += number;
       } else if (number >= highestSum) return 0;
       else {
@@ -257,7 +261,7 @@ function findRows(bytes: Buffer, mayBeGone: boolean): number {
         foundSums[count] = number;
       }
     }
-    foundPlaces[count * perRow] = at;
+    foundOffsets[count * perRow] = at;
     at += end;
   }
   return at === bytes.length ? count : 0;

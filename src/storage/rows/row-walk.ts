@@ -6,17 +6,17 @@ import { reportedElsewhere } from "../../system/expected-errors.ts";
 import { damaged } from "../disk/disk-error.ts";
 import type { RowPage } from "./row-page.ts";
 
-/** A source of pages with rows in key order. `Place` is the position of a page. */
-export interface PageSource<Place> {
+/** A source of pages with rows in key order. `PagePosition` is the position of a page. */
+export interface PageSource<PagePosition> {
   /** Name of the source in errors. */
   readonly name: string;
-  readonly start: Place;
-  /** Returns the bytes of the page at `place`; null at the end. */
-  read(place: Place): Promise<Buffer | null>;
-  /** Parses a page; undefined if the bytes are invalid. `place` is their position. */
-  pageOf(bytes: Buffer, place: Place): RowPage | undefined;
+  readonly start: PagePosition;
+  /** Returns the bytes of the page at `position`; null at the end. */
+  read(position: PagePosition): Promise<Buffer | null>;
+  /** Parses a page; undefined if the bytes are invalid. `position` is their position. */
+  pageOf(bytes: Buffer, position: PagePosition): RowPage | undefined;
   /** Returns the position after `page`. */
-  behind(place: Place, page: RowPage): Place;
+  behind(position: PagePosition, page: RowPage): PagePosition;
 }
 
 export interface RowTotals {
@@ -24,27 +24,27 @@ export interface RowTotals {
   readonly sum: number;
 }
 
-interface Position<Place> extends RowTotals {
-  readonly place: Place;
+interface Position<PagePosition> extends RowTotals {
+  readonly position: PagePosition;
 }
 
 /** Position of a walk. Only a walk over the same rows can use it. */
 export type WalkPosition = Position<unknown>;
 
-export class RowWalk<Place> {
-  readonly #source: PageSource<Place>;
+export class RowWalk<PagePosition> {
+  readonly #source: PageSource<PagePosition>;
   readonly #directory: string;
   readonly #group: GroupId;
   readonly #expected: RowTotals;
   #ahead: Promise<Buffer | null> | undefined;
-  #at: Position<Place>;
+  #at: Position<PagePosition>;
 
-  constructor(source: PageSource<Place>, directory: string, group: GroupId, expected: RowTotals) {
+  constructor(source: PageSource<PagePosition>, directory: string, group: GroupId, expected: RowTotals) {
     this.#source = source;
     this.#directory = directory;
     this.#group = group;
     this.#expected = expected;
-    this.#at = { place: source.start, count: 0, sum: 0 };
+    this.#at = { position: source.start, count: 0, sum: 0 };
   }
 
   /** What was read so far. */
@@ -54,7 +54,7 @@ export class RowWalk<Place> {
 
   set position(position: WalkPosition) {
     this.#ahead = undefined;
-    this.#at = position as Position<Place>;
+    this.#at = position as Position<PagePosition>;
   }
 
   /** Returns the next page; null at the end. */
@@ -62,16 +62,16 @@ export class RowWalk<Place> {
     const source = this.#source;
     const group = this.#group;
     const expected = this.#expected;
-    const { place, count, sum } = this.#at;
-    const bytes = await (this.#ahead ?? source.read(place));
+    const { position, count, sum } = this.#at;
+    const bytes = await (this.#ahead ?? source.read(position));
     this.#ahead = undefined;
     if (bytes === null) {
       if (count === expected.count && sum === expected.sum) return null;
       throw this.#damageError(`${count} rows of ${expected.count} are found`);
     }
-    const page = source.pageOf(bytes, place);
+    const page = source.pageOf(bytes, position);
     if (page === undefined) throw this.#damageError("some are no rows");
-    const behind = source.behind(place, page);
+    const behind = source.behind(position, page);
     // Read the next page while this one is verified. An error is thrown when that page is requested.
     this.#ahead = source.read(behind);
     this.#ahead.catch(reportedElsewhere);
@@ -83,7 +83,7 @@ export class RowWalk<Place> {
         "its checksum does not hold",
         group,
       );
-    this.#at = { place: behind, count: count + page.length, sum: page.addSums(sum) };
+    this.#at = { position: behind, count: count + page.length, sum: page.addSums(sum) };
     return page;
   }
 

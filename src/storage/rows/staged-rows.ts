@@ -30,15 +30,15 @@ export class StagedRows {
   async add(group: GroupId, rows: Iterable<Row>): Promise<void> {
     for (const page of rows instanceof RowPage ? [rows] : packPages(group, rows)) {
       this.#bytes += page.bytes.length;
-      if (this.#writer !== undefined) await this.#place(this.#writer, page);
+      if (this.#writer !== undefined) await this.#addPage(this.#writer, page);
       else this.#pages.push(page);
     }
     if (this.#writer !== undefined || this.#bytes <= this.#fileBytes) return;
     this.#writer = await this.#files.begin();
-    for (const page of this.#pages.splice(0)) await this.#place(this.#writer, page);
+    for (const page of this.#pages.splice(0)) await this.#addPage(this.#writer, page);
   }
 
-  async #place(writer: RowFileWriter, page: RowPage): Promise<void> {
+  async #addPage(writer: RowFileWriter, page: RowPage): Promise<void> {
     if (page.isInOrder && writer.isBehind(page)) await writer.add(page);
     else this.#pages.push(page);
   }

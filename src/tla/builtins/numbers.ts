@@ -26,7 +26,7 @@ const bitwise: readonly Builtin[] = [
   plain("^^", 2, (a: Value, b: Value) => Number(natural(a) ^ natural(b))),
   // A natural number has no fixed width, so only the bits up to its highest one are inverted.
   plain("Not", 1, (a: Value) => (a === 0 ? 0 : 2 ** natural(a).toString(2).length - 1 - integer(a))),
-  plain("shiftR", 2, (a: Value, places: Value) => Number(natural(a) >> natural(places))),
+  plain("shiftR", 2, (a: Value, bits: Value) => Number(natural(a) >> natural(bits))),
 ];
 
 function combinatorics(exact: Exact): readonly Builtin[] {

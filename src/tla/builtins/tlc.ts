@@ -40,9 +40,9 @@ function sorted(s: Sequence, before: (a: Value, b: Value) => Value): Sequence {
   // Insertion sort, because it only needs to know whether one element comes before another.
   for (let i = 1; i < items.length; i++) {
     const item = items[i]!;
-    let place = i;
-    for (; place > 0 && test(before(item, items[place - 1]!)); place--) items[place] = items[place - 1]!;
-    items[place] = item;
+    let index = i;
+    for (; index > 0 && test(before(item, items[index - 1]!)); index--) items[index] = items[index - 1]!;
+    items[index] = item;
   }
   return Sequence.of(items);
 }

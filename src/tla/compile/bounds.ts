@@ -1,5 +1,5 @@
 import { asSet, compileExpression, truth } from "./compile.ts";
-import { located, TlaError, type Place } from "../values/fault.ts";
+import { located, TlaError, type SourceLocation } from "../values/fault.ts";
 import { FiniteSet, Interval } from "../values/finite-set.ts";
 import type { Frame } from "./registers.ts";
 import type { Stretches } from "./stretches.ts";
@@ -12,7 +12,7 @@ import { printShort } from "../values/value-print.ts";
 /** A compiled bound: computes the set, and binds an element to the names. */
 export interface CompiledBound {
   /** The place of the set in the text. */
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly set: (frame: Frame) => SetValue;
   readonly bind: (frame: Frame, element: Value) => void;
 }
@@ -31,7 +31,7 @@ export function compileBounds(bounds: readonly Bound[], outside: Scope, inside: 
 
 /** Gives the names of `bound` slots in `inside`, and returns code that binds an element to them. */
 export function compilePattern(
-  bound: { readonly names: readonly string[]; readonly tuple: boolean; readonly set?: { readonly at: Place } },
+  bound: { readonly names: readonly string[]; readonly tuple: boolean; readonly set?: { readonly at: SourceLocation } },
   inside: Scope,
 ): CompiledBound["bind"] {
   const slots = bound.names.map((name) => inside.bind(name));
@@ -60,8 +60,8 @@ export function someInOneSet(
   bound: CompiledBound,
   body: (frame: Frame) => Value,
   wanted: boolean,
-  at: Place,
-  bodyAt: Place,
+  at: SourceLocation,
+  bodyAt: SourceLocation,
   stretches: Stretches,
 ): (frame: Frame) => boolean {
   const { set, bind } = bound;
@@ -96,7 +96,7 @@ export function someInOneSet(
 }
 
 /** Iterates over `set` in order. Errors get the place `at`. */
-export function inOrder(set: SetValue, at: Place): Iterable<Value> {
+export function inOrder(set: SetValue, at: SourceLocation): Iterable<Value> {
   try {
     return set.iterate();
   } catch (error) {

@@ -2,7 +2,7 @@ import type { Apply } from "./compile-apply.ts";
 import { faulty } from "./compile-language.ts";
 import { compileExpression } from "./compile.ts";
 import { compileCallable } from "./compile-operator.ts";
-import { located, TlaError, type Place } from "../values/fault.ts";
+import { located, TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Code, Frame } from "./registers.ts";
 import type { Builtin, Scope } from "./scope.ts";
 import type { Value } from "../values/value-kinds.ts";
@@ -64,7 +64,7 @@ function compileNumeric(
   first: Code,
   second: Code,
   apply: (...args: unknown[]) => Value,
-  at: Place,
+  at: SourceLocation,
 ): Code {
   return (frame) => {
     const left = first(frame);

@@ -61,19 +61,19 @@ function compileLookup({ bound, body }: Choose, scope: Scope, set: Code, search:
     if (!(from instanceof Interval) || from.low !== 1 || from.high < fewestElements) return search(frame);
     const sequence = records(frame);
     if (!(sequence instanceof Sequence) || sequence.size !== from.high) return search(frame);
-    if (!indexes.has(sequence)) indexes.set(sequence, firstPlaces(sequence, left.name));
+    if (!indexes.has(sequence)) indexes.set(sequence, firstIndexes(sequence, left.name));
     return indexes.get(sequence)?.get(wanted(frame)) ?? search(frame);
   };
 }
 
 /** Maps each string in `field` to its first index. Stops at the first element whose field is not a string. */
-function firstPlaces(sequence: Sequence, field: string): ReadonlyMap<Value, number> {
-  const places = new Map<Value, number>();
+function firstIndexes(sequence: Sequence, field: string): ReadonlyMap<Value, number> {
+  const indexes = new Map<Value, number>();
   for (let index = 1; index <= sequence.size; index++) {
     const record = sequence.get(index);
     const text = record instanceof FunctionValue ? record.get(field) : undefined;
     if (typeof text !== "string") break;
-    if (!places.has(text)) places.set(text, index);
+    if (!indexes.has(text)) indexes.set(text, index);
   }
-  return places;
+  return indexes;
 }

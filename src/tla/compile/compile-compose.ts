@@ -1,6 +1,6 @@
 import { compileAction, type Run } from "./compile-action.ts";
 import type { ActionPlan } from "./compile-assign.ts";
-import { TlaError, type Place } from "../values/fault.ts";
+import { TlaError, type SourceLocation } from "../values/fault.ts";
 import { cells, type Code, type Registers } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
@@ -13,7 +13,7 @@ import type { Value } from "../values/value-kinds.ts";
 export function compileComposition(
   first: Expression,
   second: Expression,
-  at: Place,
+  at: SourceLocation,
   scope: Scope,
   then: Run,
   plan: ActionPlan,
@@ -52,7 +52,7 @@ export function compileComposition(
 }
 
 /** Compiles `A \cdot B` as a test of two given states. */
-export function compileCompositionTest(first: Expression, second: Expression, at: Place, scope: Scope): Code {
+export function compileCompositionTest(first: Expression, second: Expression, at: SourceLocation, scope: Scope): Code {
   const run = compileComposition(first, second, at, scope, () => true, {
     mode: "next",
     watch: null,

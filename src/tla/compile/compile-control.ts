@@ -9,14 +9,14 @@ type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
 /** Compiles conjunction and disjunction. Operands are evaluated in order, and only until the result is known. */
 export function compileJunction(node: Kind<"junction">, scope: Scope): Code {
   const codes = node.items.map((item) => compileExpression(item, scope));
-  const places = node.items.map((item) => item.at);
+  const locations = node.items.map((item) => item.at);
   const stop = !node.and;
   const [first, second] = codes;
   if (codes.length === 2 && first !== undefined && second !== undefined) {
-    return (frame) => (truth(first(frame), places[0]!) === stop ? stop : truth(second(frame), places[1]!));
+    return (frame) => (truth(first(frame), locations[0]!) === stop ? stop : truth(second(frame), locations[1]!));
   }
   return (frame) => {
-    for (let i = 0; i < codes.length; i++) if (truth(codes[i]!(frame), places[i]!) === stop) return stop;
+    for (let i = 0; i < codes.length; i++) if (truth(codes[i]!(frame), locations[i]!) === stop) return stop;
     return !stop;
   };
 }

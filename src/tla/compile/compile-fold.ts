@@ -62,8 +62,8 @@ export function foldOf(operator: Operator, scope: Scope): Fold | undefined {
   const { name, parameters, body } = operator.definition;
   if (body.kind !== "if" || body.no.kind !== "let") return undefined;
   const [set, empty] = argumentsOf(body.test, "=");
-  const place = parameters.findIndex((parameter) => isName(set, parameter.name));
-  const setName = parameters[place]?.name;
+  const index = parameters.findIndex((parameter) => isName(set, parameter.name));
+  const setName = parameters[index]?.name;
   if (set === undefined || setName === undefined || !isSetOf(empty, [])) return undefined;
   const [first, ...others] = body.no.definitions;
   const choice = valueOf(first);
@@ -74,7 +74,7 @@ export function foldOf(operator: Operator, scope: Scope): Fold | undefined {
   const element = first?.name ?? "";
   const isPassedOn = (arg: Expression, at: number): boolean => {
     const [from, without] = argumentsOf(arg, "\\");
-    return at === place ? isName(from, setName) && isSetOf(without, [element]) : isName(arg, parameters[at]?.name);
+    return at === index ? isName(from, setName) && isSetOf(without, [element]) : isName(arg, parameters[at]?.name);
   };
   const call = others.find((definition) => {
     const args = argumentsOf(valueOf(definition), name);

@@ -3,7 +3,7 @@ import { asFunction, asSet, compileExpression, truth } from "./compile.ts";
 import { compileCompositionTest } from "./compile-compose.ts";
 import { equal } from "../values/equality.ts";
 import { checkComparable, checkElement, checkElements } from "../values/kinds.ts";
-import { located, type Place } from "../values/fault.ts";
+import { located, type SourceLocation } from "../values/fault.ts";
 import { FiniteSet, Interval } from "../values/finite-set.ts";
 import { PowerSet, RuleSet } from "../values/lazy-set.ts";
 import { difference, intersection, isSubset, union, unionOfAll } from "../values/set-algebra.ts";
@@ -11,11 +11,11 @@ import type { Code } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import { SetValue, type Value } from "../values/value-kinds.ts";
 
-type Binary = (a: Value, b: Value, at: Place) => Value;
-type Unary = (a: Value, at: Place) => Value;
+type Binary = (a: Value, b: Value, at: SourceLocation) => Value;
+type Unary = (a: Value, at: SourceLocation) => Value;
 
 /** Whether `a = b`. Like TLC, it throws if the values have different kinds, such as a number and a string. */
-export function sameValue(a: Value, b: Value, at: Place): boolean {
+export function sameValue(a: Value, b: Value, at: SourceLocation): boolean {
   if (equal(a, b)) return true;
   try {
     checkComparable(a, b);
@@ -42,7 +42,7 @@ function onSets(apply: (a: SetValue, b: SetValue) => Value): Binary {
   };
 }
 
-function* eachSet(sets: SetValue, at: Place): Iterable<SetValue> {
+function* eachSet(sets: SetValue, at: SourceLocation): Iterable<SetValue> {
   for (const element of sets.unordered()) yield asSet(element, at);
 }
 
@@ -101,7 +101,7 @@ export function compileLanguageOperator(node: Apply, scope: Scope): Code | undef
 }
 
 /** Compiles `=` and `#`. Only comparisons that may throw pay for error handling. */
-function compileEquality(first: Code, second: Code, wanted: boolean, at: Place): Code {
+function compileEquality(first: Code, second: Code, wanted: boolean, at: SourceLocation): Code {
   const slow = (a: Value, b: Value): boolean => {
     try {
       return sameValue(a, b, at);
@@ -118,7 +118,7 @@ function compileEquality(first: Code, second: Code, wanted: boolean, at: Place):
   };
 }
 
-export function faulty(code: Code, at: Place): Code {
+export function faulty(code: Code, at: SourceLocation): Code {
   return (frame) => {
     try {
       return code(frame);
@@ -139,7 +139,7 @@ function compileMembership(
   left: Apply["args"][number],
   right: Apply["args"][number],
   wanted: boolean,
-  at: Place,
+  at: SourceLocation,
   scope: Scope,
 ): Code {
   const first = compileExpression(left, scope);

@@ -5,7 +5,7 @@ import { compileArgument } from "./compile-operator.ts";
 import { FrameLayout, newFrame } from "./registers.ts";
 import { distance, outer, Scope, type Binding, type Operator } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
-import type { Place } from "../values/fault.ts";
+import type { SourceLocation } from "../values/fault.ts";
 
 /** An action that is called with its own frame instead of being inlined. Recursive actions need this. */
 export interface Procedure {
@@ -59,7 +59,7 @@ export function compileProcedureCall(
 }
 
 /** Makes a binding for a parameter that stands for a variable. */
-function aliasOf({ variable, primed }: PassedVariable, at: Place, { compilation }: Scope): Binding {
+function aliasOf({ variable, primed }: PassedVariable, at: SourceLocation, { compilation }: Scope): Binding {
   const scope = new Scope(compilation, null, null);
   scope.names.set(variable.name, { kind: "variable", ...variable });
   const body: Expression = { kind: "apply", path: [], name: variable.name, args: [], at };

@@ -1,4 +1,4 @@
-import { located, TlaError, type Place } from "../values/fault.ts";
+import { located, TlaError, type SourceLocation } from "../values/fault.ts";
 import { compileApply } from "./compile-apply.ts";
 import { compileChoose, compileFilter, compileFunction, compileMap, compileQuantifier } from "./compile-binders.ts";
 import { compileCase, compileIf, compileJunction, compileLet } from "./compile-control.ts";
@@ -118,23 +118,23 @@ function compileRefused(node: Expression, scope: Scope): Code {
 }
 
 /** Returns `value` as a boolean. Throws if it is not one. */
-export function truth(value: Value, at: Place): boolean {
+export function truth(value: Value, at: SourceLocation): boolean {
   if (typeof value === "boolean") return value;
   throw new TlaError(`TRUE or FALSE expected, but the value is ${printShort(value)}`, at);
 }
 
-export function asSet(value: Value, at: Place): SetValue {
+export function asSet(value: Value, at: SourceLocation): SetValue {
   if (value instanceof SetValue) return value;
   throw new TlaError(`a set expected, but the value is ${printShort(value)}`, at);
 }
 
-export function asFunction(value: Value, at: Place): FunctionValue {
+export function asFunction(value: Value, at: SourceLocation): FunctionValue {
   if (value instanceof FunctionValue) return value;
   throw new TlaError(`a function expected, but the value is ${printShort(value)}`, at);
 }
 
 /** Runs `code` and adds the place `at` to the errors that it throws. */
-export function placed<T>(at: Place, code: () => T): T {
+export function placed<T>(at: SourceLocation, code: () => T): T {
   try {
     return code();
   } catch (error) {

@@ -1,5 +1,5 @@
 import { resolve } from "./compile-apply.ts";
-import type { Place } from "../values/fault.ts";
+import type { SourceLocation } from "../values/fault.ts";
 import { mentions } from "./mentions.ts";
 import type { Code, Frame } from "./registers.ts";
 import type { Operator, Scope } from "./scope.ts";
@@ -11,17 +11,17 @@ export interface StepName {
   /** Undefined if the action is written directly in Next. `at` is its place. */
   readonly name: string | undefined;
   readonly args: readonly Value[];
-  readonly at: Place;
+  readonly at: SourceLocation;
 }
 
 /** Follows a search for one step and records which action each branch belongs to. */
 export class Labels {
   current: StepName | undefined;
   /** The disjunct of the current branch, until an action with a name is reached. */
-  place: Place | undefined;
+  location: SourceLocation | undefined;
 
   /** Runs `body` as the action `name`, unless the branch already has a name. */
-  within(name: string, args: readonly Code[], at: Place, frame: Frame, body: () => boolean): boolean {
+  within(name: string, args: readonly Code[], at: SourceLocation, frame: Frame, body: () => boolean): boolean {
     if (this.current !== undefined) return body();
     this.current = { name, args: args.map((arg) => arg(frame)), at };
     const stop = body();
@@ -30,11 +30,11 @@ export class Labels {
   }
 
   /** Runs `body` as the disjunct at `at`. */
-  among(at: Place, body: () => boolean): boolean {
-    const before = this.place;
-    if (this.current === undefined) this.place = at;
+  among(at: SourceLocation, body: () => boolean): boolean {
+    const before = this.location;
+    if (this.current === undefined) this.location = at;
     const stop = body();
-    this.place = before;
+    this.location = before;
     return stop;
   }
 }

@@ -105,9 +105,9 @@ function primes(node: Expression, scope: Scope, name: string, under: boolean): b
   const callee = binding?.kind === "operator" ? binding.operator : undefined;
   const indirect = node.kind === "apply" && node.path.length > 0;
   let found = false;
-  let place = 0;
+  let index = 0;
   visitParts(node, (part) => {
-    const passed = callee !== undefined && primesParameter(callee, place++);
+    const passed = callee !== undefined && primesParameter(callee, index++);
     found ||= primes(part, scope, name, next || passed || indirect);
   });
   return found;

@@ -1,8 +1,8 @@
-import { TlaError, type Place } from "../values/fault.ts";
+import { TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Expression } from "../parse/syntax.ts";
 
 /** Returns the operand of `node` that a number, `<<` (the first) or `>>` (the second of two) selects. */
-export function operandOf(node: Expression, selector: string, at: Place): Expression {
+export function operandOf(node: Expression, selector: string, at: SourceLocation): Expression {
   const operands = operandsOf(node);
   const last = operands.length <= 2 ? operands.length : 0;
   const number = selector === "<<" ? 1 : selector === ">>" ? last : Number(selector);

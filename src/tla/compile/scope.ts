@@ -1,5 +1,5 @@
 import { assert, present } from "../../base/assert.ts";
-import { TlaError, type Place } from "../values/fault.ts";
+import { TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Host } from "../values/host.ts";
 import { FrameLayout, type Code, type Frame, type Registers } from "./registers.ts";
 import type { Expression, InstanceDefinition, Module, OperatorDefinition } from "../parse/syntax.ts";
@@ -21,7 +21,7 @@ export class Dependencies {
   readonly variables = new Set<string>();
   readonly operators = new Set<Operator>();
   /** Parts that cannot be evaluated, with their places. */
-  readonly refusals: { readonly what: string; readonly at: Place }[] = [];
+  readonly refusals: { readonly what: string; readonly at: SourceLocation }[] = [];
 }
 
 /** A defined operator with its scope. */
@@ -177,7 +177,7 @@ export function outer(frame: Frame, steps: number): Frame {
 }
 
 /** Records a part that cannot be evaluated, and returns code that throws this as an error. */
-export function refuse(scope: Scope, at: Place, what: string): Code {
+export function refuse(scope: Scope, at: SourceLocation, what: string): Code {
   scope.compilation.dependencies.refusals.push({ what, at });
   return () => {
     throw new TlaError(`${what} cannot be evaluated`, at);

@@ -4,7 +4,7 @@
  */
 
 import { operandOf } from "./operands.ts";
-import { TlaError, type Place } from "../values/fault.ts";
+import { TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Binding, Scope } from "./scope.ts";
 import type { Definition, Expression, InstanceStep, Parameter } from "../parse/syntax.ts";
 import { visitParts } from "../parse/walk.ts";
@@ -34,13 +34,13 @@ class Selection {
   /** Gives the names that are bound around the part their values. */
   readonly #scope: Scope;
   readonly #caller: Scope;
-  readonly #at: Place;
+  readonly #at: SourceLocation;
   /** The bound names that have no value. If there are any, the part is an operator. */
   readonly #parameters: Parameter[] = [];
   /** The LET definitions around the part. */
   readonly #around: (readonly Definition[])[] = [];
 
-  constructor(binding: Binding, { name, args }: InstanceStep, caller: Scope, at: Place) {
+  constructor(binding: Binding, { name, args }: InstanceStep, caller: Scope, at: SourceLocation) {
     this.#caller = caller;
     this.#at = at;
     const inside = (scope: Scope): Scope => (caller.frame === null ? scope.inside() : scope.within(caller.frame));

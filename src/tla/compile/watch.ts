@@ -1,6 +1,6 @@
 import { resolve } from "./compile-apply.ts";
 import { compileExpression } from "./compile.ts";
-import { Fault, textAt, TlaError, type Place } from "../values/fault.ts";
+import { Fault, textAt, TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Code, Frame } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
@@ -28,7 +28,7 @@ export interface Failure {
 
 /** The parts to evaluate if a conjunct fails. */
 export interface Probe {
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly parts: readonly Part[];
 }
 

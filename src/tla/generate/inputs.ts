@@ -5,7 +5,7 @@ import { argumentsOf, nameOf, visitParts } from "../parse/walk.ts";
 import type { Context } from "./context.ts";
 
 /** The names that are bound inside of the body. `elements` are those that stand for the element itself. */
-interface Place {
+interface Scope {
   readonly context: Context;
   readonly inner: ReadonlySet<string>;
   readonly elements: ReadonlySet<string>;
@@ -38,33 +38,33 @@ class FoundInputs {
   areKnown = true;
   #calls = 0;
 
-  visit(node: Expression, place: Place): void {
+  visit(node: Expression, scope: Scope): void {
     if (!this.areKnown || node.kind === "literal") return;
-    const table = tableIn(node, place);
-    if (table !== undefined) return void this.tables.add(place.context.value(table));
-    if (isOuter(node, place)) return void this.wholes.add(place.context.value(node));
+    const table = tableIn(node, scope);
+    if (table !== undefined) return void this.tables.add(scope.context.value(table));
+    if (isOuter(node, scope)) return void this.wholes.add(scope.context.value(node));
     if (isOpaque(node)) return void (this.areKnown = false);
-    if (node.kind === "apply" && !place.inner.has(node.name) && this.#follow(node, place)) return;
-    visitParts(node, (part, bound) => this.visit(part, inside(place, bound)));
+    if (node.kind === "apply" && !scope.inner.has(node.name) && this.#follow(node, scope)) return;
+    visitParts(node, (part, bound) => this.visit(part, inside(scope, bound)));
   }
 
   /** Visits the definition of an operator, and its arguments. Returns false if the operator has no definition. */
-  #follow(node: Extract<Expression, { kind: "apply" }>, place: Place): boolean {
-    const meaning = place.context.meaningOf(node);
+  #follow(node: Extract<Expression, { kind: "apply" }>, scope: Scope): boolean {
+    const meaning = scope.context.meaningOf(node);
     if (meaning === undefined || meaning.kind === "builtin") return false;
     const callee =
       meaning.kind === "global"
-        ? { definition: meaning.operator.definition, context: place.context.inside(meaning.operator) }
+        ? { definition: meaning.operator.definition, context: scope.context.inside(meaning.operator) }
         : meaning.kind === "operator"
           ? meaning.defined
           : undefined;
     if (callee === undefined || callee.definition.announced !== undefined || ++this.#calls > mostCalls)
       this.areKnown = false;
-    else this.#visitCall(callee.definition, callee.context, node.args, place);
+    else this.#visitCall(callee.definition, callee.context, node.args, scope);
     return true;
   }
 
-  #visitCall(definition: OperatorDefinition, home: Context, args: readonly Expression[], caller: Place): void {
+  #visitCall(definition: OperatorDefinition, home: Context, args: readonly Expression[], caller: Scope): void {
     let context = home;
     const inner = new Set<string>();
     const elements = new Set<string>();
@@ -82,32 +82,32 @@ class FoundInputs {
   }
 }
 
-function inside(place: Place, bound: readonly string[]): Place {
-  if (bound.length === 0) return place;
-  const elements = new Set([...place.elements].filter((name) => !bound.includes(name)));
-  return { ...place, inner: new Set([...place.inner, ...bound]), elements };
+function inside(scope: Scope, bound: readonly string[]): Scope {
+  if (bound.length === 0) return scope;
+  const elements = new Set([...scope.elements].filter((name) => !bound.includes(name)));
+  return { ...scope, inner: new Set([...scope.inner, ...bound]), elements };
 }
 
-const isElement = (node: Expression | undefined, { elements }: Place): boolean => elements.has(nameOf(node) ?? "");
+const isElement = (node: Expression | undefined, { elements }: Scope): boolean => elements.has(nameOf(node) ?? "");
 
 /** Returns T if `node` is `T[x]`, `x \in T` or `x \in DOMAIN T` for the element x. */
-function tableIn(node: Expression, place: Place): Expression | undefined {
+function tableIn(node: Expression, scope: Scope): Expression | undefined {
   if (node.kind === "call")
-    return node.args.length === 1 && isElement(node.args[0], place) && isOuter(node.fn, place) ? node.fn : undefined;
+    return node.args.length === 1 && isElement(node.args[0], scope) && isOuter(node.fn, scope) ? node.fn : undefined;
   const [element, set] = [...argumentsOf(node, "\\in"), ...argumentsOf(node, "\\notin")];
-  if (set === undefined || !isElement(element, place)) return undefined;
+  if (set === undefined || !isElement(element, scope)) return undefined;
   const [table = set] = argumentsOf(set, "DOMAIN");
-  return isOuter(table, place) ? table : undefined;
+  return isOuter(table, scope) ? table : undefined;
 }
 
 /** Whether `node` is a value from outside of the body, or a part of such a value. */
-function isOuter(node: Expression, place: Place): boolean {
+function isOuter(node: Expression, scope: Scope): boolean {
   if (node.kind === "literal") return true;
-  if (node.kind === "field") return isOuter(node.record, place);
-  if (node.kind === "call") return [node.fn, ...node.args].every((part) => isOuter(part, place));
-  if (node.kind === "prime") return isOuter(node.body, place) && place.context.variableOf(node.body) !== undefined;
+  if (node.kind === "field") return isOuter(node.record, scope);
+  if (node.kind === "call") return [node.fn, ...node.args].every((part) => isOuter(part, scope));
+  if (node.kind === "prime") return isOuter(node.body, scope) && scope.context.variableOf(node.body) !== undefined;
   const name = nameOf(node);
-  const meaning = name === undefined || place.inner.has(name) ? undefined : place.context.meaningOf(node);
+  const meaning = name === undefined || scope.inner.has(name) ? undefined : scope.context.meaningOf(node);
   if (meaning?.kind === "global") return meaning.operator.definition.parameters.length === 0;
   return ["value", "parameter", "defined", "variable", "constant"].includes(meaning?.kind ?? "");
 }

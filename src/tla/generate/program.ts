@@ -71,10 +71,10 @@ export class Program implements Generator {
   }
 
   /**
-   * Returns a test whether a predicate on states is true. `places` are the variables that it may read. An evaluation
+   * Returns a test whether a predicate on states is true. `indexes` are the variables that it may read. An evaluation
    * depends only on those that it really reads, so it is not repeated as long as these have the same values.
    */
-  predicate(generated: Generated, places: readonly number[]): (now: Values) => boolean {
+  predicate(generated: Generated, indexes: readonly number[]): (now: Values) => boolean {
     const marks = this.marks!;
     const registers = this.#registers;
     const read: number[] = [];
@@ -85,16 +85,16 @@ export class Program implements Generator {
       let same = 0;
       while (same < count && now[read[same]!] === values[same]) same++;
       if (same === count) return true;
-      for (const place of places) marks[place] = 0;
+      for (const index of indexes) marks[index] = 0;
       const { reads } = registers;
       if (this.evaluate(generated, none, now) !== true) return false;
       count = 0;
-      for (const place of places) {
+      for (const index of indexes) {
         // The interpreter and cached values only count their reads. If the count changed, assume all variables were
         // read.
-        if (marks[place] === 0 && registers.reads === reads) continue;
-        read[count] = place;
-        values[count++] = now[place]!;
+        if (marks[index] === 0 && registers.reads === reads) continue;
+        read[count] = index;
+        values[count++] = now[index]!;
       }
       return true;
     };

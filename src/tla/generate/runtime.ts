@@ -89,15 +89,15 @@ export function length(value: Value, otherwise: (value: Value) => Value): Value 
   return value instanceof Sequence ? value.size : otherwise(value);
 }
 
-/** `number` is that of the field's name; see `Shape.placeOf`. */
+/** `number` is that of the field's name; see `Shape.fieldIndex`. */
 export function field(record: Value, number: number, name: string): Value {
   if (!(record instanceof SmallFunction)) return image(record, name);
-  const place = record.shape.placeOf(number, name);
-  return place < 0 ? giveUp() : record.values[place]!;
+  const index = record.shape.fieldIndex(number, name);
+  return index < 0 ? giveUp() : record.values[index]!;
 }
 
 export function hasField(record: Value, number: number, name: string): boolean {
-  return record instanceof SmallFunction ? record.shape.placeOf(number, name) >= 0 : isKey(name, record);
+  return record instanceof SmallFunction ? record.shape.fieldIndex(number, name) >= 0 : isKey(name, record);
 }
 
 /** The records that one expression makes. The same one is often made several times in a row, and is then reused. */

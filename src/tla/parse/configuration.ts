@@ -81,7 +81,7 @@ export function parseConfiguration(text: string): Configuration {
 
 class ConfigurationReader {
   readonly #tokens: readonly Token[];
-  #place = 0;
+  #position = 0;
   readonly #result: Configuration = {
     constants: new Map(),
     texts: [],
@@ -106,7 +106,7 @@ class ConfigurationReader {
   }
 
   read(): Configuration {
-    while (this.#place < this.#tokens.length) this.#statement(this.#next());
+    while (this.#position < this.#tokens.length) this.#statement(this.#next());
     return this.#result;
   }
 
@@ -167,17 +167,17 @@ class ConfigurationReader {
   }
 
   #peek(): string | undefined {
-    return this.#tokens[this.#place]?.text;
+    return this.#tokens[this.#position]?.text;
   }
 
   #next(): Token {
-    const token = this.#tokens[this.#place];
+    const token = this.#tokens[this.#position];
     if (token === undefined)
       throw new ConfigurationError(
         "the configuration ends in the middle of a statement",
         this.#tokens.at(-1)?.line ?? 1,
       );
-    this.#place += 1;
+    this.#position += 1;
     return token;
   }
 
@@ -195,7 +195,7 @@ class ConfigurationReader {
     if (!this.#atName())
       throw new ConfigurationError(
         `a name expected, but there is ${this.#peek() ?? "nothing"}`,
-        this.#tokens[this.#place]?.line ?? this.#tokens.at(-1)!.line,
+        this.#tokens[this.#position]?.line ?? this.#tokens.at(-1)!.line,
       );
     return this.#next().text;
   }

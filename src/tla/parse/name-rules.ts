@@ -1,4 +1,4 @@
-import { TlaError, type Place } from "../values/fault.ts";
+import { TlaError, type SourceLocation } from "../values/fault.ts";
 import type {
   Declaration,
   Definition,
@@ -20,16 +20,18 @@ export type Origin = (name: string) => string | undefined;
 export class NameRules {
   readonly #origin: Origin;
   /** Names bound around the expression that is being checked. */
-  readonly #bound = new Map<string, Place>();
+  readonly #bound = new Map<string, SourceLocation>();
   /** Definitions that come later or are being checked: the position from which each may be used, and its place. */
-  readonly #later = new Map<string, { readonly from: number; readonly at: Place }>();
+  readonly #later = new Map<string, { readonly from: number; readonly at: SourceLocation }>();
 
   constructor(origin: Origin) {
     this.#origin = origin;
   }
 
   /** Registers the names that the module declares or defines further down. */
-  expect(units: readonly { readonly name: string | null; readonly at: Place; readonly announced?: number }[]): void {
+  expect(
+    units: readonly { readonly name: string | null; readonly at: SourceLocation; readonly announced?: number }[],
+  ): void {
     for (const { name, at, announced = at.end } of units)
       if (name !== null && !this.#later.has(name)) this.#later.set(name, { from: announced, at });
   }
@@ -108,7 +110,7 @@ export class NameRules {
     for (const [name, later] of hidden) if (later !== undefined) this.#later.set(name, later);
   }
 
-  #within(names: readonly Pick<Parameter, "name">[], at: Place, work: () => void): void {
+  #within(names: readonly Pick<Parameter, "name">[], at: SourceLocation, work: () => void): void {
     for (const { name } of names) {
       this.#refuseKnown(name, at);
       this.#bound.set(name, at);
@@ -117,7 +119,7 @@ export class NameRules {
     for (const { name } of names) this.#bound.delete(name);
   }
 
-  #use(name: string, at: Place): void {
+  #use(name: string, at: SourceLocation): void {
     const later = this.#later.get(name);
     if (later === undefined || at.start >= later.from || this.#bound.has(name) || this.#origin(name) !== undefined)
       return;
@@ -130,12 +132,12 @@ export class NameRules {
     );
   }
 
-  #negative(value: string | number | boolean, at: Place): void {
+  #negative(value: string | number | boolean, at: SourceLocation): void {
     if (typeof value !== "number" || !(value < 0 || Object.is(value, -0)) || this.#origin("-.") !== undefined) return;
     throw new TlaError(`${value} needs the operator -. of Integers, which is not extended`, at);
   }
 
-  #refuseKnown(name: string, at: Place): void {
+  #refuseKnown(name: string, at: SourceLocation): void {
     const bound = this.#bound.get(name);
     const first = bound === undefined ? this.#origin(name) : `in line ${bound.line}`;
     if (first !== undefined) throw new TlaError(`${name} is defined twice: first ${first}`, at);

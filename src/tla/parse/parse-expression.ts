@@ -33,7 +33,7 @@ export function symbolOf(reader: Reader, node: SyntaxNode): OperatorSymbol {
 
 /** Makes an expression for a name or symbol without arguments. */
 function nameExpression(reader: Reader, node: SyntaxNode, name: string): Expression {
-  return { kind: "apply", path: [], name, args: [], at: reader.place(node) };
+  return { kind: "apply", path: [], name, args: [], at: reader.location(node) };
 }
 
 /** Returns the outermost operator of an operand without parentheses, or undefined if there can be no conflict. */
@@ -62,7 +62,7 @@ function parseInfix(reader: Reader, node: SyntaxNode): Expression {
         : undefined;
   if (clash !== undefined)
     throw reader.fail(symbolNode, `${clash.symbol} and ${operator.symbol} conflict: put parentheses`);
-  const at = reader.place(node);
+  const at = reader.location(node);
   const first = parseExpression(reader, left);
   const second = parseExpression(reader, right);
   switch (operator.symbol) {
@@ -85,7 +85,7 @@ function parseInfix(reader: Reader, node: SyntaxNode): Expression {
 }
 
 function prefixed(reader: Reader, node: SyntaxNode, symbol: string, body: Expression): Expression {
-  const at = reader.place(node);
+  const at = reader.location(node);
   switch (symbol) {
     case "UNCHANGED":
       return { kind: "unchanged", body, at };
@@ -111,7 +111,7 @@ function parsePrefix(reader: Reader, node: SyntaxNode): Expression {
     typeof body.value === "number" &&
     operand.type !== "parentheses"
   ) {
-    return { kind: "literal", value: -body.value, at: reader.place(node) };
+    return { kind: "literal", value: -body.value, at: reader.location(node) };
   }
   return prefixed(reader, node, symbol.symbol, body);
 }
@@ -130,8 +130,8 @@ function parseNonfix(reader: Reader, node: SyntaxNode): Expression {
   const first = args[0];
   if (args.length === 1 && first !== undefined) return prefixed(reader, node, symbol, first);
   if (symbol === "/\\" || symbol === "\\/")
-    return { kind: "junction", and: symbol === "/\\", items: args, at: reader.place(node) };
-  return { kind: "apply", path: [], name: symbol, args, at: reader.place(node) };
+    return { kind: "junction", and: symbol === "/\\", items: args, at: reader.location(node) };
+  return { kind: "apply", path: [], name: symbol, args, at: reader.location(node) };
 }
 
 function parseFields(reader: Reader, node: SyntaxNode): NamedExpression[] {
@@ -149,7 +149,7 @@ function parseQuantifier(reader: Reader, node: SyntaxNode): Expression {
   const parts = reader.parts(node);
   const every = parts[0]!.type === "forall";
   const bounds = parts.slice(1, -1).flatMap((part) => parseBounds(reader, part));
-  return { kind: "quantifier", every, bounds, body: parseExpression(reader, parts.at(-1)!), at: reader.place(node) };
+  return { kind: "quantifier", every, bounds, body: parseExpression(reader, parts.at(-1)!), at: reader.location(node) };
 }
 
 function parseChoose(reader: Reader, node: SyntaxNode): Expression {
@@ -164,14 +164,14 @@ function parseChoose(reader: Reader, node: SyntaxNode): Expression {
     : [reader.text(intro)];
   const body = parseExpression(reader, parts.at(-1)!);
   const bound = parts[1]!.type === "set_in" ? { names, tuple, set: parseExpression(reader, parts[2]!) } : null;
-  return { kind: "choose", bound, names, body, at: reader.place(node) };
+  return { kind: "choose", bound, names, body, at: reader.location(node) };
 }
 
 function number(digits: (text: string) => number): Parse {
   return (reader, node) => {
     const value = digits(reader.text(node));
     if (!Number.isSafeInteger(value)) throw reader.fail(node, `the number ${reader.text(node)} is too large`);
-    return { kind: "literal", value, at: reader.place(node) };
+    return { kind: "literal", value, at: reader.location(node) };
   };
 }
 
@@ -179,7 +179,7 @@ const named: Parse = (reader, node) => nameExpression(reader, node, reader.text(
 const symbol: Parse = (reader, node) => nameExpression(reader, node, symbolOf(reader, node).symbol);
 const unsupported =
   (what: string): Parse =>
-  (reader, node) => ({ kind: "unsupported", what, at: reader.place(node) });
+  (reader, node) => ({ kind: "unsupported", what, at: reader.location(node) });
 const operands = (reader: Reader, node: SyntaxNode): Expression[] =>
   all(
     reader,
@@ -192,14 +192,14 @@ function parseJunction(and: boolean): Parse {
     and,
     isList: true,
     items: reader.parts(node).map((item) => parseExpression(reader, reader.part(item, 1))),
-    at: reader.place(node),
+    at: reader.location(node),
   });
 }
 
 function parseStep(stutter: boolean): Parse {
   return (reader, node) => {
     const [action, subscript] = operands(reader, node);
-    return { kind: "step", stutter, action: action!, subscript: subscript!, at: reader.place(node) };
+    return { kind: "step", stutter, action: action!, subscript: subscript!, at: reader.location(node) };
   };
 }
 
@@ -209,8 +209,8 @@ const parsers: Readonly<Record<string, Parse>> = {
   octal_number: number((text) => Number.parseInt(text.slice(2), 8)),
   hex_number: number((text) => Number.parseInt(text.slice(2), 16)),
   real_number: unsupported("real number"),
-  string: (reader, node) => ({ kind: "literal", value: unescape(reader.text(node)), at: reader.place(node) }),
-  boolean: (reader, node) => ({ kind: "literal", value: reader.text(node) === "TRUE", at: reader.place(node) }),
+  string: (reader, node) => ({ kind: "literal", value: unescape(reader.text(node)), at: reader.location(node) }),
+  boolean: (reader, node) => ({ kind: "literal", value: reader.text(node) === "TRUE", at: reader.location(node) }),
   string_set: (reader, node) => nameExpression(reader, node, "STRING"),
   boolean_set: (reader, node) => nameExpression(reader, node, "BOOLEAN"),
   nat_number_set: (reader, node) => nameExpression(reader, node, "Nat"),
@@ -228,12 +228,12 @@ const parsers: Readonly<Record<string, Parse>> = {
   },
   subexpression: (reader, node) => {
     const path = parsePath(reader, reader.part(node, 0));
-    return { kind: "apply", path, ...parseSelector(reader, reader.part(node, 1)), at: reader.place(node) };
+    return { kind: "apply", path, ...parseSelector(reader, reader.part(node, 1)), at: reader.location(node) };
   },
   proof_step_ref: unsupported("reference to a proof step"),
   bound_op: (reader, node) => {
     const [name, ...args] = reader.parts(node);
-    return { kind: "apply", path: [], name: reader.text(name!), args: all(reader, args), at: reader.place(node) };
+    return { kind: "apply", path: [], name: reader.text(name!), args: all(reader, args), at: reader.location(node) };
   },
   bound_nonfix_op: parseNonfix,
   bound_prefix_op: parsePrefix,
@@ -243,7 +243,7 @@ const parsers: Readonly<Record<string, Parse>> = {
     const target = parseExpression(reader, reader.part(node, 1));
     const path = parsePath(reader, reader.part(node, 0));
     if (target.kind !== "apply") throw reader.fail(node, "an instance's operator expected after !");
-    return { ...target, path, at: reader.place(node) };
+    return { ...target, path, at: reader.location(node) };
   },
   bounded_quantification: parseQuantifier,
   unbounded_quantification: (reader, node) => {
@@ -254,14 +254,14 @@ const parsers: Readonly<Record<string, Parse>> = {
       quantifier: reader.text(parts[0]!),
       names,
       body: parseExpression(reader, parts.at(-1)!),
-      at: reader.place(node),
+      at: reader.location(node),
     };
   },
   choose: parseChoose,
-  finite_set_literal: (reader, node) => ({ kind: "set", items: operands(reader, node), at: reader.place(node) }),
+  finite_set_literal: (reader, node) => ({ kind: "set", items: operands(reader, node), at: reader.location(node) }),
   set_filter: (reader, node) => {
     const bound = parseBounds(reader, reader.part(node, 0))[0]!;
-    return { kind: "filter", bound, body: parseExpression(reader, reader.part(node, 1)), at: reader.place(node) };
+    return { kind: "filter", bound, body: parseExpression(reader, reader.part(node, 1)), at: reader.location(node) };
   },
   set_map: (reader, node) => {
     const [body, ...bounds] = reader.parts(node);
@@ -269,12 +269,12 @@ const parsers: Readonly<Record<string, Parse>> = {
       kind: "map",
       bounds: bounds.flatMap((part) => parseBounds(reader, part)),
       body: parseExpression(reader, body!),
-      at: reader.place(node),
+      at: reader.location(node),
     };
   },
   function_evaluation: (reader, node) => {
     const [fn, ...args] = operands(reader, node);
-    return { kind: "call", fn: fn!, args, at: reader.place(node) };
+    return { kind: "call", fn: fn!, args, at: reader.location(node) };
   },
   function_literal: (reader, node) => {
     const parts = reader.parts(node).filter((part) => part.type !== "all_map_to");
@@ -284,32 +284,36 @@ const parsers: Readonly<Record<string, Parse>> = {
       bounds,
       body: parseExpression(reader, parts.at(-1)!),
       self: null,
-      at: reader.place(node),
+      at: reader.location(node),
     };
   },
   set_of_functions: (reader, node) => {
     const [domain, range] = operands(reader, node);
-    return { kind: "functionSet", domain: domain!, range: range!, at: reader.place(node) };
+    return { kind: "functionSet", domain: domain!, range: range!, at: reader.location(node) };
   },
-  record_literal: (reader, node) => ({ kind: "record", fields: parseFields(reader, node), at: reader.place(node) }),
-  set_of_records: (reader, node) => ({ kind: "recordSet", fields: parseFields(reader, node), at: reader.place(node) }),
+  record_literal: (reader, node) => ({ kind: "record", fields: parseFields(reader, node), at: reader.location(node) }),
+  set_of_records: (reader, node) => ({
+    kind: "recordSet",
+    fields: parseFields(reader, node),
+    at: reader.location(node),
+  }),
   record_value: (reader, node) => {
     const name = reader.text(reader.part(node, 1));
-    return { kind: "field", record: parseExpression(reader, reader.part(node, 0)), name, at: reader.place(node) };
+    return { kind: "field", record: parseExpression(reader, reader.part(node, 0)), name, at: reader.location(node) };
   },
   except: parseExcept,
   prev_func_val: (reader, node) => nameExpression(reader, node, "@"),
-  tuple_literal: (reader, node) => ({ kind: "tuple", items: operands(reader, node), at: reader.place(node) }),
+  tuple_literal: (reader, node) => ({ kind: "tuple", items: operands(reader, node), at: reader.location(node) }),
   step_expr_or_stutter: parseStep(true),
   step_expr_no_stutter: parseStep(false),
   fairness: (reader, node) => {
     const [subscript, action] = operands(reader, node);
     const strong = reader.text(node).startsWith("SF_");
-    return { kind: "fairness", strong, subscript: subscript!, action: action!, at: reader.place(node) };
+    return { kind: "fairness", strong, subscript: subscript!, action: action!, at: reader.location(node) };
   },
   if_then_else: (reader, node) => {
     const [test, yes, no] = operands(reader, node);
-    return { kind: "if", test: test!, yes: yes!, no: no!, at: reader.place(node) };
+    return { kind: "if", test: test!, yes: yes!, no: no!, at: reader.location(node) };
   },
   case: parseArms,
   let_in: parseLet,
@@ -318,6 +322,6 @@ const parsers: Readonly<Record<string, Parse>> = {
   lambda: (reader, node) => {
     const parts = reader.parts(node).filter((part) => part.type !== "colon");
     const parameters = parts.slice(0, -1).map((part) => ({ name: reader.text(part), arity: 0 }));
-    return { kind: "lambda", parameters, body: parseExpression(reader, parts.at(-1)!), at: reader.place(node) };
+    return { kind: "lambda", parameters, body: parseExpression(reader, parts.at(-1)!), at: reader.location(node) };
   },
 };

@@ -55,11 +55,11 @@ export function parseExcept(reader: Reader, node: SyntaxNode): Expression {
     const path = reader.parts(specifier!).map((step) => parseStep(reader, step));
     return { path, value: parseExpression(reader, value!) };
   });
-  return { kind: "except", fn: parseExpression(reader, fn!), updates, at: reader.place(node) };
+  return { kind: "except", fn: parseExpression(reader, fn!), updates, at: reader.location(node) };
 }
 
 function parseStep(reader: Reader, node: SyntaxNode): Expression {
-  const at = reader.place(node);
+  const at = reader.location(node);
   const parts = reader.parts(node);
   if (node.type === "except_update_record_field") return { kind: "literal", value: reader.text(parts[0]!), at };
   const items = parts.map((part) => parseExpression(reader, part));
@@ -78,7 +78,7 @@ export function parseArms(reader: Reader, node: SyntaxNode): Expression {
       });
     if (part.type === "other_arm") other = parseExpression(reader, reader.part(part, 1));
   }
-  return { kind: "case", arms, other, at: reader.place(node) };
+  return { kind: "case", arms, other, at: reader.location(node) };
 }
 
 /** Parses `LET … IN e`. */
@@ -89,7 +89,7 @@ export function parseLet(reader: Reader, node: SyntaxNode): Expression {
     kind: "let",
     definitions: announce(reader, parts, definitions),
     body: parseExpression(reader, parts.at(-1)!),
-    at: reader.place(node),
+    at: reader.location(node),
   };
 }
 
@@ -99,14 +99,14 @@ export function announce(
   nodes: readonly SyntaxNode[],
   definitions: readonly Definition[],
 ): readonly Definition[] {
-  const places = new Map<string, number>();
+  const indexes = new Map<string, number>();
   for (const node of nodes) {
     if (node.type !== "recursive_declaration") continue;
-    for (const part of reader.parts(node)) places.set(parseParameter(reader, part).name, node.endIndex);
+    for (const part of reader.parts(node)) indexes.set(parseParameter(reader, part).name, node.endIndex);
   }
-  if (places.size === 0) return definitions;
+  if (indexes.size === 0) return definitions;
   return definitions.map((definition) => {
-    const announced = definition.kind === "operator" ? places.get(definition.name) : undefined;
+    const announced = definition.kind === "operator" ? indexes.get(definition.name) : undefined;
     return announced === undefined ? definition : { ...definition, announced };
   });
 }
@@ -133,7 +133,7 @@ export function parseDefinition(reader: Reader, node: SyntaxNode, local: boolean
       const parts = reader.parts(node).filter((part) => part.type !== "def_eq");
       const name = reader.text(parts[0]!);
       const bounds = parts.slice(1, -1).flatMap((part) => parseBounds(reader, part));
-      const at = reader.place(node);
+      const at = reader.location(node);
       const body: Expression = {
         kind: "function",
         bounds,
@@ -165,7 +165,7 @@ function parseOperator(reader: Reader, node: SyntaxNode, local: boolean): Defini
   const nameNode = symbol ?? head[0]!;
   const parameters = head.filter((part) => part !== nameNode).map((part) => parseParameter(reader, part));
   const body = parseExpression(reader, parts[equals + 1]!);
-  return { kind: "operator", name: nameOf(reader, nameNode), parameters, body, local, at: reader.place(node) };
+  return { kind: "operator", name: nameOf(reader, nameNode), parameters, body, local, at: reader.location(node) };
 }
 
 function parseInstance(
@@ -187,6 +187,6 @@ function parseInstance(
     module: reader.text(module!),
     substitutions,
     local,
-    at: reader.place(node),
+    at: reader.location(node),
   };
 }

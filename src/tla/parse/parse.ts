@@ -37,7 +37,7 @@ function readModules(name: string, text: string, root: SyntaxNode): Module[] {
   const reader = new Reader({ module: name, text });
   if (root.hasError) throw reader.syntaxError(root);
   const modules = reader.parts(root).filter((part) => part.type === "module");
-  if (modules.length === 0) throw new TlaError(`no module in the text of ${name}`, reader.place(root));
+  if (modules.length === 0) throw new TlaError(`no module in the text of ${name}`, reader.location(root));
   return modules.map((node) => parseModule(reader, node));
 }
 
@@ -57,7 +57,7 @@ function parseModule(reader: Reader, node: SyntaxNode): Module {
     if (part.type === "identifier") name = reader.text(part);
     else parseUnit(reader, part, units);
   }
-  return { name, at: reader.place(node), ...units, definitions: announce(reader, parts, units.definitions) };
+  return { name, at: reader.location(node), ...units, definitions: announce(reader, parts, units.definitions) };
 }
 
 function parseUnit(reader: Reader, node: SyntaxNode, units: Units): void {
@@ -69,7 +69,7 @@ function parseUnit(reader: Reader, node: SyntaxNode, units: Units): void {
     case "constant_declaration": {
       const kind = node.type === "variable_declaration" ? "variable" : "constant";
       for (const part of reader.parts(node))
-        units.declarations.push({ kind, ...parseParameter(reader, part), at: reader.place(part) });
+        units.declarations.push({ kind, ...parseParameter(reader, part), at: reader.location(part) });
       return;
     }
     case "local_definition":
@@ -107,9 +107,9 @@ function parseStatement(reader: Reader, node: SyntaxNode, kind: Statement["kind"
   const statement = parts[isNamed ? 2 : 0]!;
   const body: Expression =
     statement.type === "assume_prove"
-      ? { kind: "unsupported", what: "a theorem with ASSUME and PROVE", at: reader.place(statement) }
+      ? { kind: "unsupported", what: "a theorem with ASSUME and PROVE", at: reader.location(statement) }
       : parseExpression(reader, statement);
-  return { kind, name: isNamed ? reader.text(parts[0]!) : null, body, at: reader.place(node) };
+  return { kind, name: isNamed ? reader.text(parts[0]!) : null, body, at: reader.location(node) };
 }
 
 function pushDefinition(reader: Reader, node: SyntaxNode, local: boolean, units: Units): void {

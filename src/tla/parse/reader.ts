@@ -1,4 +1,4 @@
-import { TlaError, type Place, type Source } from "../values/fault.ts";
+import { TlaError, type SourceLocation, type Source } from "../values/fault.ts";
 import type { SyntaxNode } from "./syntax.ts";
 
 /** Maximum nesting of expressions. The parser and the compiler are recursive, and must not exhaust the stack. */
@@ -13,7 +13,7 @@ export class Reader {
     this.source = source;
   }
 
-  place(node: SyntaxNode): Place {
+  location(node: SyntaxNode): SourceLocation {
     return {
       source: this.source,
       line: node.startPosition.row + 1,
@@ -45,7 +45,7 @@ export class Reader {
   }
 
   fail(node: SyntaxNode, what: string): TlaError {
-    return new TlaError(what, this.place(node));
+    return new TlaError(what, this.location(node));
   }
 
   /** Runs `read`, which reads the parts of `node`. Throws if the nesting is too deep. */

@@ -1,4 +1,4 @@
-import type { Place } from "../values/fault.ts";
+import type { SourceLocation } from "../values/fault.ts";
 
 /** The properties of a syntax tree node that the parser uses. A node of web-tree-sitter has them all. */
 export interface SyntaxNode {
@@ -56,7 +56,7 @@ export interface NamedExpression {
 }
 
 interface Placed {
-  readonly at: Place;
+  readonly at: SourceLocation;
 }
 
 /** An expression. `apply` is any use of a name or operator symbol, prefix, infix or postfix, with its arguments. */
@@ -172,7 +172,7 @@ export interface Statement extends Placed {
 /** One parsed module. */
 export interface Module {
   readonly name: string;
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly extends: readonly string[];
   readonly declarations: readonly Declaration[];
   readonly definitions: readonly Definition[];

@@ -1,5 +1,5 @@
 import type { Configuration } from "../parse/configuration.ts";
-import { TlaError, type Place } from "../values/fault.ts";
+import { TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Specification } from "../specification.ts";
 
 /** The checks that a configuration asks for, by the names of definitions. */
@@ -21,7 +21,7 @@ export interface Checks {
 export interface TemporalPart {
   readonly name: string;
   readonly text: string;
-  readonly at: Place;
+  readonly at: SourceLocation;
 }
 
 /** A part of a property, with the name of the property. */

@@ -70,10 +70,10 @@ function actionOf(
   const step = specification.nameStep(before, state, next);
   if (step === undefined) return { action: "Next", at: undefined };
   const { name = "Next", args, at } = step;
-  const place = `${at.source.module}:${at.line}`;
+  const location = `${at.source.module}:${at.line}`;
   return {
     action: args.length === 0 ? name : `${name}(${args.map((arg) => printShort(arg, 80)).join(", ")})`,
-    at: place,
+    at: location,
   };
 }
 

@@ -42,9 +42,9 @@ export class Search {
   #generated = 0;
   #ownDistinct = 0;
   #depth = 0;
-  /** The states of the current level. `place` is the index of the next one to explore. */
+  /** The states of the current level. `#index` is that of the next one to explore. */
   #level: Int32Array | readonly number[] = [];
-  #place = 0;
+  #index = 0;
   #next: number[] = [];
   readonly #before: Int32Array;
   readonly #after: Int32Array;
@@ -80,7 +80,7 @@ export class Search {
 
   /** The number of states of this level and the next one that are not yet explored. */
   get waiting(): number {
-    return this.#level.length - this.#place + this.#next.length;
+    return this.#level.length - this.#index + this.#next.length;
   }
 
   progress(): ModelProgress {
@@ -109,14 +109,14 @@ export class Search {
 
   /** Whether all states of the level are explored. */
   get levelDone(): boolean {
-    return this.#place >= this.#level.length;
+    return this.#index >= this.#level.length;
   }
 
   /** Starts the next level. */
   descend(): void {
     this.#level = this.#next;
     this.#next = [];
-    this.#place = 0;
+    this.#index = 0;
     if (this.#level.length > 0) this.#depth += 1;
   }
 
@@ -130,7 +130,7 @@ export class Search {
    */
   share(states: SharedStates, index: number, count: number): void {
     this.#states.share(states);
-    this.#next = this.#next.filter((_, place) => place % count === index);
+    this.#next = this.#next.filter((_, position) => position % count === index);
     if (index === 0) return;
     this.#generated = 0;
     this.#ownDistinct = 0;
@@ -138,9 +138,9 @@ export class Search {
 
   /** Explores up to `count` states of the current level. */
   expand(count: number): Violation | undefined {
-    const end = Math.min(this.#level.length, this.#place + count);
-    while (this.#place < end) {
-      const violation = this.#expandOne(this.#level[this.#place++]!);
+    const end = Math.min(this.#level.length, this.#index + count);
+    while (this.#index < end) {
+      const violation = this.#expandOne(this.#level[this.#index++]!);
       if (violation !== undefined || this.#specification.session.exit) return violation;
     }
     return undefined;
@@ -291,8 +291,8 @@ export class Search {
     return initial === undefined ? undefined : { kind: "property", name: initial.name };
   }
 
-  #areUnchanged(places: readonly number[]): boolean {
-    for (const place of places) if (this.#after[place] !== this.#before[place]) return false;
+  #areUnchanged(indexes: readonly number[]): boolean {
+    for (const index of indexes) if (this.#after[index] !== this.#before[index]) return false;
     return true;
   }
 

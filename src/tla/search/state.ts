@@ -6,15 +6,15 @@ import type { Value } from "../values/value-kinds.ts";
 /** The variables of a specification with their indexes. */
 export class VariableTable {
   readonly names: readonly string[];
-  readonly #places = new Map<string, number>();
+  readonly #indexes = new Map<string, number>();
 
   constructor(names: readonly string[]) {
     this.names = names;
-    names.forEach((name, index) => this.#places.set(name, index));
+    names.forEach((name, index) => this.#indexes.set(name, index));
   }
 
   indexOf(name: string): number {
-    const index = this.#places.get(name);
+    const index = this.#indexes.get(name);
     if (index === undefined) throw new Fault(`${name} is not a variable`);
     return index;
   }

@@ -93,16 +93,16 @@ export class ChunkedList {
   }
 
   at(index: number): Value {
-    const place = index - this.#offset;
-    return place < 0 ? this.#head.at(index) : this.#chunks[place >> bits]!.items[place & mask]!;
+    const position = index - this.#offset;
+    return position < 0 ? this.#head.at(index) : this.#chunks[position >> bits]!.items[position & mask]!;
   }
 
   push(value: Value): void {
-    const place = this.length - this.#offset;
-    if ((place & mask) === 0) this.#chunks.push(new Chunk([value]));
-    else this.#chunks[place >> bits]!.items.push(value);
+    const index = this.length - this.#offset;
+    if ((index & mask) === 0) this.#chunks.push(new Chunk([value]));
+    else this.#chunks[index >> bits]!.items.push(value);
     this.length += 1;
-    if ((place & mask) !== mask) return;
+    if ((index & mask) !== mask) return;
     const last = this.#chunks.length - 1;
     this.#chunks[last] = sharedChunk(this.#chunks[last]!);
     if (this.#chunks.length < mostChunks) return;
@@ -120,23 +120,23 @@ export class ChunkedList {
 
   /** Returns a list of the first `length` elements that grows independently. */
   branch(length: number): ChunkedList {
-    const place = length - this.#offset;
-    if (place < 0) return ChunkedList.#prefixOf(this.#head, length);
-    const whole = place >> bits;
+    const index = length - this.#offset;
+    if (index < 0) return ChunkedList.#prefixOf(this.#head, length);
+    const whole = index >> bits;
     const chunks = this.#chunks.slice(0, whole);
-    const rest = place & mask;
+    const rest = index & mask;
     if (rest > 0) chunks.push(new Chunk(this.#chunks[whole]!.items.slice(0, rest)));
     return new ChunkedList(this.#head, chunks, length);
   }
 
   /** Returns the first `length` elements with `value` at `index`. */
   with(index: number, value: Value, length: number): ChunkedList {
-    const place = index - this.#offset;
-    if (place < 0) return ChunkedList.ofRuns([...this.runs(0, index), [1, value], ...this.runs(index + 1, length)]);
+    const position = index - this.#offset;
+    if (position < 0) return ChunkedList.ofRuns([...this.runs(0, index), [1, value], ...this.runs(index + 1, length)]);
     const result = this.branch(length);
-    const items = [...result.#chunks[place >> bits]!.items];
-    items[place & mask] = value;
-    result.#chunks[place >> bits] = new Chunk(items);
+    const items = [...result.#chunks[position >> bits]!.items];
+    items[position & mask] = value;
+    result.#chunks[position >> bits] = new Chunk(items);
     return result;
   }
 
@@ -147,11 +147,11 @@ export class ChunkedList {
     const chunks = this.#chunks;
     const starts = this.#starts;
     if (starts.length === 0) starts.push(this.#head.hashUpTo(this.#offset));
-    const place = inChunks >> bits;
-    for (let i = starts.length - 1; i < place; i++)
+    const index = inChunks >> bits;
+    for (let i = starts.length - 1; i < index; i++)
       starts.push((Math.imul(starts[i]!, wholePower) + chunks[i]!.hashUpTo(chunkSize)) | 0);
     const rest = inChunks & mask;
-    return rest === 0 ? starts[place]! : (Math.imul(starts[place]!, powers[rest]!) + chunks[place]!.hashUpTo(rest)) | 0;
+    return rest === 0 ? starts[index]! : (Math.imul(starts[index]!, powers[rest]!) + chunks[index]!.hashUpTo(rest)) | 0;
   }
 
   /**

@@ -1,5 +1,5 @@
 /** A range in the text of a module, for error messages. */
-export interface Place {
+export interface SourceLocation {
   readonly source: Source;
   /** Counted from 1. */
   readonly line: number;
@@ -15,9 +15,9 @@ export interface Source {
   readonly text: string;
 }
 
-/** Returns the text at `place` on one line, with white space collapsed. */
-export function textAt(place: Place): string {
-  return place.source.text.slice(place.start, place.end).replace(/\s+/g, " ").trim();
+/** Returns the text at `location` on one line, with white space collapsed. */
+export function textAt(location: SourceLocation): string {
+  return location.source.text.slice(location.start, location.end).replace(/\s+/g, " ").trim();
 }
 
 /** An error in a specification, or an expression that has no value in TLA+, with its place. */
@@ -29,12 +29,12 @@ export class TlaError extends Error {
   /** The message without the place. */
   readonly what: string;
 
-  constructor(what: string, place: Place | undefined) {
-    super(place === undefined ? what : `${place.source.module}:${place.line}:${place.column}: ${what}`);
+  constructor(what: string, location: SourceLocation | undefined) {
+    super(location === undefined ? what : `${location.source.module}:${location.line}:${location.column}: ${what}`);
     this.what = what;
-    this.module = place?.source.module ?? "";
-    this.line = place?.line ?? 0;
-    this.column = place?.column ?? 0;
+    this.module = location?.source.module ?? "";
+    this.line = location?.line ?? 0;
+    this.column = location?.column ?? 0;
   }
 }
 
@@ -43,11 +43,11 @@ export class Fault extends Error {
   override readonly name = "Fault";
 }
 
-/** Returns `error` with `place` if it is an error of the specification without a place; other errors unchanged. */
-export function located(error: unknown, place: Place): unknown {
-  if (error instanceof Fault) return new TlaError(error.message, place);
+/** Returns `error` with `location` if it is an error of the specification without a place; other errors unchanged. */
+export function located(error: unknown, location: SourceLocation): unknown {
+  if (error instanceof Fault) return new TlaError(error.message, location);
   if (error instanceof RangeError && /call stack/i.test(error.message)) {
-    return new TlaError("the evaluation is nested too deeply (an unbounded recursion?)", place);
+    return new TlaError("the evaluation is nested too deeply (an unbounded recursion?)", location);
   }
   return error;
 }

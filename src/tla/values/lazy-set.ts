@@ -151,11 +151,11 @@ export function* subsetsOfSize(items: readonly Value[], size: number): Iterable<
   if (size > items.length) return;
   for (;;) {
     yield FiniteSet.ofSorted(chosen.map((index) => items[index]!));
-    let place = size - 1;
-    while (place >= 0 && chosen[place] === items.length - size + place) place -= 1;
-    if (place < 0) return;
-    chosen[place] = chosen[place]! + 1;
-    for (let next = place + 1; next < size; next++) chosen[next] = chosen[next - 1]! + 1;
+    let index = size - 1;
+    while (index >= 0 && chosen[index] === items.length - size + index) index -= 1;
+    if (index < 0) return;
+    chosen[index] = chosen[index]! + 1;
+    for (let next = index + 1; next < size; next++) chosen[next] = chosen[next - 1]! + 1;
   }
 }
 
@@ -163,13 +163,13 @@ export function* subsetsOfSize(items: readonly Value[], size: number): Iterable<
 export function* combinations(sets: readonly SetValue[]): Iterable<Value[]> {
   const columns = sets.map((set) => set.elements());
   if (columns.some((column) => column.length === 0)) return;
-  const places = columns.map(() => 0);
+  const indexes = columns.map(() => 0);
   for (;;) {
-    yield places.map((place, index) => columns[index]![place]!);
-    let digit = places.length - 1;
-    while (digit >= 0 && places[digit] === columns[digit]!.length - 1) places[digit--] = 0;
+    yield indexes.map((position, index) => columns[index]![position]!);
+    let digit = indexes.length - 1;
+    while (digit >= 0 && indexes[digit] === columns[digit]!.length - 1) indexes[digit--] = 0;
     if (digit < 0) return;
-    places[digit] = places[digit]! + 1;
+    indexes[digit] = indexes[digit]! + 1;
   }
 }
 

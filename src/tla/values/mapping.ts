@@ -18,11 +18,11 @@ const searchedSize = 8;
 export const mostFields = sharedSize;
 
 const fieldNumbers = new Map<string, number>();
-/** `Shape.placeOf` caches the indexes of fields with numbers below this one, and searches for the others. */
+/** `Shape.fieldIndex` caches the indexes of fields with numbers below this one, and searches for the others. */
 const mostNumbered = 512;
-const noPlaces = new Uint8Array(mostNumbered);
+const noIndexes = new Uint8Array(mostNumbered);
 
-/** Returns the number of a field that the text of a specification names; see `Shape.placeOf`. */
+/** Returns the number of a field that the text of a specification names; see `Shape.fieldIndex`. */
 export function fieldNumber(name: string): number {
   if (!fieldNumbers.has(name)) fieldNumbers.set(name, fieldNumbers.size);
   return fieldNumbers.get(name)!;
@@ -36,7 +36,7 @@ export class Shape {
   readonly keys: readonly Value[];
   #hashes: readonly number[] | undefined;
   readonly #simple: boolean;
-  #places: Map<Value, number> | undefined;
+  #indexes: Map<Value, number> | undefined;
   #set: SetValue | undefined;
 
   /** By the number of a field: its index plus 2, or 0 if it is not known yet. */
@@ -45,13 +45,13 @@ export class Shape {
   /** `keys` must be sorted. `isShared` is true for the shape of many records. */
   constructor(keys: readonly Value[], isShared = false) {
     this.keys = keys;
-    this.#fields = isShared ? new Uint8Array(mostNumbered) : noPlaces;
+    this.#fields = isShared ? new Uint8Array(mostNumbered) : noIndexes;
     this.#simple = keys.every((key) => typeof key !== "object");
   }
 
   indexOf(key: Value): number {
     const { keys } = this;
-    if (keys.length > searchedSize && this.#simple) return (this.#places ??= placesOf(keys)).get(key) ?? -1;
+    if (keys.length > searchedSize && this.#simple) return (this.#indexes ??= indexesOf(keys)).get(key) ?? -1;
     for (let i = 0; i < keys.length; i++) if (keys[i] === key) return i;
     if (this.#simple || typeof key !== "object") return -1;
     for (let i = 0; i < keys.length; i++) if (equal(keys[i]!, key)) return i;
@@ -59,14 +59,14 @@ export class Shape {
   }
 
   /** Does the same as `indexOf` for a field. It needs no search, whichever shapes an expression meets. */
-  placeOf(number: number, name: string): number {
+  fieldIndex(number: number, name: string): number {
     const known = this.#fields[number]!;
     return known > 0 ? known - 2 : this.#searchField(number, name);
   }
 
   #searchField(number: number, name: string): number {
     const index = this.indexOf(name);
-    if (this.#fields !== noPlaces) this.#fields[number] = index + 2;
+    if (this.#fields !== noIndexes) this.#fields[number] = index + 2;
     return index;
   }
 
@@ -95,7 +95,7 @@ export function recordShape(names: readonly string[]): Shape {
   return shape;
 }
 
-function placesOf(keys: readonly Value[]): Map<Value, number> {
+function indexesOf(keys: readonly Value[]): Map<Value, number> {
   return new Map(keys.map((key, index) => [key, index]));
 }
 

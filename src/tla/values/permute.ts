@@ -54,9 +54,9 @@ function moveWithin({ shape, values }: SmallFunction, renaming: Renaming): Small
   for (let i = 0; i < values.length; i++) {
     const key = shape.keys[i]!;
     if (typeof key === "object" && !(key instanceof ModelValue)) return undefined;
-    const place = shape.indexOf(rename(key, renaming));
-    if (place < 0) return undefined;
-    moved[place] = rename(values[i]!, renaming);
+    const index = shape.indexOf(rename(key, renaming));
+    if (index < 0) return undefined;
+    moved[index] = rename(values[i]!, renaming);
   }
   return new SmallFunction(shape, moved);
 }

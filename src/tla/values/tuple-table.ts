@@ -37,7 +37,7 @@ export class TupleTable {
     this.#pages.at(-1)!.set(tuple, (index & pageMask) * this.#width);
     const hash = this.#hashOf(tuple);
     this.#hashes[index] = hash;
-    this.#place(index, hash);
+    this.#insert(index, hash);
     return index;
   }
 
@@ -61,7 +61,7 @@ export class TupleTable {
     return true;
   }
 
-  #place(index: number, hash: number): void {
+  #insert(index: number, hash: number): void {
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
     while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
@@ -73,6 +73,6 @@ export class TupleTable {
     const hashes = new Int32Array(this.#slots.length / 2);
     hashes.set(this.#hashes);
     this.#hashes = hashes;
-    for (let index = 0; index < this.size; index++) this.#place(index, hashes[index]!);
+    for (let index = 0; index < this.size; index++) this.#insert(index, hashes[index]!);
   }
 }

@@ -7,8 +7,8 @@ import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.t
 /** The record shape for objects whose keys are written in a certain order. */
 interface Layout {
   readonly shape: Shape;
-  /** `places[i]` is the field for key i. */
-  readonly places: readonly number[];
+  /** `indexes[i]` is the field for key i. */
+  readonly indexes: readonly number[];
 }
 
 const layouts = new Map<string, Layout>();
@@ -39,7 +39,7 @@ function knownLayout(keys: readonly string[]): Layout {
     const order = [...keys].sort();
     // Objects that are used as tables have new keys each time, so the number of cached layouts is limited.
     if (layouts.size > 4096) layouts.clear();
-    layouts.set(name, (layout = { shape: recordShape(order), places: keys.map((key) => order.indexOf(key)) }));
+    layouts.set(name, (layout = { shape: recordShape(order), indexes: keys.map((key) => order.indexOf(key)) }));
   }
   return layout;
 }
@@ -77,12 +77,12 @@ function fromObject(json: Readonly<Record<string, unknown>>): Value {
       order.map((key) => fromJson(json[key])),
     );
   }
-  const { shape, places } = layoutOf(keys);
+  const { shape, indexes } = layoutOf(keys);
   // oxlint-disable-next-line unicorn/no-new-array
   const values = new Array<Value>(keys.length);
   let at = 0;
   // V8 reads the properties of this loop without a lookup.
-  for (const key in json) values[places[at++]!] = fromJson(json[key]);
+  for (const key in json) values[indexes[at++]!] = fromJson(json[key]);
   return new SmallFunction(shape, values);
 }
 

@@ -24,14 +24,14 @@ export type ValueRecord =
 export class ValueWriter {
   readonly records: ValueRecord[] = [];
   readonly #table = new ValueTable();
-  /** `#places[n]` is the record of value n in the table. */
-  readonly #places: (readonly [number] | undefined)[] = [];
+  /** `#references[n]` is the record of value n in the table. */
+  readonly #references: (readonly [number] | undefined)[] = [];
 
   /** Adds the records of `value` if they do not exist yet. */
   add(value: Value): ValueReference {
     if (typeof value !== "object") return value;
     const number = this.#table.number(value);
-    return (this.#places[number] ??= [this.records.push(this.#recordOf(value)) - 1]);
+    return (this.#references[number] ??= [this.records.push(this.#recordOf(value)) - 1]);
   }
 
   #recordOf(value: Value & object): ValueRecord {

@@ -90,18 +90,18 @@ function* growingTrace(
   directory: string,
   closedOnly: readonly string[],
 ): Generator<StoredTrace | undefined> {
-  const place = join(dataDir, directory);
-  const files = ifReadable(() => traceFilesIn(place)) ?? [];
+  const location = join(dataDir, directory);
+  const files = ifReadable(() => traceFilesIn(location)) ?? [];
   // A copy of a file is incomplete if its node has removed it meanwhile.
-  const removedSeq = lastRemoved(place)?.lastSeq ?? 0;
+  const removedSeq = lastRemoved(location)?.lastSeq ?? 0;
   let next: TraceHeader | undefined;
   for (const file of files.toReversed()) {
-    const header = headerOf(join(place, file));
+    const header = headerOf(join(location, file));
     const knownSeq = next !== undefined && next.seq - 1 > removedSeq ? next.seq - 1 : undefined;
     next = header;
     if (header === undefined || (file === files.at(-1) && closedOnly.includes(header.node))) continue;
     yield ifReadable(() =>
-      described(dataDir, join(directory, file), header, { file, lastSeq: knownSeq ?? lastSeqOf(join(place, file)) }),
+      described(dataDir, join(directory, file), header, { file, lastSeq: knownSeq ?? lastSeqOf(join(location, file)) }),
     );
   }
 }

@@ -13,9 +13,9 @@ export function* storedPieces(dataDir: string, path: string, offset: number): Ge
 }
 
 function contentFrom(dataDir: string, path: string, offset: number): Iterable<Content> {
-  const place = join(dataDir, path);
+  const location = join(dataDir, path);
   // The check appends to its copies, so they may end anywhere.
-  if (path.startsWith(`${checkCopies}/`)) return contentAfter(completeLines(place), offset);
-  if (!path.endsWith(compressedSuffix)) return contentOf(place, offset, true);
-  return offset === 0 ? storedContent(place) : contentAfter(completeLines(place), offset);
+  if (path.startsWith(`${checkCopies}/`)) return contentAfter(completeLines(location), offset);
+  if (!path.endsWith(compressedSuffix)) return contentOf(location, offset, true);
+  return offset === 0 ? storedContent(location) : contentAfter(completeLines(location), offset);
 }

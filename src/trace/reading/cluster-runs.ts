@@ -55,12 +55,12 @@ function divide(whole: TraceRun, paths: readonly string[], allFiles: readonly st
   const placed = clusters.map(({ nodes: members, fault }): PlacedRun => {
     const files = new Set(members.flatMap(filesOf));
     const foreign = allFiles.filter((file) => !files.has(file) && !loose.has(file));
-    const places = placesOf([...files], foreign, paths);
-    return { run: { root: places.join(" "), files: [...files], ...(fault && { fault }) }, places };
+    const locations = locationsOf([...files], foreign, paths);
+    return { run: { root: locations.join(" "), files: [...files], ...(fault && { fault }) }, places: locations };
   });
   const alone = [
-    ...outsiders.filter((node) => !addByPlace(placed, filesOf(node), [outsiderText(node)])).map(runOfOutsider),
-    ...unreadable.filter((file) => !addByPlace(placed, [file], [])).map((file) => ({ root: file, files: [file] })),
+    ...outsiders.filter((node) => !addByLocation(placed, filesOf(node), [outsiderText(node)])).map(runOfOutsider),
+    ...unreadable.filter((file) => !addByLocation(placed, [file], [])).map((file) => ({ root: file, files: [file] })),
   ];
   return [...placed.map(({ run }) => run), ...alone];
 }
@@ -73,12 +73,16 @@ function filesOf({ files }: LinkedNode): readonly string[] {
  * Returns, for each file, the highest directory within `paths` that contains this file and no `foreign` one. If there
  * is none, returns the file itself.
  */
-function placesOf(files: readonly string[], foreign: readonly string[], paths: readonly string[]): readonly string[] {
+function locationsOf(
+  files: readonly string[],
+  foreign: readonly string[],
+  paths: readonly string[],
+): readonly string[] {
   const named = new Set(paths.map((path) => resolve(path)));
   const shared = new Set([...new Set(foreign.map((file) => resolve(dirname(file))))].flatMap(withParents));
-  const placeOf = (path: string): string =>
-    named.has(resolve(path)) || shared.has(resolve(dirname(path))) ? path : placeOf(dirname(path));
-  return [...new Set(files.map(placeOf))];
+  const locationOf = (path: string): string =>
+    named.has(resolve(path)) || shared.has(resolve(dirname(path))) ? path : locationOf(dirname(path));
+  return [...new Set(files.map(locationOf))];
 }
 
 function withParents(path: string): readonly string[] {
@@ -86,9 +90,9 @@ function withParents(path: string): readonly string[] {
 }
 
 /** Adds files of no cluster to the run in whose directory they lie. Returns false if there is none. */
-function addByPlace(runs: readonly PlacedRun[], files: readonly string[], warnings: readonly string[]): boolean {
+function addByLocation(runs: readonly PlacedRun[], files: readonly string[], warnings: readonly string[]): boolean {
   const found = runs.find(({ places }) =>
-    files.every((file) => places.some((place) => withParents(resolve(file)).includes(resolve(place)))),
+    files.every((file) => places.some((location) => withParents(resolve(file)).includes(resolve(location)))),
   );
   if (found === undefined) return false;
   found.run = withWarnings({ ...found.run, files: [...found.run.files, ...files] }, warnings);

@@ -42,7 +42,7 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
     if (fault !== undefined) throw new TraceFault("TRACE_INVALID", fault.file, fault.line, fault.what, fault.next);
     const period = periodOf(run);
     const { gaps = [] } = period ?? {};
-    const { allowTorn, warn, readUpTo = placesIn(period), allowLoss } = options;
+    const { allowTorn, warn, readUpTo = positionsIn(period), allowLoss } = options;
     const found = groupByNode(run, allowTorn, warn, readUpTo, allowLoss);
     const isShortened = period !== undefined && options.afterLastGap === true;
     const nodes = isShortened ? found.map((node) => afterLastGap(node, gaps)) : found;
@@ -60,7 +60,7 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
   }
 }
 
-function placesIn(period: TracePeriod | undefined): (node: string) => number {
+function positionsIn(period: TracePeriod | undefined): (node: string) => number {
   const checked = period?.checkpoint === undefined ? [] : (checkpointOf(period.checkpoint)?.nodes ?? []);
   return (id) => checked.find(({ node }) => node === id)?.seq ?? 0;
 }

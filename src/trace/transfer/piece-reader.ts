@@ -3,10 +3,10 @@
 import { UserError } from "../../base/errors.ts";
 import { startThreadBeside } from "../../system/start-thread.ts";
 import { ThreadSteps } from "../thread-steps.ts";
-import type { TracePiece, TracePlace } from "./trace-pieces.ts";
+import type { TracePiece, TracePosition } from "./trace-pieces.ts";
 
 export class PieceReader {
-  readonly #steps: ThreadSteps<TracePlace>;
+  readonly #steps: ThreadSteps<TracePosition>;
 
   constructor(directory: string) {
     this.#steps = new ThreadSteps(
@@ -19,7 +19,7 @@ export class PieceReader {
   }
 
   /** Returns the lines after `from` that were written before this call. */
-  read(from: TracePlace): AsyncGenerator<TracePiece> {
+  read(from: TracePosition): AsyncGenerator<TracePiece> {
     return this.#steps.run(from);
   }
 

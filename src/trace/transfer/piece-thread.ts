@@ -2,6 +2,6 @@
 
 import { workerData } from "node:worker_threads";
 import { serveSteps } from "../thread-steps.ts";
-import { type TracePlace, tracePieces } from "./trace-pieces.ts";
+import { type TracePosition, tracePieces } from "./trace-pieces.ts";
 
-serveSteps((from: TracePlace) => tracePieces(workerData as string, from));
+serveSteps((from: TracePosition) => tracePieces(workerData as string, from));

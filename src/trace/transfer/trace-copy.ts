@@ -14,7 +14,7 @@ import { removeOldFiles } from "../writing/removal.ts";
 import { lastRemoved, recordRemoval } from "../writing/removed-files.ts";
 import { compressedSuffix, TraceBytes } from "../reading/trace-bytes.ts";
 import { parseTraceFileName, unfinishedSuffix } from "../trace-file-name.ts";
-import { firstSeq, traceFilesIn, type TracePiece, type TracePlace } from "./trace-pieces.ts";
+import { firstSeq, traceFilesIn, type TracePiece, type TracePosition } from "./trace-pieces.ts";
 
 const pieceBytes = 256 * 1024;
 /** Age at which checked files are removed. The voters have archived them by then (`archive/`). */
@@ -23,7 +23,7 @@ const retentionMs = 7 * 86_400_000;
 export class TraceCopy {
   readonly directory: string;
   readonly #node: string;
-  #place: TracePlace;
+  #position: TracePosition;
   /** Size of the last file on disk, as this process has left it. */
   #bytes = 0;
   /** Whether the last piece ended inside a gzip stream. */
@@ -33,7 +33,7 @@ export class TraceCopy {
   constructor(directory: string, node: string, afterSeq: number) {
     this.directory = directory;
     this.#node = node;
-    this.#place = { file: "", offset: 0, afterSeq };
+    this.#position = { file: "", offset: 0, afterSeq };
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     const files = traceFilesIn(directory);
     const first = files[0];
@@ -43,18 +43,18 @@ export class TraceCopy {
     this.#bytes = statSync(this.#pathOf(file)).size;
     const missingUpTo = (firstSeq(this.#pathOf(first)) ?? 1) - 1;
     if (missingUpTo <= Math.max(afterSeq, lastRemoved(directory)?.lastSeq ?? 0))
-      this.#place = { file, offset, afterSeq };
+      this.#position = { file, offset, afterSeq };
   }
 
   /** Returns the place from which the node must send. The rest of an interrupted gzip stream is not expected. */
-  resume(): TracePlace {
+  resume(): TracePosition {
     this.#isInStream = false;
-    return this.#place;
+    return this.#position;
   }
 
   /** Adds the next piece. A file appears under its name when it can be read. */
   add({ file, data, continues, offset, nextOffset, removedSeq }: TracePiece): void {
-    const isNext = offset === 0 || (file === this.#place.file && offset === this.#place.offset);
+    const isNext = offset === 0 || (file === this.#position.file && offset === this.#position.offset);
     if (parseTraceFileName(file) === undefined || file.endsWith(compressedSuffix) || !isNext) {
       const what = `node ${this.#node} has sent bytes from ${offset} on of ${JSON.stringify(file)}, which do not follow`;
       throw new TraceFault("TRACE_INVALID", this.directory, 0, what, "Copy the files of this node by hand.");
@@ -70,7 +70,7 @@ export class TraceCopy {
       renameSync(unfinished, path);
       this.#bytes = statSync(path).size;
     }
-    this.#place = { ...this.#place, file, offset: nextOffset };
+    this.#position = { ...this.#position, file, offset: nextOffset };
   }
 
   /** Removes the oldest files that end before `checkedSeq`, until the copy is no larger than `mostBytes`. */

@@ -11,7 +11,7 @@ import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "../trace-file-name.ts";
 
 /** Where a reader continues. */
-export interface TracePlace {
+export interface TracePosition {
   /**
    * Name of the file in its plain form. If it is empty, the reader begins with the file of the line after `afterSeq`.
    */
@@ -57,7 +57,7 @@ export function firstSeq(path: string): number | undefined {
 }
 
 /** Returns all complete lines after `from` that were written before the first piece is asked for. */
-export function* tracePieces(directory: string, from: TracePlace): Generator<TracePiece, void, undefined> {
+export function* tracePieces(directory: string, from: TracePosition): Generator<TracePiece, void, undefined> {
   const files = traceFilesIn(directory);
   for (const file of filesFrom(directory, files, from)) {
     const offset = file === from.file ? from.offset : 0;
@@ -68,7 +68,7 @@ export function* tracePieces(directory: string, from: TracePlace): Generator<Tra
   }
 }
 
-function filesFrom(directory: string, files: readonly string[], from: TracePlace): readonly string[] {
+function filesFrom(directory: string, files: readonly string[], from: TracePosition): readonly string[] {
   const { file, afterSeq, fromIndex = 0 } = from;
   const first = parseTraceFileName(file);
   if (first !== undefined) return files.filter((name) => !isBefore(parseTraceFileName(name) as TraceFileName, first));

@@ -40,7 +40,7 @@ function makeTree(): Int16Array {
   let nodes = 1;
   let code = 0;
   let length = 0;
-  const place = (byte: number): void => {
+  const emit = (byte: number): void => {
     let node = 0;
     for (let bit = length - 1; bit > 0; bit--) {
       const at = node * 2 + ((code >>> bit) & 1);
@@ -55,7 +55,7 @@ function makeTree(): Int16Array {
     length = Number(bits);
     for (const range of ranges.split(" ")) {
       const [first, last = first] = range.split("-").map(Number) as [number, number?];
-      for (let byte = first; byte <= last; byte++) place(byte);
+      for (let byte = first; byte <= last; byte++) emit(byte);
     }
   }
   return tree;

@@ -69,13 +69,13 @@ export class HandshakeQueue {
     const [next] = this.#members.size > 0 ? this.#members : this.#others;
     if (next === undefined) return undefined;
     const isFromMember = this.#members.has(next);
-    if ((!isFromMember && !this.#allowance.has(nowMs)) || !this.#hasPlace(nowMs)) return undefined;
+    if ((!isFromMember && !this.#allowance.has(nowMs)) || !this.#hasSlot(nowMs)) return undefined;
     if (!isFromMember) this.#allowance.use(nowMs);
     this.#forget(next);
     return next;
   }
 
-  #hasPlace(nowMs: number): boolean {
+  #hasSlot(nowMs: number): boolean {
     if (this.#begun.size < this.#limits.handshakes) return true;
     const [oldest] = this.#begun;
     if (oldest === undefined || nowMs - oldest[1] < hurriedMs) return false;

@@ -42,26 +42,26 @@ export function verdictOf(
 ): RejectedVerdict | UndecidedVerdict {
   const { line, file, number } = placed;
   const context = examination.context();
-  const place = { file, line: number, event: line, context, after, states: statesBefore(examination) };
+  const location = { file, line: number, event: line, context, after, states: statesBefore(examination) };
   const examined = examination.summary();
   switch (objection.kind) {
     case "undecided":
       return {
         kind: "undecided",
         ...examined,
-        ...place,
+        ...location,
         ...undecided(objection.found),
         stateBefore: stateText(objection.states[0], line.node),
       };
     case "broken": {
       const finding = broken(objection, line);
       const explanation = explain({ line, objection, finding, specification }, examination);
-      return { kind: "rejected", code: "INVARIANT_VIOLATED", ...examined, ...place, ...finding, explanation };
+      return { kind: "rejected", code: "INVARIANT_VIOLATED", ...examined, ...location, ...finding, explanation };
     }
     case "refused": {
       const finding = refused(objection, line, value, specification);
       const explanation = explain({ line, objection, finding, specification }, examination);
-      return { kind: "rejected", code: "TRACE_REFUSED", ...examined, ...place, ...finding, explanation };
+      return { kind: "rejected", code: "TRACE_REFUSED", ...examined, ...location, ...finding, explanation };
     }
   }
 }

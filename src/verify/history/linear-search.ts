@@ -37,8 +37,8 @@ interface Move {
 }
 
 /** A configuration of the search: the last operation of the order, and the operations that can follow. */
-interface Place {
-  readonly before: Place | null;
+interface SearchNode {
+  readonly before: SearchNode | null;
   /** -1 at the beginning. */
   readonly operation: number;
   readonly state: KeyState;
@@ -123,7 +123,7 @@ class Search {
   }
 
   run({ stepsBound, memoryBound }: SearchBounds): SearchOutcome {
-    let here = this.#placeAt(null, -1, initialState, 0);
+    let here = this.#nodeAt(null, -1, initialState, 0);
     let furthest = here;
     for (;;) {
       if (here.completed > furthest.completed) furthest = here;
@@ -146,19 +146,19 @@ class Search {
   }
 
   /** Returns null if the move leads to a known or impossible configuration. */
-  #follow(here: Place, { operation, state }: Move): Place | null {
+  #follow(here: SearchNode, { operation, state }: Move): SearchNode | null {
     const run = this.#operation(operation).result === null ? here.run + 1 : 0;
-    this.#place(operation);
+    this.#linearize(operation);
     const isLost = this.#looksAhead && state.value !== here.state.value && this.#values.isMissed(here.state.value);
     const simplified = this.#values.simplified(state);
     const counted = this.#mostInRow === Number.POSITIVE_INFINITY ? 0 : run;
     if (!isLost && this.#visited.add(this.#placed, counted, simplified))
-      return this.#placeAt(here, operation, simplified, run);
+      return this.#nodeAt(here, operation, simplified, run);
     this.#unplace(operation);
     return null;
   }
 
-  #placeAt(before: Place | null, operation: number, state: KeyState, run: number): Place {
+  #nodeAt(before: SearchNode | null, operation: number, state: KeyState, run: number): SearchNode {
     return {
       before,
       operation,
@@ -174,7 +174,7 @@ class Search {
    * Returns the completed operations that can follow. If one of them is possible without changing the state, it is the
    * only move: every valid order remains valid with this operation here.
    */
-  #answeredMoves(state: KeyState): Pick<Place, "moves" | "isWhole"> {
+  #answeredMoves(state: KeyState): Pick<SearchNode, "moves" | "isWhole"> {
     const moves: Move[] = [];
     let free: Move | undefined;
     let isDead = false;
@@ -193,7 +193,7 @@ class Search {
   }
 
   /** Returns the operations with an unknown outcome that can follow, one for each class. */
-  #unknownMoves({ state, run }: Place): readonly Move[] {
+  #unknownMoves({ state, run }: SearchNode): readonly Move[] {
     const moves: Move[] = [];
     const classes = new Set<number>();
     this.#timeline.underWay((number) => {
@@ -243,7 +243,7 @@ class Search {
     return present(this.#history.operations[number], "the timeline names operations of its history");
   }
 
-  #place(number: number): void {
+  #linearize(number: number): void {
     const operation = this.#operation(number);
     this.#timeline.lift(number, operation.result !== null);
     this.#values.lift(operation);
@@ -259,10 +259,10 @@ class Search {
     if (operation.entryIndex !== undefined) this.#entriesPlaced -= 1;
   }
 
-  #outcome(kind: SearchOutcome["kind"], last: Place): SearchOutcome {
+  #outcome(kind: SearchOutcome["kind"], last: SearchNode): SearchOutcome {
     const order: KeyOperation[] = [];
-    for (let place: Place = last; place.before !== null; place = place.before)
-      order.push(this.#operation(place.operation));
+    for (let node: SearchNode = last; node.before !== null; node = node.before)
+      order.push(this.#operation(node.operation));
     return { kind, order: order.reverse(), state: last.state, steps: this.#steps };
   }
 }

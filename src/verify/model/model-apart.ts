@@ -1,4 +1,4 @@
-import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
+import { type ErrorCode, type ErrorDetails, UserError } from "../../base/errors.ts";
 import type { ModelBegun, ModelProgress, ModelReport, ModelRunOptions } from "./model-run.ts";
 import { startThread } from "../start-thread.ts";
 
@@ -10,7 +10,7 @@ export type ModelAnswer =
   | { readonly kind: "progress"; readonly progress: ModelProgress; readonly seconds: number }
   | { readonly kind: "print"; readonly text: string }
   | { readonly kind: "report"; readonly report: ModelReport }
-  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorPlace }
+  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorDetails }
   | { readonly kind: "error"; readonly error: Error };
 
 /**

@@ -66,8 +66,8 @@ interface Move {
 }
 
 /** A configuration of the search: the last operation of the order, and the operations that can follow. */
-interface Place {
-  readonly before: Place | null;
+interface SearchNode {
+  readonly before: SearchNode | null;
   /** -1 at the beginning. */
   readonly operation: number;
   readonly state: ObjectState;
@@ -91,8 +91,8 @@ class Search {
   readonly #states = new Map<ObjectState, number>();
   #bytes = 0;
   #steps = 0;
-  #here: Place;
-  #furthest: Place;
+  #here: SearchNode;
+  #furthest: SearchNode;
 
   constructor(operations: readonly ObjectOperation[], model: ObjectModel, mostInRow: number) {
     this.#mostInRow = mostInRow;
@@ -100,7 +100,7 @@ class Search {
     this.#completed = this.#candidates.filter(({ source }) => source.returnedAt !== null).length;
     this.#timeline = new Timeline(this.#candidates);
     this.#placed = new PlacedSet(this.#completed, this.#candidates.length - this.#completed);
-    this.#here = this.#placeAt(null, { operation: -1, state: model.initial }, 0);
+    this.#here = this.#nodeAt(null, { operation: -1, state: model.initial }, 0);
     this.#furthest = this.#here;
   }
 
@@ -123,15 +123,15 @@ class Search {
     return undefined;
   }
 
-  #follow(here: Place, move: Move): void {
+  #follow(here: SearchNode, move: Move): void {
     const run = this.#isUnknown(move.operation) ? here.run + 1 : 0;
     this.#lift(move.operation, true);
     if (this.#isNew(move.state, this.#mostInRow === Number.POSITIVE_INFINITY ? 0 : run))
-      this.#here = this.#placeAt(here, move, run);
+      this.#here = this.#nodeAt(here, move, run);
     else this.#lift(move.operation, false);
   }
 
-  #placeAt(before: Place | null, { operation, state }: Move, run: number): Place {
+  #nodeAt(before: SearchNode | null, { operation, state }: Move, run: number): SearchNode {
     const moves = this.#moves(state, run);
     return { before, operation, state, completed: this.#placed.completed, run, moves, tried: 0 };
   }
@@ -211,10 +211,10 @@ class Search {
     return true;
   }
 
-  #outcome(kind: ObjectOutcome["kind"], last: Place): ObjectOutcome {
+  #outcome(kind: ObjectOutcome["kind"], last: SearchNode): ObjectOutcome {
     const order: ObjectOperation[] = [];
-    for (let place: Place = last; place.before !== null; place = place.before)
-      order.push(this.#candidate(place.operation).source);
+    for (let node: SearchNode = last; node.before !== null; node = node.before)
+      order.push(this.#candidate(node.operation).source);
     return { kind, order: order.reverse(), state: last.state, steps: this.#steps };
   }
 }

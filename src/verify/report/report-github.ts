@@ -44,8 +44,8 @@ function errorLine(verdict: Verdict, directory: string): string {
     ...(first === undefined ? [] : [`false: ${first.conjunct} (${first.at})`]),
     ...(next === undefined ? [] : [next]),
   ].join("\n");
-  const place = line === 0 ? "" : `,line=${line}`;
-  return `::error file=${property(relative(directory, file) || file)}${place},title=${property(`${code} in a trace`)}::${escaped(message)}`;
+  const location = line === 0 ? "" : `,line=${line}`;
+  return `::error file=${property(relative(directory, file) || file)}${location},title=${property(`${code} in a trace`)}::${escaped(message)}`;
 }
 
 /** Escapes line breaks, which would end the command, and `%`, which would begin an escape. */

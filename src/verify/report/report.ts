@@ -133,8 +133,8 @@ function checkpointText({ number, lines, hash }: CheckpointReference): string {
 
 function findingText(title: string, finding: Finding, names: Names): string[] {
   const { event } = finding;
-  const place = finding.line === 0 ? inOneLine(finding.file) : `${inOneLine(finding.file)}:${finding.line}`;
-  const text = [`${title} at ${place}`, `  ${withNames(finding.what, names)}.`];
+  const location = finding.line === 0 ? inOneLine(finding.file) : `${inOneLine(finding.file)}:${finding.line}`;
+  const text = [`${title} at ${location}`, `  ${withNames(finding.what, names)}.`];
   if (finding.explanation !== undefined) text.push(`  ${finding.explanation.sentence}`);
   if (event !== undefined) text.push("", "  the line", `    ${renderLine(event, names)}`);
   if (finding.differences.length > 0) {

@@ -23,7 +23,7 @@ class Scale {
   /** The blocks with a value. Variables begin with 0. */
   readonly #blocks = new Set([0]);
   #largest = 0;
-  #places: ReadonlyMap<number, number> | undefined;
+  #positions: ReadonlyMap<number, number> | undefined;
 
   /** Values up to `limit` need no change. */
   constructor(limit: number) {
@@ -42,14 +42,16 @@ class Scale {
   /** Returns the reduced value. Differences up to `reach` are preserved, and larger ones stay above `reach`. */
   small(value: number, reach: number): number {
     if (!this.isTooLarge) return value;
-    this.#places ??= this.#placesFor(Math.ceil(reach / blockSize) + 2);
-    return (this.#places.get(Math.floor(value / blockSize)) as number) * blockSize + (value % blockSize);
+    this.#positions ??= this.#positionsFor(Math.ceil(reach / blockSize) + 2);
+    return (this.#positions.get(Math.floor(value / blockSize)) as number) * blockSize + (value % blockSize);
   }
 
-  #placesFor(longestStep: number): ReadonlyMap<number, number> {
+  #positionsFor(longestStep: number): ReadonlyMap<number, number> {
     const blocks = [...this.#blocks].sort((one, other) => one - other);
-    let place = 0;
-    return new Map(blocks.map((block, at) => [block, (place += Math.min(longestStep, block - (blocks[at - 1] ?? 0)))]));
+    let position = 0;
+    return new Map(
+      blocks.map((block, at) => [block, (position += Math.min(longestStep, block - (blocks[at - 1] ?? 0)))]),
+    );
   }
 }
 

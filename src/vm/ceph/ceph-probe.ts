@@ -33,7 +33,8 @@ export interface CephUsage {
 
 /** `libraries` and `path` say where to look. */
 export async function missingPackage(libraries = "/usr/lib", path = toolPath): Promise<string | null> {
-  const isInstalled = (program: string): boolean => path.split(":").some((place) => existsSync(join(place, program)));
+  const isInstalled = (program: string): boolean =>
+    path.split(":").some((directory) => existsSync(join(directory, program)));
   // Debian has a folder for each architecture; others use lib64 or none.
   const folders = [".", "../lib64", "../local/lib", ...(await readdir(libraries).catch(fallBack([], "absent")))];
   const hasDriver = folders.some((folder) => existsSync(join(libraries, folder, "qemu", "block-rbd.so")));

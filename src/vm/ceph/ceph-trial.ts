@@ -106,8 +106,8 @@ async function actAsVm(image: RbdImage): Promise<void> {
 }
 
 async function withServer<T>(image: RbdImage, mode: ServerMode, work: (server: ImageServer) => Promise<T>): Promise<T> {
-  const place = { directory: join(image.ceph.directory, "servers"), timeoutMs: probeTimeoutMs };
-  const server = await ImageServer.start(image, place, mode);
+  const serverOptions = { directory: join(image.ceph.directory, "servers"), timeoutMs: probeTimeoutMs };
+  const server = await ImageServer.start(image, serverOptions, mode);
   return work(server).finally(() => server.end());
 }
 

@@ -26,8 +26,8 @@ export class ChunkSet {
     return set;
   }
 
-  has(place: number): boolean {
-    return ((this.#bits[Math.floor(place / 8)] ?? 0) & (1 << (place % 8))) !== 0;
+  has(chunkIndex: number): boolean {
+    return ((this.#bits[Math.floor(chunkIndex / 8)] ?? 0) & (1 << (chunkIndex % 8))) !== 0;
   }
 
   /** Adds each chunk that has a part of this range. */
@@ -38,15 +38,15 @@ export class ChunkSet {
       larger.set(this.#bits);
       this.#bits = larger;
     }
-    for (let place = Math.floor(position / chunkBytes); place < end; place += 1) {
-      const at = Math.floor(place / 8);
-      this.#bits[at] = (this.#bits[at] ?? 0) | (1 << (place % 8));
+    for (let chunkIndex = Math.floor(position / chunkBytes); chunkIndex < end; chunkIndex += 1) {
+      const at = Math.floor(chunkIndex / 8);
+      this.#bits[at] = (this.#bits[at] ?? 0) | (1 << (chunkIndex % 8));
     }
   }
 
-  /** Returns the first chunk of the set from `place` on, or Infinity. */
-  next(place: number): number {
-    for (let at = place; at < this.#bits.length * 8;) {
+  /** Returns the first chunk of the set from `chunkIndex` on, or Infinity. */
+  next(chunkIndex: number): number {
+    for (let at = chunkIndex; at < this.#bits.length * 8;) {
       if (this.has(at)) return at;
       at += at % 8 === 0 && this.#bits[at / 8] === 0 ? 8 : 1;
     }
@@ -55,16 +55,16 @@ export class ChunkSet {
 
   get size(): number {
     let count = 0;
-    for (let place = this.next(0); place < Infinity; place = this.next(place + 1)) count += 1;
+    for (let chunkIndex = this.next(0); chunkIndex < Infinity; chunkIndex = this.next(chunkIndex + 1)) count += 1;
     return count;
   }
 
   /** Returns all other chunks as holes. */
   holes(): Holes {
     return new Holes(async (from) => {
-      const place = Math.floor(from / chunkBytes);
-      const end = this.next(place) * chunkBytes;
-      return end > from ? { holes: [[from, end]], until: end } : { holes: [], until: (place + 1) * chunkBytes };
+      const chunkIndex = Math.floor(from / chunkBytes);
+      const end = this.next(chunkIndex) * chunkBytes;
+      return end > from ? { holes: [[from, end]], until: end } : { holes: [], until: (chunkIndex + 1) * chunkBytes };
     });
   }
 }

@@ -34,11 +34,15 @@ export async function copySegments(
   for (const segment of segments) {
     const { offsetMib, diskMib, fromMib } = segment;
     const next = candidatesOf(segment, source, target.data);
-    for (let place = await next(offsetMib); place < offsetMib + diskMib; place = await next(place + 1)) {
+    for (
+      let chunkIndex = await next(offsetMib);
+      chunkIndex < offsetMib + diskMib;
+      chunkIndex = await next(chunkIndex + 1)
+    ) {
       signal?.throwIfAborted();
-      const from = fromMib === null ? null : fromMib + place - offsetMib;
-      await writer.put(place, from === null ? null : await readChunk(source, from, source.bytes));
-      onBytes((place + 1) * chunkBytes, total);
+      const from = fromMib === null ? null : fromMib + chunkIndex - offsetMib;
+      await writer.put(chunkIndex, from === null ? null : await readChunk(source, from, source.bytes));
+      onBytes((chunkIndex + 1) * chunkBytes, total);
     }
   }
   await writer.flush();
@@ -55,8 +59,8 @@ export async function copyImageDisk(
   const hash = createHash("sha256");
   const reader = await ChunkReader.open(path);
   // Nothing is known about this source, so each chunk is read, in order.
-  const read: ChunkSource["read"] = async (place, total) => {
-    const chunk = await reader.read(place, total);
+  const read: ChunkSource["read"] = async (chunkIndex, total) => {
+    const chunk = await reader.read(chunkIndex, total);
     hash.update(chunk);
     return chunk;
   };
@@ -75,12 +79,12 @@ function candidatesOf(
   { offsetMib, diskMib, fromMib }: Segment,
   source: ContentSource,
   present: ChunkSet,
-): (place: number) => number | Promise<number> {
+): (chunkIndex: number) => number | Promise<number> {
   const { data, differing } = source;
   // The sets are searched again only behind their last result, so that a long hole is searched once.
-  const cached = (set: ChunkSet, shift = 0): ((place: number) => number) => {
+  const cached = (set: ChunkSet, shift = 0): ((chunkIndex: number) => number) => {
     let found = -1;
-    return (place) => (found >= place ? found : (found = set.next(place + shift) - shift));
+    return (chunkIndex) => (found >= chunkIndex ? found : (found = set.next(chunkIndex + shift) - shift));
   };
   const nextPresent = cached(present);
   if (fromMib === null) return nextPresent;
@@ -88,9 +92,9 @@ function candidatesOf(
   const shift = fromMib - offsetMib;
   const nextData =
     data === undefined
-      ? async (place: number) => (await nextDataIn(source, place + shift, fromMib + diskMib)) - shift
+      ? async (chunkIndex: number) => (await nextDataIn(source, chunkIndex + shift, fromMib + diskMib)) - shift
       : cached(data, shift);
-  return async (place) => Math.min(nextPresent(place), await nextData(place));
+  return async (chunkIndex) => Math.min(nextPresent(chunkIndex), await nextData(chunkIndex));
 }
 
 class ChunkWriter {
@@ -104,12 +108,12 @@ class ChunkWriter {
   }
 
   /** `data` may be shorter than a chunk; the rest is zeros. */
-  async put(place: number, data: Buffer | null): Promise<void> {
-    const hasData = this.#target.data.has(place);
-    if (data === null || isZero(data)) return hasData ? this.#clear(place) : undefined;
+  async put(chunkIndex: number, data: Buffer | null): Promise<void> {
+    const hasData = this.#target.data.has(chunkIndex);
+    if (data === null || isZero(data)) return hasData ? this.#clear(chunkIndex) : undefined;
     const chunk = data.length === chunkBytes ? data : Buffer.concat([data], chunkBytes);
-    if (hasData) await this.#target.read(this.#present, place * chunkBytes);
-    if (!hasData || !chunk.equals(this.#present)) await this.#target.write(chunk, place * chunkBytes);
+    if (hasData) await this.#target.read(this.#present, chunkIndex * chunkBytes);
+    if (!hasData || !chunk.equals(this.#present)) await this.#target.write(chunk, chunkIndex * chunkBytes);
   }
 
   async flush(): Promise<void> {
@@ -117,12 +121,12 @@ class ChunkWriter {
     await this.#target.flush();
   }
 
-  async #clear(place: number): Promise<void> {
-    if (place !== this.#zeros.end) {
+  async #clear(chunkIndex: number): Promise<void> {
+    if (chunkIndex !== this.#zeros.end) {
       await this.#writeZeros();
-      this.#zeros.first = place;
+      this.#zeros.first = chunkIndex;
     }
-    this.#zeros.end = place + 1;
+    this.#zeros.end = chunkIndex + 1;
   }
 
   async #writeZeros(): Promise<void> {

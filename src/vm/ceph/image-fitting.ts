@@ -18,12 +18,12 @@ type Reader = Pick<BlockDevice, "read">;
 
 /** Must not be called while a replacement is in progress (`image-replacement.ts`). */
 export async function fitImage(site: WriterSite, layout: Volume & PcSettings): Promise<void> {
-  const { image, place, record } = site;
+  const { image, serverOptions, record } = site;
   await record.keepLayout(layout);
   const bytes = await image.size();
   if (relocationsOf(layout, bytes / chunkBytes).length === 0) {
     if (bytes < layout.diskMib * chunkBytes) await image.grow(layout.diskMib * chunkBytes);
-    const reader = new ImageReader(image, place);
+    const reader = new ImageReader(image, serverOptions);
     const needsWriter = async (): Promise<boolean> =>
       (await findUnusedVariables(reader, layout)) !== null ||
       (gapsOf(layout).length > 0 && hasData(reader, await image.chunks(), gapsOf(layout)));
@@ -57,8 +57,12 @@ export async function requireRelocated(reader: Reader, data: ChunkSet, layout: V
 async function hasData(reader: Reader, data: ChunkSet, ranges: readonly Range[]): Promise<boolean> {
   const chunk = Buffer.alloc(chunkBytes);
   for (const { offsetMib, diskMib } of ranges)
-    for (let place = data.next(offsetMib); place < offsetMib + diskMib; place = data.next(place + 1)) {
-      await reader.read(chunk, place * chunkBytes);
+    for (
+      let chunkIndex = data.next(offsetMib);
+      chunkIndex < offsetMib + diskMib;
+      chunkIndex = data.next(chunkIndex + 1)
+    ) {
+      await reader.read(chunk, chunkIndex * chunkBytes);
       if (!isZero(chunk)) return true;
     }
   return false;

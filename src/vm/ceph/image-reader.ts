@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import { reportedElsewhere } from "../../system/expected-errors.ts";
 import { chunkBytes } from "../volumes/chunk-reader.ts";
-import { ImageServer, type ServerMode, type ServerPlace } from "./image-server.ts";
+import { ImageServer, type ServerMode, type ImageServerOptions } from "./image-server.ts";
 import type { RbdImage } from "./rbd-image.ts";
 
 export class ImageReader {
@@ -11,9 +11,9 @@ export class ImageReader {
   #server: Promise<ImageServer> | null = null;
   #isClosed = false;
 
-  constructor(image: RbdImage, place: ServerPlace, snapshot?: string) {
+  constructor(image: RbdImage, serverOptions: ImageServerOptions, snapshot?: string) {
     const mode: ServerMode = snapshot === undefined ? "read" : { snapshot };
-    this.#start = () => ImageServer.start(image, place, mode);
+    this.#start = () => ImageServer.start(image, serverOptions, mode);
   }
 
   /** See `BlockDevice.read`. */

@@ -34,7 +34,7 @@ const base = inheritedPath(3);
 const pollMs = 10;
 const notFoundStatus = 127;
 
-export interface ServerPlace {
+export interface ImageServerOptions {
   /** Each server gets a directory in this one. */
   readonly directory: string;
   /** The longest time for which Ceph may leave a request unanswered. Default: `hangMs`. */
@@ -52,15 +52,15 @@ export class ImageServer {
   #client: NbdClient | null = null;
   #complaint = "";
 
-  private constructor(image: RbdImage, { directory, timeoutMs = hangMs }: ServerPlace) {
+  private constructor(image: RbdImage, { directory, timeoutMs = hangMs }: ImageServerOptions) {
     this.dir = { path: join(directory, randomUUID()) };
     this.#image = image;
     this.#timeoutMs = timeoutMs;
   }
 
   /** Resolves when the server has opened the image. It must be ended. */
-  static async start(image: RbdImage, place: ServerPlace, mode: ServerMode): Promise<ImageServer> {
-    const server = new ImageServer(image, place);
+  static async start(image: RbdImage, serverOptions: ImageServerOptions, mode: ServerMode): Promise<ImageServer> {
+    const server = new ImageServer(image, serverOptions);
     try {
       await server.#launch(mode);
       const failure = (why: string): Error => server.#failure(why);
@@ -153,6 +153,6 @@ export class ImageServer {
 }
 
 /** Deletes the directories of the servers that have ended with a former daemon. */
-export function removeFormerServers({ directory }: ServerPlace): Promise<void> {
+export function removeFormerServers({ directory }: ImageServerOptions): Promise<void> {
   return rm(directory, { recursive: true, force: true });
 }

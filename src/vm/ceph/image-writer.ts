@@ -18,12 +18,12 @@ import type { ChunkSet } from "./chunk-set.ts";
 import { findAddresses } from "./image-client.ts";
 import { readFrom } from "./image-reader.ts";
 import type { ImageRecord, ImageFencingEpoch } from "./image-record.ts";
-import { ImageServer, type ServerPlace } from "./image-server.ts";
+import { ImageServer, type ImageServerOptions } from "./image-server.ts";
 import type { RbdImage } from "./rbd-image.ts";
 
 export interface WriterSite {
   readonly image: RbdImage;
-  readonly place: ServerPlace;
+  readonly serverOptions: ImageServerOptions;
   readonly record: ImageRecord;
   readonly turn: ImageFencingEpoch;
 }
@@ -123,8 +123,8 @@ export class ImageWriter implements BlockDevice {
 }
 
 async function admit(site: WriterSite): Promise<Admitted> {
-  const { image, place, record, turn } = site;
-  const server = await ImageServer.start(image, place, "write");
+  const { image, serverOptions, record, turn } = site;
+  const server = await ImageServer.start(image, serverOptions, "write");
   let addresses: readonly string[] = [];
   try {
     addresses = await findAddresses(server.dir, image, 1);

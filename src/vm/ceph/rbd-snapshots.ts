@@ -17,7 +17,7 @@ import { ifRefused, isRefusal } from "./ceph-error.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import type { ContentSource } from "./content-copy.ts";
 import { ImageReader } from "./image-reader.ts";
-import type { ServerPlace } from "./image-server.ts";
+import type { ImageServerOptions } from "./image-server.ts";
 import type { Notes, RbdImage, RbdSnapshot } from "./rbd-image.ts";
 
 const viewPrefix = "hold.";
@@ -35,11 +35,11 @@ export interface ImagePointInTimeView extends PointInTimeView {
 
 export class RbdSnapshots {
   readonly #image: RbdImage;
-  readonly #place: ServerPlace;
+  readonly #serverOptions: ImageServerOptions;
 
-  constructor(image: RbdImage, place: ServerPlace) {
+  constructor(image: RbdImage, serverOptions: ImageServerOptions) {
     this.#image = image;
-    this.#place = place;
+    this.#serverOptions = serverOptions;
   }
 
   /** A snapshot that somebody has made with `rbd` has no note. It is not listed. */
@@ -114,21 +114,21 @@ export class RbdSnapshots {
   }
 
   #reader({ id, name }: RbdSnapshot, bytes: number): ImagePointInTimeView {
-    const reader = new ImageReader(this.#image, this.#place, name);
+    const reader = new ImageReader(this.#image, this.#serverOptions, name);
     const chunk = Buffer.alloc(chunkBytes);
     let data: Promise<ChunkSet> | undefined;
     let holes: Holes | undefined;
     const chunks = (): Promise<ChunkSet> => (data ??= this.#image.chunks({ snapshot: name }));
-    const read: PointInTimeView["read"] = async (place, total) => {
-      const length = lengthOf(place, total);
+    const read: PointInTimeView["read"] = async (chunkIndex, total) => {
+      const length = lengthOf(chunkIndex, total);
       holes ??= (await chunks()).holes();
-      if (await holes.cover(place * chunkBytes, length)) return zeros.subarray(0, length);
-      return chunk.fill(0, await reader.read(chunk, place * chunkBytes)).subarray(0, length);
+      if (await holes.cover(chunkIndex * chunkBytes, length)) return zeros.subarray(0, length);
+      return chunk.fill(0, await reader.read(chunk, chunkIndex * chunkBytes)).subarray(0, length);
     };
     return {
       bytes,
       read,
-      nextData: async (place) => (await chunks()).next(place),
+      nextData: async (chunkIndex) => (await chunks()).next(chunkIndex),
       source: async () => ({ bytes, read, data: await chunks() }),
       // A snapshot that was removed may read as zeros. Ids are never used twice.
       check: async () => {

@@ -15,9 +15,9 @@ interface OwnerMark {
 }
 
 export class ProtectedInTrash extends UserError {
-  constructor(place: string, image: string) {
-    super("WRONG_STATE", `Ceph protects the image ${place}/${image} in its trash`, {
-      next: `\`rbd trash ls --long ${place}\` shows until when.`,
+  constructor(location: string, image: string) {
+    super("WRONG_STATE", `Ceph protects the image ${location}/${image} in its trash`, {
+      next: `\`rbd trash ls --long ${location}\` shows until when.`,
     });
   }
 }
@@ -28,12 +28,12 @@ export async function removeFromTrash(
   { namespace, image }: ImageName,
   mark: OwnerMark,
 ): Promise<void> {
-  const place = ["--pool", ceph.access.cephPool, "--namespace", namespace];
-  const entries = await ceph.rbdJson<readonly { id: string; name: string }[]>(["trash", "ls", "--all", ...place]);
+  const location = ["--pool", ceph.access.cephPool, "--namespace", namespace];
+  const entries = await ceph.rbdJson<readonly { id: string; name: string }[]>(["trash", "ls", "--all", ...location]);
   for (const { id } of entries.filter(({ name }) => name === image)) {
-    if (await isForeign(ceph, place, id, mark)) continue;
+    if (await isForeign(ceph, location, id, mark)) continue;
     const run = (...verb: readonly string[]) =>
-      ceph.rbd([...verb, "--no-progress", ...place, "--image-id", id], { timeoutMs: Infinity });
+      ceph.rbd([...verb, "--no-progress", ...location, "--image-id", id], { timeoutMs: Infinity });
     // Ceph checks the time first, so the snapshots stay as long as the image.
     await run("trash", "rm").catch(async (error: unknown) => {
       if (isRefusal(error, "EPERM")) throw new ProtectedInTrash(`${ceph.access.cephPool}/${namespace}`, image);
@@ -45,11 +45,11 @@ export async function removeFromTrash(
 }
 
 /** `rbd image-meta` opens no image in the trash, so this reads its header. An interrupted removal leaves none. */
-async function isForeign(ceph: CephRunner, place: readonly string[], id: string, mark: OwnerMark): Promise<boolean> {
+async function isForeign(ceph: CephRunner, location: readonly string[], id: string, mark: OwnerMark): Promise<boolean> {
   const header = `rbd_header.${id}`;
   const key = `metadata_${mark.key}`;
-  const keys = await ceph.rados([...place, "listomapkeys", header]).catch(ifAbsent);
+  const keys = await ceph.rados([...location, "listomapkeys", header]).catch(ifAbsent);
   if (keys === undefined) return false;
   if (!keys.split("\n").includes(key)) return true;
-  return (await ceph.rados([...place, "getomapval", header, key, "-"])) !== mark.value;
+  return (await ceph.rados([...location, "getomapval", header, key, "-"])) !== mark.value;
 }

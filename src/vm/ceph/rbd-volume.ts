@@ -42,7 +42,7 @@ import {
   replaceContent,
   undoOpenReplacement,
 } from "./image-replacement.ts";
-import type { ServerPlace } from "./image-server.ts";
+import type { ImageServerOptions } from "./image-server.ts";
 import { ImageWriter } from "./image-writer.ts";
 import { RbdDraft } from "./rbd-draft.ts";
 import type { RbdImage } from "./rbd-image.ts";
@@ -57,16 +57,16 @@ export class RbdVolume implements VolumeStore {
   readonly isInCeph = true;
   readonly #dir: RunDir;
   readonly #image: RbdImage;
-  readonly #place: ServerPlace;
+  readonly #serverOptions: ImageServerOptions;
   readonly #record: ImageRecord;
   readonly #snapshots: RbdSnapshots;
 
-  constructor(dir: RunDir, image: RbdImage, record: ImageRecord, place: ServerPlace) {
+  constructor(dir: RunDir, image: RbdImage, record: ImageRecord, serverOptions: ImageServerOptions) {
     this.#dir = dir;
     this.#image = image;
-    this.#place = place;
+    this.#serverOptions = serverOptions;
     this.#record = record;
-    this.#snapshots = new RbdSnapshots(image, place);
+    this.#snapshots = new RbdSnapshots(image, serverOptions);
   }
 
   async exists(): Promise<boolean> {
@@ -131,7 +131,7 @@ export class RbdVolume implements VolumeStore {
 
   async read(position: number, length: number): Promise<Buffer> {
     const data = Buffer.alloc(length);
-    const reader = new ImageReader(this.#image, this.#place);
+    const reader = new ImageReader(this.#image, this.#serverOptions);
     await reader.read(data, position).finally(() => reader.close());
     return data;
   }
@@ -306,7 +306,7 @@ export class RbdVolume implements VolumeStore {
     const fencingEpoch = await this.#record.begin(signal);
     return {
       image: this.#image,
-      place: this.#place,
+      serverOptions: this.#serverOptions,
       record: this.#record,
       snapshots: this.#snapshots,
       turn: fencingEpoch,

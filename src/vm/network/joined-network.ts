@@ -48,8 +48,8 @@ export class JoinedNetwork {
     const [first = "", second = "", ...table] = (await namespace.run(["sh", "-c", examination])).split("\n");
     const devices = JSON.parse(first) as Device[];
     const forwardings = JSON.parse(second) as Forwarding[];
-    const place = { namespace: namespace.path, ownsHost: isOwnAddress(plan.self.host) };
-    const { prepare, bring, connect, flood, forget } = changesFor(plan, { devices, forwardings, outside }, place);
+    const target = { namespace: namespace.path, ownsHost: isOwnAddress(plan.self.host) };
+    const { prepare, bring, connect, flood, forget } = changesFor(plan, { devices, forwardings, outside }, target);
     const inside = namespace.run.bind(namespace);
     await this.#table.keep(networkRules(plan), table.join("\n"), inside);
     await batch(inside, "ip", prepare);

@@ -24,7 +24,7 @@ export type MachineSocket = Server | Socket | Datagrams;
 /** Passes each socket to `receive` as soon as it is there, or the code of an error. Resolves after the last one. */
 export type OpenSockets = (
   wishes: readonly SocketWish[],
-  receive: (place: number, opened: MachineSocket | string) => void,
+  receive: (index: number, opened: MachineSocket | string) => void,
 ) => Promise<void>;
 
 /**
@@ -58,7 +58,7 @@ export function machineSockets(namespace: number, user: number | null, onEnd: ()
     });
   return async (wishes, receive) => {
     // One at a time: while a listening socket waits to be passed on, the child would accept its clients.
-    for (const [place, wish] of wishes.entries()) await open(wish, (opened) => receive(place, opened));
+    for (const [index, wish] of wishes.entries()) await open(wish, (opened) => receive(index, opened));
   };
 }
 

@@ -51,11 +51,11 @@ export class NameForwarder {
     const missing = [...new Set(resolvers.map(anyAddressFor))].filter((address) => !this.#sockets.has(address));
     await this.#open(
       missing.map((address) => ({ kind: "bind", address, port: 0 })),
-      (place, opened) => {
+      (index, opened) => {
         if (typeof opened === "string") return;
         const socket = (opened as Datagrams).on("error", () => undefined).unref();
         socket.on("message", (message, from) => from.port === this.#port && this.#receive(message, from.address));
-        this.#sockets.set(missing[place] as string, socket);
+        this.#sockets.set(missing[index] as string, socket);
       },
     );
   }

@@ -51,7 +51,7 @@ export interface Changes {
   readonly forget: readonly string[];
 }
 
-export interface Place {
+export interface NamespaceTarget {
   /** Path of the network's namespace. */
   readonly namespace: string;
   /** False behind NAT: then the kernel chooses the source address. */
@@ -62,7 +62,7 @@ const unknownMac = "00:00:00:00:00:00";
 /** Larger than that of the guests. Then the kernel tells a guest with a wrong MTU the right one, by ICMP. */
 const portMtu = 1500;
 
-export function changesFor(plan: NetworkPlan, found: Found, { namespace, ownsHost }: Place): Changes {
+export function changesFor(plan: NetworkPlan, found: Found, { namespace, ownsHost }: NamespaceTarget): Changes {
   const { number, port, self, guests } = plan;
   const device = (name: string): Device | undefined => found.devices.find(({ ifname }) => ifname === name);
   // After a restore, a worker of the former cluster may have the address of a present one.

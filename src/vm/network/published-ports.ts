@@ -57,8 +57,8 @@ export class PublishedPorts {
         port,
         kind: protocol === "tcp" ? "listen" : "bind",
       })),
-      (place, socket) => {
-        const listener = closed[place] as Listener;
+      (index, socket) => {
+        const listener = closed[index] as Listener;
         if (typeof socket === "string") listener.error = socket;
         else if (socket instanceof Server) listener.close = serveTcp(socket, listener);
         else listener.close = serveUdp(socket as Datagrams, listener);

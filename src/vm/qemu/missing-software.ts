@@ -31,7 +31,8 @@ const programs = [
 ] as const;
 
 export async function missingSoftware() {
-  const isThere = (program: string): boolean => toolPath.split(":").some((place) => existsSync(join(place, program)));
+  const isThere = (program: string): boolean =>
+    toolPath.split(":").some((directory) => existsSync(join(directory, program)));
   const absent: readonly MissingPackage[] = programs.filter(({ program }) => !isThere(program));
   const firmware = lackingPackages().includes("ovmf") ? [{ name: "ovmf", purpose: "UEFI", isRequired: false }] : [];
   const busybox = (await problemOf(findBusybox())) === null ? [] : [staticBusybox];

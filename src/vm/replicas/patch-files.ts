@@ -42,9 +42,14 @@ export function chunkRecordBytes(data: Uint8Array): number {
   return chunkHeaderBytes + data.length;
 }
 
-export async function writeChunk(file: FileHandle, offset: number, place: number, data: Uint8Array): Promise<void> {
+export async function writeChunk(
+  file: FileHandle,
+  offset: number,
+  chunkIndex: number,
+  data: Uint8Array,
+): Promise<void> {
   const header = Buffer.alloc(chunkHeaderBytes);
-  header.writeUInt32BE(place, 0);
+  header.writeUInt32BE(chunkIndex, 0);
   header.writeUInt32BE(data.length, 4);
   await writeAll(file, header, offset);
   await writeAll(file, data, offset + chunkHeaderBytes);
@@ -55,13 +60,13 @@ export async function* chunkExtents(file: FileHandle, bytes: number): AsyncGener
   const { size } = await file.stat();
   for (let offset = 0; offset < size;) {
     const header = await readExactly(file, Buffer.alloc(chunkHeaderBytes), offset);
-    const place = header.readUInt32BE(0);
+    const chunkIndex = header.readUInt32BE(0);
     const dataBytes = header.readUInt32BE(4);
-    const length = lengthOf(place, bytes);
+    const length = lengthOf(chunkIndex, bytes);
     offset += chunkHeaderBytes;
     if (length === 0 || (dataBytes !== 0 && dataBytes !== length) || offset + dataBytes > size)
       throw damagedPatch(`the record before byte ${offset} is malformed`);
-    yield { position: place * chunkBytes, length, offset: dataBytes === 0 ? null : offset };
+    yield { position: chunkIndex * chunkBytes, length, offset: dataBytes === 0 ? null : offset };
     offset += dataBytes;
   }
 }

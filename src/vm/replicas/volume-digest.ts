@@ -14,14 +14,15 @@ import { hashSection } from "../volumes/volume-transfer.ts";
 export async function digestOfData(path: string, layout: Volume, first: number, until: number): Promise<Buffer> {
   const { size } = await stat(path);
   const gaps = gapsOf(layout, size / chunkBytes);
-  const isDeleted = (place: number): boolean =>
-    gaps.some(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
+  const isDeleted = (chunkIndex: number): boolean =>
+    gaps.some(({ offsetMib, diskMib }) => offsetMib <= chunkIndex && chunkIndex < offsetMib + diskMib);
   const digest = createHash("sha256");
   const reader = await ChunkReader.open(path);
   try {
     for (let next = first; next < until;) {
       const section = await hashSection(reader, next, until, size);
-      for (const [place, sha256] of section.hashes) if (!isDeleted(place)) digest.update(`${place} `).update(sha256);
+      for (const [chunkIndex, sha256] of section.hashes)
+        if (!isDeleted(chunkIndex)) digest.update(`${chunkIndex} `).update(sha256);
       next = section.until;
     }
   } finally {

@@ -24,7 +24,7 @@ export interface Scrub {
   readonly path: string;
   readonly link: Pick<VmLink, "amongDisks" | "whileStill">;
   /** Returns the hashes of these chunks of the copy. With `isUrgent`, the guest waits for the answer. */
-  readonly hashesOfCopy: (places: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
+  readonly hashesOfCopy: (chunkIndexes: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
   /** Lists the data of the copy from chunk `first` on. A worker of an earlier release answers with `until` 0. */
   readonly dataOfCopy: (first: number) => Promise<DataList>;
   /** Returns the disks that the VM has by the latest entry of the log. */
@@ -67,14 +67,14 @@ async function dataOfBoth(scrub: Scrub, first: number, chunks: number): Promise<
     return { places: Array.from({ length: count }, (_, slot) => first + slot), until: first + count };
   }
   const until = Math.min(own.until, other.until);
-  const places = [...new Set([...own.places, ...other.places])].filter((place) => place < until);
-  return { places: places.sort((one, two) => one - two), until };
+  const chunkIndexes = [...new Set([...own.places, ...other.places])].filter((chunkIndex) => chunkIndex < until);
+  return { places: chunkIndexes.sort((one, two) => one - two), until };
 }
 
-async function compare(scrub: Scrub, places: readonly number[]): Promise<number | null> {
-  if (places.length === 0) return null;
+async function compare(scrub: Scrub, chunkIndexes: readonly number[]): Promise<number | null> {
+  if (chunkIndexes.length === 0) return null;
   try {
-    return await damageAmong(scrub, await differing(scrub, places, false));
+    return await damageAmong(scrub, await differing(scrub, chunkIndexes, false));
   } catch (error) {
     if (!(error instanceof OwnFileError)) throw error;
     await scrub.onUnreadable(error);
@@ -84,14 +84,14 @@ async function compare(scrub: Scrub, places: readonly number[]): Promise<number 
 
 async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<number | null> {
   const { link, signal } = scrub;
-  let places = await amongDisks(scrub, suspects);
-  for (let attempt = 1; attempt < attempts && places.length > 0; attempt++) {
+  let chunkIndexes = await amongDisks(scrub, suspects);
+  for (let attempt = 1; attempt < attempts && chunkIndexes.length > 0; attempt++) {
     await delay(pauseMs, undefined, { signal });
-    places = await differing(scrub, places, false);
+    chunkIndexes = await differing(scrub, chunkIndexes, false);
   }
-  for (let at = 0; at < places.length; at += scrubChunks.still) {
+  for (let at = 0; at < chunkIndexes.length; at += scrubChunks.still) {
     await delay(pauseMs, undefined, { signal });
-    const some = places.slice(at, at + scrubChunks.still);
+    const some = chunkIndexes.slice(at, at + scrubChunks.still);
     const [damaged] = await amongDisks(scrub, await link.whileStill(() => differing(scrub, some, true)));
     if (damaged !== undefined) return damaged;
   }
@@ -99,19 +99,22 @@ async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<n
 }
 
 /** Each worker frees a deleted disk at its own time: that of the copy possibly before QEMU has given the disk up. */
-async function amongDisks({ path, link, latestLayout }: Scrub, places: readonly number[]): Promise<readonly number[]> {
-  const used = places.length === 0 ? places : await link.amongDisks(places);
+async function amongDisks(
+  { path, link, latestLayout }: Scrub,
+  chunkIndexes: readonly number[],
+): Promise<readonly number[]> {
+  const used = chunkIndexes.length === 0 ? chunkIndexes : await link.amongDisks(chunkIndexes);
   if (used.length === 0) return used;
   const gaps = gapsOf(await latestLayout(), (await stat(path)).size / chunkBytes);
   return used.filter(
-    (place) => !gaps.some(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib),
+    (chunkIndex) => !gaps.some(({ offsetMib, diskMib }) => offsetMib <= chunkIndex && chunkIndex < offsetMib + diskMib),
   );
 }
 
-async function differing({ path, hashesOfCopy }: Scrub, places: readonly number[], isUrgent: boolean) {
-  const ownHashes = hashesAt(path, places).catch((error: unknown) => {
+async function differing({ path, hashesOfCopy }: Scrub, chunkIndexes: readonly number[], isUrgent: boolean) {
+  const ownHashes = hashesAt(path, chunkIndexes).catch((error: unknown) => {
     throw error instanceof UserError && error.code === "DISK_FAILED" ? new OwnFileError(error.message) : error;
   });
-  const [own, other] = await Promise.all([ownHashes, hashesOfCopy(places, isUrgent)]);
-  return places.filter((_, slot) => !isEqual(slotOf(own, slot), slotOf(other, slot)));
+  const [own, other] = await Promise.all([ownHashes, hashesOfCopy(chunkIndexes, isUrgent)]);
+  return chunkIndexes.filter((_, slot) => !isEqual(slotOf(own, slot), slotOf(other, slot)));
 }

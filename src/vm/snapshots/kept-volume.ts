@@ -12,7 +12,7 @@ import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { openOfflineView } from "./point-in-time-view.ts";
 import { makeRunDirectory, readJson, volumeDirectory, volumePath, writeJson } from "../run-directory.ts";
-import { placeVolume, removeVolume } from "../volumes/volume-integrity.ts";
+import { installVolume, removeVolume } from "../volumes/volume-integrity.ts";
 import { whileWhole } from "../replicas/volume-patch.ts";
 import {
   copyForVolume,
@@ -72,5 +72,5 @@ export async function separateVolume(dir: RunDir): Promise<void> {
   if ((await otherNamesOfVolume(dir)).length === 0) return;
   const source = await openOfflineView(volumePath(dir), () => false);
   const copy = await copyForVolume(dir, source, { onBytes: () => undefined }).finally(() => source.release());
-  await placeVolume(dir, copy);
+  await installVolume(dir, copy);
 }

@@ -61,7 +61,7 @@ export async function openOfflineView(path: string, isInUse: () => boolean): Pro
   const reader = await ChunkReader.open(path);
   return {
     bytes: Number(before.size),
-    read: (place, total) => reader.read(place, total),
+    read: (chunkIndex, total) => reader.read(chunkIndex, total),
     nextData: reader.nextData,
     async check() {
       // A resync may have failed halfway just before the hold. Its completion changes the time of the file.
@@ -100,7 +100,7 @@ export async function openReflinkView(path: string, atPoint: AtPoint): Promise<P
     const reader = await ChunkReader.open(content, chunkBytes);
     return {
       bytes: (await file.stat()).size,
-      read: (place, total) => reader.read(place, total),
+      read: (chunkIndex, total) => reader.read(chunkIndex, total),
       nextData: reader.nextData,
       check: () => Promise.resolve(),
       reflinkTo: (to) => reflinkFile(content, to),

@@ -47,7 +47,7 @@ async function copyData(
   await file.truncate(bytes);
   let unsyncedBytes = sectionBytes;
   const chunks = Math.ceil(bytes / chunkBytes);
-  const next = (place: number): Promise<number> => nextDataIn(volume, place, chunks);
+  const next = (chunkIndex: number): Promise<number> => nextDataIn(volume, chunkIndex, chunks);
   for (let index = await next(0); index < chunks; index = await next(index + 1)) {
     signal?.throwIfAborted();
     const data = await readChunk(volume, index, bytes);

@@ -15,15 +15,15 @@ const toleratedZeroChunks = 64;
 export function withoutDeletedDisks<View extends PointInTimeView>(view: View, layout: Volume): View {
   const gaps = gapsOf(layout, view.bytes / chunkBytes);
   if (gaps.length === 0) return view;
-  const endOfGap = (place: number): number | undefined => {
-    const gap = gaps.find(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
+  const endOfGap = (chunkIndex: number): number | undefined => {
+    const gap = gaps.find(({ offsetMib, diskMib }) => offsetMib <= chunkIndex && chunkIndex < offsetMib + diskMib);
     return gap && gap.offsetMib + gap.diskMib;
   };
-  const read: PointInTimeView["read"] = async (place, total) =>
-    endOfGap(place) === undefined ? view.read(place, total) : zeros.subarray(0, lengthOf(place, total));
+  const read: PointInTimeView["read"] = async (chunkIndex, total) =>
+    endOfGap(chunkIndex) === undefined ? view.read(chunkIndex, total) : zeros.subarray(0, lengthOf(chunkIndex, total));
   const nextData = async (from: number): Promise<number> => {
-    const place = endOfGap(from) ?? from;
-    const found = (await view.nextData?.(place)) ?? place;
+    const chunkIndex = endOfGap(from) ?? from;
+    const found = (await view.nextData?.(chunkIndex)) ?? chunkIndex;
     return endOfGap(found) === undefined ? found : nextData(found);
   };
   const reflinkTo = async (path: string): Promise<boolean> => {
@@ -43,15 +43,16 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
 export function guidedByMarks<View extends PointInTimeView>(view: View): View {
   const { changed, nextData } = view;
   if (changed === undefined || nextData === undefined) return view;
-  const isMarked = (place: number): boolean => ((changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+  const isMarked = (chunkIndex: number): boolean => ((changed[chunkIndex >> 3] ?? 0) & (1 << (chunkIndex & 7))) !== 0;
   let surplusOfZeros = 0;
   return {
     ...view,
-    async read(place, total) {
-      const chunk = await view.read(place, total);
+    async read(chunkIndex, total) {
+      const chunk = await view.read(chunkIndex, total);
       surplusOfZeros += isZero(chunk) ? 1 : -1;
       return chunk;
     },
-    nextData: async (place) => (isMarked(place) && surplusOfZeros < toleratedZeroChunks ? place : nextData(place)),
+    nextData: async (chunkIndex) =>
+      isMarked(chunkIndex) && surplusOfZeros < toleratedZeroChunks ? chunkIndex : nextData(chunkIndex),
   } satisfies PointInTimeView;
 }

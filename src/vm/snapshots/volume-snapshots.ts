@@ -30,7 +30,7 @@ import {
 } from "../volumes/volume-transfer.ts";
 import { volumePath } from "../run-directory.ts";
 import { parseDescription, type SnapshotDescription } from "./snapshot-description.ts";
-import { inspectVolume, placeVolume } from "../volumes/volume-integrity.ts";
+import { inspectVolume, installVolume } from "../volumes/volume-integrity.ts";
 import type { RunDir } from "../driver.ts";
 import { copyViewToFile, type ViewCopyOptions, type OnBytes } from "./view-copy.ts";
 import { type PointInTimeView, openOfflineView } from "./point-in-time-view.ts";
@@ -134,13 +134,13 @@ export async function receiveSnapshot(dir: RunDir, wanted: string, source: Snaps
   const isTaken = (name: string): boolean => !isSameSnapshot(here.get(name) ?? source, source);
   let name = wanted;
   for (let number = 2; isTaken(name); number += 1) name = `${wanted.slice(0, numberedNameLength)}-${number}`;
-  if (!here.has(name)) await placeSnapshot(dir, await receiveCopy(dir, source, {}), { ...source, name });
+  if (!here.has(name)) await installSnapshot(dir, await receiveCopy(dir, source, {}), { ...source, name });
   for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   return name;
 }
 
 /** Makes the complete `copy` of a snapshot from elsewhere a snapshot here. The caller syncs the folder. */
-export async function placeSnapshot(dir: RunDir, copy: string, snapshot: VolumeSnapshot): Promise<void> {
+export async function installSnapshot(dir: RunDir, copy: string, snapshot: VolumeSnapshot): Promise<void> {
   const file = await open(copy, "r+");
   // The middle of the millisecond, so that no rounding changes it.
   const seconds = (snapshot.createdMs + 0.5) / 1_000;
@@ -200,7 +200,7 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
       await link(volumePath(dir), snapshotPath(dir, former));
       await syncDirectory(snapshotFolder(dir));
     }
-    await placeVolume(dir, copy);
+    await installVolume(dir, copy);
   } catch (error) {
     await undoReplacement(dir);
     throw error;

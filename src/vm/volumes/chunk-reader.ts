@@ -32,10 +32,10 @@ function newBlock(): Buffer {
 
 /** Source of the chunks of a volume. */
 export interface ChunkSource {
-  /** Returns the chunk `place` of a volume with `total` bytes. The result is valid until the next call. */
-  read(place: number, total: number): Promise<Buffer>;
-  /** Returns the first chunk from `place` on that may contain data, or Infinity. Absent if no holes are known. */
-  readonly nextData?: (place: number) => Promise<number>;
+  /** Returns the chunk `chunkIndex` of a volume with `total` bytes. The result is valid until the next call. */
+  read(chunkIndex: number, total: number): Promise<Buffer>;
+  /** Returns the first chunk from `chunkIndex` on that may contain data, or Infinity. Absent if no holes are known. */
+  readonly nextData?: (chunkIndex: number) => Promise<number>;
 }
 
 /** All chunks before `until` that may contain data. */
@@ -107,26 +107,26 @@ export class ChunkReader implements ChunkSource {
   }
 }
 
-export function nextDataBy(holes: Holes): (place: number) => Promise<number> {
-  return async (place) => Math.floor((await holes.nextData(place * chunkBytes)) / chunkBytes);
+export function nextDataBy(holes: Holes): (chunkIndex: number) => Promise<number> {
+  return async (chunkIndex) => Math.floor((await holes.nextData(chunkIndex * chunkBytes)) / chunkBytes);
 }
 
-/** Returns the first chunk from `place` on that may contain data, or `until` if there is none before it. */
-export async function nextDataIn(source: ChunkSource, place: number, until: number): Promise<number> {
-  return Math.min(until, place < until ? ((await source.nextData?.(place)) ?? place) : place);
+/** Returns the first chunk from `chunkIndex` on that may contain data, or `until` if there is none before it. */
+export async function nextDataIn(source: ChunkSource, chunkIndex: number, until: number): Promise<number> {
+  return Math.min(until, chunkIndex < until ? ((await source.nextData?.(chunkIndex)) ?? chunkIndex) : chunkIndex);
 }
 
 /** Lists the data of one section, which begins at `first`, and ends at `until` or earlier. */
 export async function listData(source: ChunkSource, first: number, until: number): Promise<DataList> {
-  const places: number[] = [];
+  const chunkIndexes: number[] = [];
   let next = first;
-  while (places.length < sectionChunks) {
-    const place = await nextDataIn(source, next, until);
-    if (place === until) return { places, until };
-    places.push(place);
-    next = place + 1;
+  while (chunkIndexes.length < sectionChunks) {
+    const chunkIndex = await nextDataIn(source, next, until);
+    if (chunkIndex === until) return { places: chunkIndexes, until };
+    chunkIndexes.push(chunkIndex);
+    next = chunkIndex + 1;
   }
-  return { places, until: next };
+  return { places: chunkIndexes, until: next };
 }
 
 export function lengthOf(index: number, total: number): number {

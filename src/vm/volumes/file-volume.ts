@@ -27,7 +27,7 @@ import { makeRunDirectory, runDirectoryExists, volumeName, volumePath } from "..
 import { deleteLinked, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 import { ensureVolume, volumeExists } from "./volume-file.ts";
 import { freeGaps, punchGaps } from "./volume-fitting.ts";
-import { inspectVolume, placeVolume, removeSizeRecord, removeVolume } from "./volume-integrity.ts";
+import { inspectVolume, installVolume, removeSizeRecord, removeVolume } from "./volume-integrity.ts";
 import { forEachVersion } from "../snapshots/volume-versions.ts";
 import {
   completeCopy,
@@ -38,7 +38,7 @@ import {
   fetchSnapshot,
   openSnapshotView,
   listSnapshots,
-  placeSnapshot,
+  installSnapshot,
   removeSnapshot,
   replaceVolume,
   snapshotFolder,
@@ -195,7 +195,9 @@ export class FileVolume implements VolumeStore {
     await makeRunDirectory(dir);
     await forEachVersion(source, options, async (view, snapshot, copying) => {
       const copy = await copyForVolume(dir, view, copying);
-      await completeCopy(copy, () => (snapshot === null ? placeVolume(dir, copy) : placeSnapshot(dir, copy, snapshot)));
+      await completeCopy(copy, () =>
+        snapshot === null ? installVolume(dir, copy) : installSnapshot(dir, copy, snapshot),
+      );
     });
     for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   }

@@ -19,7 +19,7 @@ import type { RunDir } from "../driver.ts";
 import { prepareVariables } from "./uefi-variables.ts";
 import { isRunFile, readIdentity, volumeFile, volumePath } from "../run-directory.ts";
 import { fitVolume, freeGaps } from "./volume-fitting.ts";
-import { noteSize, placeVolume, requireIntactVolume } from "./volume-integrity.ts";
+import { noteSize, installVolume, requireIntactVolume } from "./volume-integrity.ts";
 import { confirmPool, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 
 /** A copy that is not complete. No VM starts from it. */
@@ -82,8 +82,8 @@ export async function syncArrivingVolume(dir: RunDir): Promise<number> {
 }
 
 /** Puts the complete volume in its place. An older copy is replaced. The process of the VM keeps the file open. */
-export async function placeArrivedVolume(dir: RunDir): Promise<void> {
-  await placeVolume(dir, arrivingPath(dir));
+export async function installArrivedVolume(dir: RunDir): Promise<void> {
+  await installVolume(dir, arrivingPath(dir));
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {

@@ -150,7 +150,7 @@ async function removeDurably(path: string): Promise<void> {
 }
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
-export async function placeVolume(dir: RunDir, file: string): Promise<void> {
+export async function installVolume(dir: RunDir, file: string): Promise<void> {
   assert(file !== volumePath(dir), "the new content of a volume is in another file until it is complete");
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");

@@ -25,7 +25,7 @@ import {
   isHole,
   isSparse,
   partOf,
-  placesOf,
+  dataChunksOf,
   type Section,
   sectionChunks,
   SectionClient,
@@ -124,20 +124,20 @@ export async function* sectionOf(
 
 /** Hashes the first `most` chunks that either side has. While one is hashed, the next one is read. */
 async function* hashedChunks(source: ChunkSource, size: number, asked: Section, most: number): AsyncGenerator<Chunk> {
-  const listed = placesOf(asked).toReversed();
+  const listed = dataChunksOf(asked).toReversed();
   const end = Math.min(asked.until, Math.ceil(size / chunkBytes));
   let before: Promise<Chunk> | undefined;
   for (let next = asked.first, count = 0; count < most; count += 1) {
     const found = await nextDataIn(source, next, end);
     const own = found < end ? found : Infinity;
-    const place = Math.min(own, listed.at(-1) ?? Infinity);
-    if (place === Infinity) break;
-    if (place === listed.at(-1)) listed.pop();
-    next = place + 1;
-    const read = place === own ? await readChunk(source, place, size) : zeros;
+    const chunkIndex = Math.min(own, listed.at(-1) ?? Infinity);
+    if (chunkIndex === Infinity) break;
+    if (chunkIndex === listed.at(-1)) listed.pop();
+    next = chunkIndex + 1;
+    const read = chunkIndex === own ? await readChunk(source, chunkIndex, size) : zeros;
     // What was read is valid until the next call.
     const data = isZero(read) ? noBytes : copyOf(read);
-    const chunk = hashOf(data).then((sha256): Chunk => ({ kind: "chunk", place, sha256, data }));
+    const chunk = hashOf(data).then((sha256): Chunk => ({ kind: "chunk", place: chunkIndex, sha256, data }));
     if (before !== undefined) yield await before;
     before = chunk;
   }
@@ -156,7 +156,7 @@ export interface ReceiveOptions {
   /** Path of an older copy that stays. Default: `path`. */
   readonly older?: string;
   /** Puts the complete and durable copy at `path`. Default: a rename. */
-  readonly place?: (file: string) => Promise<void>;
+  readonly install?: (file: string) => Promise<void>;
   readonly ask: AskSection;
   readonly onProgress?: ((progress: VolumeProgress) => void) | undefined;
   /** How a user can use another worker if this one cannot store the volume. Default: move the VM. */
@@ -191,7 +191,7 @@ export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProg
   } finally {
     await copy.close();
   }
-  await (options.place?.(part) ?? rename(part, path));
+  await (options.install?.(part) ?? rename(part, path));
   await syncDirectory(dirname(path));
   return progress;
 }
@@ -254,8 +254,8 @@ class IncompleteCopy {
     const received = isNew ? { places: [], until: chunks } : await listData(this.#part, first, chunks);
     const older = await this.#hashOlder(first, received.until);
     const { until } = older;
-    const places = received.places.filter((place) => place < until);
-    const here = await hashChunks(this.#part, places, this.#total);
+    const chunkIndexes = received.places.filter((chunkIndex) => chunkIndex < until);
+    const here = await hashChunks(this.#part, chunkIndexes, this.#total);
     const known = { first, until, hashes: new Map([...older.hashes, ...here]) };
     const store = (chunk: Chunk): Promise<void> => this.#store(chunk, here);
     await fetcher.fetch(known, store, async (wanted) => {
@@ -302,11 +302,11 @@ class IncompleteCopy {
   /** Copies the chunks that the sender has omitted because the older copy contains them. */
   async #copyFromOlder(wanted: Section, here: Section["hashes"]): Promise<void> {
     if (this.#older === null) return;
-    for (const [place, sha256] of wanted.hashes) {
-      if (isEqual(sha256, here.get(place) ?? holeHash)) continue;
-      const chunk = await this.#older.read(place, this.#total);
-      if (!isEqual(sha256, await hashOf(chunk))) throw damaged(place);
-      await this.#write(chunk, place);
+    for (const [chunkIndex, sha256] of wanted.hashes) {
+      if (isEqual(sha256, here.get(chunkIndex) ?? holeHash)) continue;
+      const chunk = await this.#older.read(chunkIndex, this.#total);
+      if (!isEqual(sha256, await hashOf(chunk))) throw damaged(chunkIndex);
+      await this.#write(chunk, chunkIndex);
     }
   }
 
@@ -403,13 +403,13 @@ export async function freeAt(directory: string): Promise<number> {
 }
 
 /** Returns the hashes of these chunks as they are in the file now. */
-export async function hashesAt(path: string, places: readonly number[]): Promise<Uint8Array> {
+export async function hashesAt(path: string, chunkIndexes: readonly number[]): Promise<Uint8Array> {
   const { size } = await stat(path);
   const reader = await ChunkReader.open(path);
   try {
-    const hashes = new Uint8Array(places.length * hashBytes);
-    for (const [slot, place] of places.entries())
-      hashes.set(await hashOf(await readChunk(reader, place, size)), slot * hashBytes);
+    const hashes = new Uint8Array(chunkIndexes.length * hashBytes);
+    for (const [slot, chunkIndex] of chunkIndexes.entries())
+      hashes.set(await hashOf(await readChunk(reader, chunkIndex, size)), slot * hashBytes);
     return hashes;
   } finally {
     await reader.close();
@@ -431,11 +431,12 @@ export async function hashSection(source: ChunkSource, first: number, until: num
 
 async function hashChunks(
   source: ChunkSource,
-  places: readonly number[],
+  chunkIndexes: readonly number[],
   total: number,
 ): Promise<Map<number, Uint8Array>> {
   const hashes = new Map<number, Uint8Array>();
-  for (const place of places) setHash(hashes, place, await hashOf(await source.read(place, total)));
+  for (const chunkIndex of chunkIndexes)
+    setHash(hashes, chunkIndex, await hashOf(await source.read(chunkIndex, total)));
   return hashes;
 }
 

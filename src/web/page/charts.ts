@@ -43,12 +43,12 @@ export class Charts {
   readonly #scheme = matchMedia("(prefers-color-scheme: dark)");
   readonly #redraw = (): void => this.#charts.forEach((chart) => chart.redraw());
 
-  constructor(place: HTMLElement, isWorker: boolean) {
+  constructor(container: HTMLElement, isWorker: boolean) {
     this.#isWorker = isWorker;
-    const grid = element(place, "div", "figures");
+    const grid = element(container, "div", "figures");
     const figures = graphs.map((graph) => ({ graph, figure: element(grid, "figure") }));
     this.#charts = figures.map(({ graph, figure }) => new Chart(figure, graph));
-    this.#moves = element(place, "ul", "moves");
+    this.#moves = element(container, "ul", "moves");
     this.#sizes.observe(grid);
     this.#scheme.addEventListener("change", this.#redraw);
   }
@@ -120,12 +120,12 @@ class Chart {
     const { series, format, limit } = this.#graph;
     const { cursor, data } = this.#plot;
     const at = (cursor.left ?? -1) < 0 ? null : (cursor.idx ?? null);
-    const valueOf = (name: SeriesName, place: number) =>
-      (at === null ? this.#usage?.latest?.[name] : data[place + 1]?.[at]) ?? null;
+    const valueOf = (name: SeriesName, index: number) =>
+      (at === null ? this.#usage?.latest?.[name] : data[index + 1]?.[at]) ?? null;
     this.#figures.replaceChildren();
-    for (const [place, { name, label }] of series.entries()) {
-      const value = valueOf(name, place);
-      const part = element(this.#figures, "span", series.length > 1 ? `series-${place}` : "");
+    for (const [index, { name, label }] of series.entries()) {
+      const value = valueOf(name, index);
+      const part = element(this.#figures, "span", series.length > 1 ? `series-${index}` : "");
       element(part, "b", "", value === null ? "–" : format(value));
       const [most = 0, size = ""] = (this.#usage && limit?.(this.#usage)) ?? [];
       const ofSize = value !== null && value > most ? `for ${size} and overhead` : `of ${size}`;
@@ -160,10 +160,10 @@ class Chart {
       ],
       series: [
         {},
-        ...this.#graph.series.map((_, place): uPlot.Series => {
-          const stroke = colour(`series-${place}`);
+        ...this.#graph.series.map((_, index): uPlot.Series => {
+          const stroke = colour(`series-${index}`);
           const points = { show: false, size: 4, fill: stroke, filter: lonePoints };
-          return { stroke, width: 1.5, points, ...(place === 0 && { fill: colour("area") }) };
+          return { stroke, width: 1.5, points, ...(index === 0 && { fill: colour("area") }) };
         }),
       ],
       hooks: { draw: [(plot) => this.#drawMarks(plot)], setCursor: [() => this.#showFigures()] },

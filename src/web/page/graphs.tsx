@@ -38,7 +38,7 @@ export function WorkerGraphs({ names }: { names: readonly string[] }) {
 function Graphs({ service, name, children }: { service: "Vm" | "Worker"; name: string; children?: ComponentChildren }) {
   const [range, setRange] = useState<RangeName>("hour");
   const [notes, setNotes] = useState<readonly string[]>([]);
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const charts = useRef<Charts | null>(null);
   useEffect(() => () => charts.current?.close(), []);
   useEffect(() => {
@@ -48,8 +48,8 @@ function Graphs({ service, name, children }: { service: "Vm" | "Worker"; name: s
         import(chartsFile) as Promise<typeof import("./charts.ts")>,
         call<UsageData>(`${service}.Usage`, { name, range }),
       ]);
-      if (signal.aborted || place.current === null) return;
-      charts.current ??= new Charts(place.current, service === "Worker");
+      if (signal.aborted || container.current === null) return;
+      charts.current ??= new Charts(container.current, service === "Worker");
       // After an error the curves stay, unless they are those of another worker or period.
       if ("value" in outcome || !isShown) charts.current.show("value" in outcome ? outcome.value : null);
       isShown ||= "value" in outcome;
@@ -72,7 +72,7 @@ function Graphs({ service, name, children }: { service: "Vm" | "Worker"; name: s
           ))}
         </div>
       </Heading>
-      <div ref={place} class="charts" />
+      <div ref={container} class="charts" />
       {notes.map((note) => (
         <p class="note quiet">{asSentence(note)}</p>
       ))}

@@ -46,7 +46,7 @@ export class ClusterMirror implements ClusterState {
   #leaderSeenMs = Date.now();
   #useSeenMs = 0;
   #rounds = 0;
-  #eventPlace = { since: 0, epoch: 0 };
+  #eventPosition = { since: 0, epoch: 0 };
 
   constructor(link: DaemonLink, signal: AbortSignal) {
     this.#link = link;
@@ -191,12 +191,12 @@ export class ClusterMirror implements ClusterState {
 
   async #followEvents(): Promise<void> {
     const { session, signal } = this.#link;
-    const request = { ...this.#eventPlace, follow: true };
+    const request = { ...this.#eventPosition, follow: true };
     try {
       for await (const { index, epoch, events } of session.stream((daemon) =>
         daemon.cluster.events(request, { signal }),
       )) {
-        this.#eventPlace = { since: index, epoch };
+        this.#eventPosition = { since: index, epoch };
         this.events.push(...events);
         if (this.events.length > keptEvents) this.events.splice(0, this.events.length - keptEvents);
         for (const event of events) this.workloadMirror.hear(event);
@@ -206,7 +206,7 @@ export class ClusterMirror implements ClusterState {
       const { code = "", message = "", phrase } = userErrorOf(thrown) ?? {};
       if (code !== "COMPACTED" && code !== "WRONG_EPOCH") throw thrown;
       const [, , , first = 0] = matchPhrase(received(message, phrase), "compacted") ?? [];
-      this.#eventPlace = { since: code === "COMPACTED" ? Number(first) : 0, epoch: 0 };
+      this.#eventPosition = { since: code === "COMPACTED" ? Number(first) : 0, epoch: 0 };
       if (code === "WRONG_EPOCH") this.#forgetEpoch();
       this.workloadMirror.readAll();
     }

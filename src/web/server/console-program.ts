@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import { withAdvice } from "../../base/errors.ts";
 // Import it now: after dropping root, this process may be unable to read the module when a download needs it.
 import "../../importers/http-request.ts";
-import type { WebAccount, WebOrders, WebPlace, WebReport } from "../../node/host/web-process.ts";
+import type { WebAccount, WebOrders, WebStartOptions, WebReport } from "../../node/host/web-process.ts";
 import { logUnexpectedErrors } from "../../system/expected-errors.ts";
 import { printError } from "../../system/journal.ts";
 import { ConsoleServer } from "./console-server.ts";
@@ -27,9 +27,9 @@ function become({ uid, gid }: WebAccount): void {
   if (process.geteuid?.() !== uid) throw new Error(`the process cannot become the user with id ${uid}`);
 }
 
-async function start(place: WebPlace, orders: WebOrders): Promise<ConsoleServer> {
-  const { host, port, account } = place;
-  const web = new ConsoleServer(place, orders);
+async function start(startOptions: WebStartOptions, orders: WebOrders): Promise<ConsoleServer> {
+  const { host, port, account } = startOptions;
+  const web = new ConsoleServer(startOptions, orders);
   const { address } = await lookup(host);
   await once(web.server.listen(port, address), "listening").catch(({ code, message }: NodeJS.ErrnoException) => {
     const reason = code === "EADDRINUSE" ? "another program uses this port" : message;

@@ -2,7 +2,7 @@
 
 import { type Server, createServer } from "node:https";
 import type { Socket } from "node:net";
-import type { WebOrders, WebPlace } from "../../node/host/web-process.ts";
+import type { WebOrders, WebStartOptions } from "../../node/host/web-process.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { apiPrefix } from "../api/operations.ts";
 import { bearerOf, cookieOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
@@ -40,9 +40,9 @@ export class ConsoleServer {
   /** The number of open connections, by address. */
   readonly #open = new Map<string, number>();
 
-  constructor(place: WebPlace, orders: WebOrders) {
+  constructor(startOptions: WebStartOptions, orders: WebOrders) {
     this.#orders = orders;
-    const visitors = new Visitors(place);
+    const visitors = new Visitors(startOptions);
     const answer = dispatcher({
       routes: consoleRoutes({ visitors, files: new PageFiles(), orders: () => this.#orders }),
       foreignSite: ({ headers }, route) => foreignRequest(headers, route, this.#orders.urls),

@@ -19,7 +19,7 @@ export interface TraceStart {
 export class NodeLines {
   readonly #link: DaemonLink;
   readonly #node: string;
-  #place: TraceStart & { readonly file?: string; readonly offset?: number };
+  #position: TraceStart & { readonly file?: string; readonly offset?: number };
   #decoder = new StringDecoder();
   /** The beginning of a line whose end is in the next piece. */
   #rest = "";
@@ -27,13 +27,13 @@ export class NodeLines {
   constructor(link: DaemonLink, node: string, start: TraceStart) {
     this.#link = link;
     this.#node = node;
-    this.#place = start;
+    this.#position = start;
   }
 
   /** Passes on the lines that the node has written so far. If `take` returns false, the reading ends for good. */
   async read(take: (line: TraceLine) => boolean, ended: AbortSignal): Promise<void> {
     const end = AbortSignal.any([ended, this.#link.signal]);
-    const request = { node: this.#node, ...this.#place };
+    const request = { node: this.#node, ...this.#position };
     const read = (signal: AbortSignal) =>
       this.#link.session.stream(({ cluster }) => cluster.trace(request, { signal }));
     let pieces: Uint8Array[] = [];
@@ -47,7 +47,7 @@ export class NodeLines {
       for await (const bytes of Readable.from(pieces).pipe(createGunzip()))
         if (!this.#takeLines(bytes as Buffer, take)) return;
       pieces = [];
-      this.#place = { file: part.file, offset: part.nextOffset };
+      this.#position = { file: part.file, offset: part.nextOffset };
     }
   }
 

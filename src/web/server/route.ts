@@ -19,7 +19,7 @@ export interface Exchange {
 
 export type Refuse = (response: ServerResponse, status: number, error: UserError) => void;
 
-interface RoutePlace {
+interface RouteBase {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   /** A whole path, or its beginning and `*`. */
   readonly path: string;
@@ -31,12 +31,12 @@ interface RoutePlace {
   readonly refuse?: Refuse;
 }
 
-export interface OpenRoute extends RoutePlace {
+export interface OpenRoute extends RouteBase {
   readonly may: "anyone";
   readonly handle: (exchange: Exchange) => Promise<void> | void;
 }
 
-export interface UserRoute extends RoutePlace {
+export interface UserRoute extends RouteBase {
   /** The lowest role. The daemon checks each of the calls again. */
   readonly may: Role;
   readonly handle: (exchange: Exchange, visitor: Visitor) => Promise<void> | void;

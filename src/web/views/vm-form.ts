@@ -151,8 +151,8 @@ function fieldOf(flag: string, isFile: boolean): FormField {
 
 export function formSections(purpose: Purpose, choices: Choices): readonly FormSection[] {
   const order = [...lookOf.keys()];
-  const place = ({ flag }: FormField): number => (lookOf.has(flag) ? order.indexOf(flag) : order.length);
-  const fields = formFields(purpose, choices).toSorted((a, b) => place(a) - place(b));
+  const rank = ({ flag }: FormField): number => (lookOf.has(flag) ? order.indexOf(flag) : order.length);
+  const fields = formFields(purpose, choices).toSorted((a, b) => rank(a) - rank(b));
   return Object.keys(looks).map((title) => ({
     title,
     fields: fields.filter(({ flag }) => (lookOf.get(flag)?.title ?? "Other settings") === title),

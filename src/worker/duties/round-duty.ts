@@ -20,10 +20,10 @@ export function pendingMachines(
   { machines, done }: Pick<RoundRecord, "machines" | "done">,
   leader: NodeId | null,
 ): RoundRecord["machines"] {
-  const place = (node: NodeId): number =>
+  const rank = (node: NodeId): number =>
     drainOf(state.workers.get(node))?.by === "maintenance" ? 0 : node === leader ? 2 : 1;
   const pending = machines.filter(({ node }) => !done.includes(node) && !state.former.has(node));
-  return pending.sort((one, other) => place(one.node) - place(other.node));
+  return pending.sort((one, other) => rank(one.node) - rank(other.node));
 }
 
 /** Returns whether the next step needs the status of all members. */

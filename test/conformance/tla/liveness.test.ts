@@ -40,8 +40,8 @@ test.each([
   ["OnlyUp", "none"],
 ])("the property %s is true from the specification %s on", (property, first) => {
   const verdicts = specifications.map((specification) => check(specification, property) === undefined);
-  const place = specifications.indexOf(first);
-  expect(verdicts).toEqual(specifications.map((_, index) => place >= 0 && index >= place));
+  const position = specifications.indexOf(first);
+  expect(verdicts).toEqual(specifications.map((_, index) => position >= 0 && index >= position));
 });
 
 test("a counterexample is a trace that ends in a cycle", () => {

@@ -23,13 +23,13 @@ import { canReflink } from "../../../src/vm/snapshots/reflink.ts";
 
 const mib = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "blixard-shared-"));
-const place = join(root, "vms");
+const directory = join(root, "vms");
 const image = join(root, "image");
-mkdirSync(place);
+mkdirSync(directory);
 writeFileSync(image, "");
 truncateSync(image, 256 * mib);
 const succeeds = (command: string, ...args: readonly string[]): boolean => spawnSync(command, args).status === 0;
-const isMounted = succeeds("mkfs.btrfs", "-q", image) && succeeds("mount", "-o", "loop", image, place);
+const isMounted = succeeds("mkfs.btrfs", "-q", image) && succeeds("mount", "-o", "loop", image, directory);
 if (!isMounted) rmSync(root, { recursive: true });
 
 const why = isMounted ? "" : " (skipped: this needs root, a loop device and mkfs.btrfs)";
@@ -39,11 +39,11 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   const ignore = (): void => undefined;
 
   afterAll(() => {
-    execFileSync("umount", [place]);
+    execFileSync("umount", [directory]);
     rmSync(root, { recursive: true });
   });
   beforeEach(() => {
-    dir = runDirectory(place, randomUUID());
+    dir = runDirectory(directory, randomUUID());
     disk = join(dir.path, "disk.raw");
     mkdirSync(dir.path);
   });
@@ -51,8 +51,8 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   /** Returns how much space `work` takes on the file system. */
   async function spaceOf(work: () => Promise<unknown>): Promise<number> {
     const free = (): number => {
-      execFileSync("sync", ["-f", place]);
-      const { bfree, bsize } = statfsSync(place);
+      execFileSync("sync", ["-f", directory]);
+      const { bfree, bsize } = statfsSync(directory);
       return bfree * bsize;
     };
     const before = free();
@@ -61,7 +61,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   }
 
   async function cloneOf(view: PointInTimeView): Promise<string> {
-    const clone = runDirectory(place, randomUUID());
+    const clone = runDirectory(directory, randomUUID());
     const incoming = await IncomingVolume.open(clone, { bytes: view.bytes, dataBytes: 0, like: view });
     expect(incoming.isFilled).toBe(true);
     await incoming.complete(0);
@@ -127,6 +127,6 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   });
 
   test("the support for shared blocks is detected for each file system", async () => {
-    expect([await canReflink(place), await canReflink("/dev/shm")]).toEqual([true, false]);
+    expect([await canReflink(directory), await canReflink("/dev/shm")]).toEqual([true, false]);
   });
 });

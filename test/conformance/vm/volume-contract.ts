@@ -85,7 +85,7 @@ export function volumeContract(subject: VolumeSubject): void {
     await store.write(4 * mebibyte, Buffer.from("mine"));
     await store.makeFromImage(spec, image);
     await store.fit(spec);
-    const marks = Object.entries(await marksOf(store)).filter(([place]) => Number(place) >= 4);
+    const marks = Object.entries(await marksOf(store)).filter(([chunkIndex]) => Number(chunkIndex) >= 4);
     expect(Object.fromEntries(marks)).toEqual({ 4: "mine", 6: "end" });
     expect([await store.size(), await store.inspect()]).toEqual([10 * mebibyte, null]);
 
@@ -173,7 +173,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const store = await subject.forDraft();
     const draft = await store.receive({ bytes: 6 * mebibyte, dataBytes: 0 });
     await expect(draft.write({ ...(await chunkOf(1, "a")), data: contentOf(1, {}) })).rejects.toThrow("damaged");
-    await Promise.all([1, 5].map(async (place) => draft.write(await chunkOf(place, "sent"))));
+    await Promise.all([1, 5].map(async (chunkIndex) => draft.write(await chunkOf(chunkIndex, "sent"))));
     await expect(draft.complete(3)).rejects.toThrow("2 of 3 MiB");
     expect(await store.exists()).toBe(false);
     await draft.complete(2);

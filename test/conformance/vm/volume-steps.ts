@@ -31,7 +31,7 @@ export function withoutDisk(spec: VmSpec, name: string): VmSpec {
 /** Returns `diskMib` with these marks. */
 export function contentOf(diskMib: number, marks: Marks): Buffer {
   const content = Buffer.alloc(diskMib * mebibyte);
-  for (const [place, text] of Object.entries(marks)) content.write(text, Number(place) * mebibyte);
+  for (const [chunkIndex, text] of Object.entries(marks)) content.write(text, Number(chunkIndex) * mebibyte);
   return content;
 }
 
@@ -40,9 +40,9 @@ export async function marksIn(opening: PointInTimeView | Promise<PointInTimeView
   const view = await opening;
   try {
     const marks: Record<number, string> = {};
-    for (let place = 0; place * mebibyte < view.bytes; place += 1) {
-      const chunk = await view.read(place, view.bytes);
-      if (!isZero(chunk)) marks[place] = chunk.toString("latin1", 0, chunk.indexOf(0));
+    for (let chunkIndex = 0; chunkIndex * mebibyte < view.bytes; chunkIndex += 1) {
+      const chunk = await view.read(chunkIndex, view.bytes);
+      if (!isZero(chunk)) marks[chunkIndex] = chunk.toString("latin1", 0, chunk.indexOf(0));
     }
     await view.check();
     return marks;
@@ -68,7 +68,7 @@ export function rollbackTo(snapshot: string, layout: Volume, changes: Partial<Ro
   return { ...quietly, snapshot, saved: layout, former, layout, present: () => layout, announce() {}, ...changes };
 }
 
-export async function chunkOf(place: number, text: string): Promise<DiskChunk> {
+export async function chunkOf(chunkIndex: number, text: string): Promise<DiskChunk> {
   const data = contentOf(1, { 0: text });
-  return { place, data, sha256: await hashOf(data) };
+  return { place: chunkIndex, data, sha256: await hashOf(data) };
 }

@@ -163,17 +163,17 @@ test("the signed text is neither DER nor the content of a handshake", () => {
 });
 
 test("any other byte in the signed content is refused with an error for users", () => {
-  const places = fc.nat({ max: Buffer.byteLength(text) - 1 });
+  const offsets = fc.nat({ max: Buffer.byteLength(text) - 1 });
   const isRefused = (at: number, mask: number): void => {
     const bytes = Buffer.from(good);
     bytes[at]! ^= mask;
     expect(() => readExport(saved(bytes), { signers })).toThrow(UserError);
   };
-  fc.assert(fc.property(places, fc.integer({ min: 1, max: 255 }), isRefused), { numRuns: 200 });
+  fc.assert(fc.property(offsets, fc.integer({ min: 1, max: 255 }), isRefused), { numRuns: 200 });
 });
 
 test("a damaged signature never changes the signer, and causes only errors for users", () => {
-  const places = fc.integer({ min: Buffer.byteLength(text), max: Buffer.byteLength(good) - 1 });
+  const offsets = fc.integer({ min: Buffer.byteLength(text), max: Buffer.byteLength(good) - 1 });
   const { signer } = readExport(saved(good), { signers });
   const outcomeOf = (at: number, letter: string): unknown => {
     try {
@@ -184,7 +184,7 @@ test("a damaged signature never changes the signer, and causes only errors for u
   };
   const letters = fc.constantFrom(...'AQgw/+09"{');
   fc.assert(
-    fc.property(places, letters, (at, letter) => void expect(outcomeOf(at, letter)).toEqual(signer)),
+    fc.property(offsets, letters, (at, letter) => void expect(outcomeOf(at, letter)).toEqual(signer)),
     { numRuns: 200 },
   );
 });

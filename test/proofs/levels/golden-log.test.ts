@@ -51,8 +51,8 @@ test("at level 2 this log gives the same rows and digests as in the release that
   const golden = readLines<SecondLevelLog>(secondLevelLog);
   const logs = firstLogs();
   expect(golden.length).toBe(logs.length);
-  for (const [place, log] of logs.entries()) {
-    const { rows, digest: atEnd } = golden[place]!;
+  for (const [index, log] of logs.entries()) {
+    const { rows, digest: atEnd } = golden[index]!;
     const title = log[0]?.step === "log" ? log[0].title : "";
     const player = secondLevelPlayer();
     for (const [at, line] of atLevel(log, 2).entries()) {
@@ -77,15 +77,15 @@ test.each([
     const former = logsOf(level - 1);
     const logs = logsOf(level);
     expect(golden.length).toBe(logs.length);
-    for (const [place, log] of logs.entries()) {
-      const then = golden[place]!;
-      const now = play(former[place]!, log, level);
+    for (const [index, log] of logs.entries()) {
+      const then = golden[index]!;
+      const now = play(former[index]!, log, level);
       const first = log.findIndex((_, step) => !now.steps.startsWith(then.steps.slice(0, (step + 1) * digits)));
       if (first !== -1)
         throw new Error(
-          `step ${first} of log ${place} leaves another state than it did in the release: ${shortened(JSON.stringify(log[first]))}\n${advice}Level ${level} is released: texts may change, rows may not.`,
+          `step ${first} of log ${index} leaves another state than it did in the release: ${shortened(JSON.stringify(log[first]))}\n${advice}Level ${level} is released: texts may change, rows may not.`,
         );
-      expect(now, `log ${place}`).toEqual(then);
+      expect(now, `log ${index}`).toEqual(then);
     }
   },
 );
@@ -93,12 +93,12 @@ test.each([
 test.each([5, 6, 7])(
   "the own logs of level %i give the same digests as then, and accept each of its commands",
   (level) => {
-    const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, place) => {
+    const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, index) => {
       const now = playOwn(steps, level);
       const first = steps.find((_, at) => !now.digests.startsWith(digests.slice(0, (at + 1) * digits)));
       expect(
         first,
-        `this step of log ${place} leaves another state than it did in the release\n${advice}`,
+        `this step of log ${index} leaves another state than it did in the release\n${advice}`,
       ).toBeUndefined();
       return now.accepted;
     });
@@ -125,7 +125,7 @@ function played(player: GoldenPlayer, line: GoldenLine, title: string): Outcome 
   try {
     return player.play(line);
   } catch (cause) {
-    throw new Error(`${placeOf(line, title)} cannot be applied: ${String(cause)}\n${firstAdvice}`, { cause });
+    throw new Error(`${locationOf(line, title)} cannot be applied: ${String(cause)}\n${firstAdvice}`, { cause });
   }
 }
 
@@ -139,7 +139,7 @@ function difference(line: GoldenLine, title: string, now: Outcome, advice: strin
   const rows = rowsThatDiffer(line.rows ?? [], now.rows ?? []);
   const [replyThen, replyNow] = fromDifference(line.reply ?? line.sha256, now.reply ?? now.sha256);
   return [
-    `${placeOf(line, title)} leaves another state than it did in the release. It is the first one that differs.`,
+    `${locationOf(line, title)} leaves another state than it did in the release. It is the first one that differs.`,
     `  entry        ${shortened(entryText(line))}`,
     `  reply then   ${replyThen}`,
     `  reply now    ${replyNow}`,
@@ -148,7 +148,7 @@ function difference(line: GoldenLine, title: string, now: Outcome, advice: strin
   ].join("\n");
 }
 
-function placeOf(line: GoldenLine, title: string): string {
+function locationOf(line: GoldenLine, title: string): string {
   return `${"index" in line ? `entry ${line.index}` : `the ${line.step}`} of the log "${title}"`;
 }
 

@@ -39,7 +39,7 @@ afterEach(() => {
 test("after a raise within a log the digest equals that of the release, also after restarts and a snapshot", () => {
   const golden = readLines<SecondLevelLog>(secondLevelLog);
   let raised = 0;
-  for (const [place, log] of logs.entries()) {
+  for (const [index, log] of logs.entries()) {
     const applying = secondLevelPlayer();
     const restarting = secondLevelPlayer();
     for (const step of raisedInMiddle(log, 2)) {
@@ -50,7 +50,7 @@ test("after a raise within a log the digest equals that of the release, also aft
     raised += levelOf(applying.state) - 1;
     const installed = stateFromRows(rowsOf(applying.state));
     expect([digest(installed), levelOf(installed)]).toEqual([digest(applying.state), levelOf(applying.state)]);
-    expect(digest(installed), JSON.stringify(log[0])).toBe(golden[place]?.raised);
+    expect(digest(installed), JSON.stringify(log[0])).toBe(golden[index]?.raised);
   }
   expect(raised).toBeGreaterThan(150);
 });

@@ -32,7 +32,7 @@ for (let seed = first; total.deaths < wanted; seed++) {
   if (total.seeds % 100 === 0) console.log(JSON.stringify(total));
 }
 for (const [title, mistake] of Object.entries(copyMistakes)) {
-  const seeds = Array.from({ length: 200 }, (_, place) => first + place);
+  const seeds = Array.from({ length: 200 }, (_, index) => first + index);
   const found = seeds.find((seed) => endangersData(copiesBySeed(seed, mistake).result.problems));
   if (found === undefined) fail(`not found: ${title}`);
   else console.log(`found with seed ${found}: ${title}`);

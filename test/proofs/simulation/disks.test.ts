@@ -27,7 +27,7 @@ const mixes: readonly (readonly FaultKind[])[] = [
 ];
 const options = { ...movingDisks, level: volumeLevel, nodes: 3 };
 
-test.for(mixes.map((faults, place) => ({ faults, seed: place + 1 })))(
+test.for(mixes.map((faults, index) => ({ faults, seed: index + 1 })))(
   "no flushed data is lost, seed $seed, faults $faults",
   { timeout: 300_000 },
   async ({ faults, seed }) => {

@@ -92,7 +92,7 @@ test.each(Object.entries(moveMistakes))(
       const { problems } = bySeed(seed, mistake, movingLive).result;
       return endangersData(problems) || problems.some((text) => text.includes("while it runs on"));
     };
-    expect(Array.from({ length: 60 }, (_, place) => place + 1).some(isFound)).toBe(true);
+    expect(Array.from({ length: 60 }, (_, index) => index + 1).some(isFound)).toBe(true);
   },
 );
 

@@ -64,7 +64,8 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   "batch-finish goes only to shards that have locked": {
     file: "shell/batch-driver.ts",
     right: "!finished.has(partKey(part))",
-    wrong: '!finished.has(partKey(part)) && part.places.every((at) => batch.outcome.items?.[at].outcome !== "refused")',
+    wrong:
+      '!finished.has(partKey(part)) && part.indexes.every((at) => batch.outcome.items?.[at].outcome !== "refused")',
     caughtBy: ["NoLockForEver"],
   },
   "locked keys are given away": {

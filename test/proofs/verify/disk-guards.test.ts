@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
-import { append, type Files, find, type Line, type NewLine, type Place } from "../../conformance/sample-files.ts";
+import { append, type Files, find, type Line, type NewLine, type Location } from "../../conformance/sample-files.ts";
 import type { Steps } from "../simulation/bound-vms.ts";
 import { CopyOperator, name as db, uuid as dbId } from "../simulation/second-copies.ts";
 import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
@@ -86,7 +86,7 @@ const entry =
   (files) =>
     changesOf(files, op).forEach((found) => change(found, files));
 
-const first = (files: Files, event: string, node = ""): Place =>
+const first = (files: Files, event: string, node = ""): Location =>
   find(files, (line, path) => line.event === event && path.startsWith(node));
 
 const without =
@@ -101,8 +101,8 @@ const after =
   (op: string, node: string, lie: (change: Change) => NewLine): Lie =>
   (files) => {
     const has = (line: Line) => (line["diskChanges"] as Change[] | undefined)?.find((it) => it.op === op);
-    const place = find(files, (line, path) => path === node && has(line) !== undefined);
-    append(files, place, [{ vm: web, uuid: webId, ...lie(has(place.line)!) }]);
+    const location = find(files, (line, path) => path === node && has(line) !== undefined);
+    append(files, location, [{ vm: web, uuid: webId, ...lie(has(location.line)!) }]);
   };
 
 const copyOf = (found: Change, node: string) => found.before.copies.find((copy) => copy.node === node)!;
@@ -156,8 +156,8 @@ const volumes: Readonly<Record<string, readonly [law: string, lie: Lie]>> = {
   "Continue: the move is over": [
     "NoStaleStart",
     (files) => {
-      const place = first(files, "SuspendVm");
-      append(files, place, [{ event: "ContinueVm", vm: web, uuid: webId, generation: place.line["generation"] }]);
+      const location = first(files, "SuspendVm");
+      append(files, location, [{ event: "ContinueVm", vm: web, uuid: webId, generation: location.line["generation"] }]);
     },
   ],
   "Receive: only the target": [
@@ -169,7 +169,8 @@ const volumes: Readonly<Record<string, readonly [law: string, lie: Lie]>> = {
   "Delete: not a kept copy": ["NeverDeleteLast", after("vm-switch", "n1", () => ({ event: "DeleteDisk" }))],
 };
 
-const linkedStart = (files: Files): Place => find(files, (line) => line.event === "LaunchVm" && "linkedSince" in line);
+const linkedStart = (files: Files): Location =>
+  find(files, (line) => line.event === "LaunchVm" && "linkedSince" in line);
 
 const replicas: Readonly<Record<string, readonly [law: string, lie: Lie]>> = {
   "Exclude: only the home": ["InSyncHasFlushed", entry("volume-exclude", (s) => (s.node = s.before.copies[0]!.node))],

@@ -54,17 +54,21 @@ export async function follow(
   let round = 0;
   const copy = (node: string): MemberCopy["state"] => {
     if (presence(node, round) !== "answers") return "silent";
-    const place = copied.get(node)!;
+    const position = copied.get(node)!;
     const lines = run.get(node)!;
-    for (; (lines[place.lines]?.round ?? Infinity) <= round; place.lines++) {
-      const { line } = lines[place.lines]!;
+    for (; (lines[position.lines]?.round ?? Infinity) <= round; position.lines++) {
+      const { line } = lines[position.lines]!;
       if (line.event === "Header") {
         mkdirSync(join(directory, node), { recursive: true });
-        place.file = join(directory, node, traceFileName({ incarnation: line.incarnation, part: place.lines + 1 }));
+        position.file = join(
+          directory,
+          node,
+          traceFileName({ incarnation: line.incarnation, part: position.lines + 1 }),
+        );
         const removal = { file: "", node, lastSeq: line.seq - 1, sha256: "", removedAt: "" };
-        if (line.seq > (lines[place.lines - 1]?.line.seq ?? 0) + 1) recordRemoval(join(directory, node), removal);
+        if (line.seq > (lines[position.lines - 1]?.line.seq ?? 0) + 1) recordRemoval(join(directory, node), removal);
       }
-      appendFileSync(place.file, `${JSON.stringify(line)}\n`);
+      appendFileSync(position.file, `${JSON.stringify(line)}\n`);
     }
     return "complete";
   };

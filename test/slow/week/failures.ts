@@ -168,8 +168,8 @@ async function backUpAgain(site: Site): Promise<void> {
   if (site.ceph !== null) expect(await site.give(`backup test ${cephVm}`)).toMatchObject({ vm: cephVm });
   await site.give("backup prune nightly --keep 1 --yes");
   await site.give("cluster backup by-hand/site.backup");
-  const place = `--data-dir ${site.path("restored")} --id r1 --address 192.0.2.9:7100`;
-  expect(JSON.stringify(await site.give(`cluster restore by-hand/site.backup ${place}`))).toContain('"pc"');
+  const flags = `--data-dir ${site.path("restored")} --id r1 --address 192.0.2.9:7100`;
+  expect(JSON.stringify(await site.give(`cluster restore by-hand/site.backup ${flags}`))).toContain('"pc"');
 }
 
 export const failures: readonly Step[] = [

@@ -7,7 +7,7 @@ import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
 import { writeGuestFiles } from "./guests.ts";
 import { until } from "./inspection.ts";
-import { type Workload, settingsOf } from "./places.ts";
+import { type Workload, settingsOf } from "./setting-uses.ts";
 import type { Site } from "./site.ts";
 import type { Step } from "./step.ts";
 

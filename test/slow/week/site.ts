@@ -3,7 +3,7 @@
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { findCommand } from "../../../src/program/program.ts";
-import type { CephPlace, TestCeph } from "../../system/ceph.ts";
+import type { CephLocation, TestCeph } from "../../system/ceph.ts";
 import { makeNetwork } from "../../system/machine-network.ts";
 import { type Json, type Outcome, blixard, succeeded } from "../../system/program.ts";
 import { SmallMachine } from "../../system/small-machine.ts";
@@ -26,7 +26,7 @@ export class Site {
   readonly machines: readonly SmallMachine[];
   readonly workstation: Workstation;
   /** The network namespace and the address of the workstation. */
-  readonly desk: CephPlace;
+  readonly desk: CephLocation;
   readonly living: LivingDaemons;
   /** The ids of the commands that have succeeded. */
   readonly given = new Set<string>();

@@ -178,22 +178,23 @@ class MarkedVolume {
   }
 
   /** Chooses a MiB that no backup lacks yet, if possible, so that each lost write shows. */
-  #nextPlace(): number {
-    const isNew = (place: number): boolean => [...this.#bases.values()].every(({ written }) => !written?.has(place));
-    const places = Array.from({ length: 20 }, () => this.#chance.below(this.#diskMib));
-    return places.find(isNew) ?? 0;
+  #nextChunkIndex(): number {
+    const isNew = (chunkIndex: number): boolean =>
+      [...this.#bases.values()].every(({ written }) => !written?.has(chunkIndex));
+    const chunkIndexes = Array.from({ length: 20 }, () => this.#chance.below(this.#diskMib));
+    return chunkIndexes.find(isNew) ?? 0;
   }
 
   async #write(): Promise<void> {
-    const place = this.#nextPlace();
-    const line = `qemu-io ${volumeNode} "write -q -P 7 ${place * mib} 512"`;
+    const chunkIndex = this.#nextChunkIndex();
+    const line = `qemu-io ${volumeNode} "write -q -P 7 ${chunkIndex * mib} 512"`;
     await this.#guest.must("human-monitor-command", { "command-line": line });
-    for (const { written } of this.#bases.values()) written?.add(place);
+    for (const { written } of this.#bases.values()) written?.add(chunkIndex);
   }
 
   #writeOutside(): void {
     const file = fs.openSync(this.#path, "r+");
-    fs.writeSync(file, "outside", this.#nextPlace() * mib);
+    fs.writeSync(file, "outside", this.#nextChunkIndex() * mib);
     fs.closeSync(file);
     this.#doubt();
   }
@@ -208,7 +209,7 @@ class MarkedVolume {
     await view.release();
     if (!fails) this.#bases.set(series, { id: tracking.id, bytes: view.bytes, written: new Set() });
     const expected = base?.written == null ? null : [...base.written].sort((one, other) => one - other);
-    const told = view.changed === undefined ? null : placesIn(view.changed);
+    const told = view.changed === undefined ? null : chunkIndexesIn(view.changed);
     // After a resize, `disk-sections.ts` does not use the marks of a bitmap that has grown with the volume.
     if (String(told) === String(expected) || (base !== undefined && base.bytes !== view.bytes)) return;
     throw new Error(
@@ -330,9 +331,9 @@ class MarkedVolume {
   }
 }
 
-function placesIn(bits: Uint8Array): readonly number[] {
-  const places: number[] = [];
+function chunkIndexesIn(bits: Uint8Array): readonly number[] {
+  const chunkIndexes: number[] = [];
   for (const [at, byte] of bits.entries())
-    for (let bit = 0; byte >> bit !== 0; bit += 1) if ((byte >> bit) & 1) places.push(8 * at + bit);
-  return places;
+    for (let bit = 0; byte >> bit !== 0; bit += 1) if ((byte >> bit) & 1) chunkIndexes.push(8 * at + bit);
+  return chunkIndexes;
 }

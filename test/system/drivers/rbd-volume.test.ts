@@ -42,7 +42,7 @@ class LoggedImage {
     this.#name = this.#cluster.draft();
     const namespace = `blixard-${crypto.randomUUID()}`;
     this.image = new RbdImage(ceph.runner(), { namespace, image: this.#name }, "cluster");
-    const place = { directory: join(ceph.directory, "servers") };
+    const serverOptions = { directory: join(ceph.directory, "servers") };
     this.#site = siteAt(this.image, this.#cluster.log.state, this.#name);
     const record: ImageRecord = {
       ...imageSteps(this.#site),
@@ -51,7 +51,7 @@ class LoggedImage {
       requireRight() {},
       begin: () => this.begin(),
     };
-    this.store = new RbdVolume({ path: join(ceph.directory, namespace) }, this.image, record, place);
+    this.store = new RbdVolume({ path: join(ceph.directory, namespace) }, this.image, record, serverOptions);
   }
 
   row() {

@@ -30,12 +30,12 @@ test("the operator chooses among copies of unknown order, and a move keeps the o
     await endProcessesIn(root);
     rmSync(root, { recursive: true });
   });
-  const at = (place: number, line: string) =>
-    answerOf([...line.split(" "), "--timeout", "2m"], daemons[place]!.address);
+  const at = (index: number, line: string) =>
+    answerOf([...line.split(" "), "--timeout", "2m"], daemons[index]!.address);
   await at(0, "cluster init");
-  for (const place of [1, 2])
-    await at(place, `cluster join ${daemons[0].address} --token ${(await at(0, `cluster token n${place + 1}`)).token}`);
-  for (const place of [0, 1, 2]) await at(place, "worker register");
+  for (const index of [1, 2])
+    await at(index, `cluster join ${daemons[0].address} --token ${(await at(0, `cluster token n${index + 1}`)).token}`);
+  for (const index of [0, 1, 2]) await at(index, "worker register");
   const { uuid } = (await at(0, "vm create db --driver process --disk 1 --failover lease --node n1 --wait")).vm;
   for (const name of ["n1", "n2", "n3"]) {
     await at(0, `vm migrate db --to ${name} --wait`);

@@ -110,7 +110,7 @@ function targetIn(kind: string, schedule: string) {
     async expectDisk(name: string): Promise<void> {
       const archive = await VmArchive.open(`${to}/${schedule}/${name}`, await storeFor(to, s3));
       const pieces: Buffer[] = [];
-      for (let place = 0; place < 12; place += 1) pieces.push((await archive.read("disk", place)) ?? Buffer.alloc(mib));
+      for (let index = 0; index < 12; index += 1) pieces.push((await archive.read("disk", index)) ?? Buffer.alloc(mib));
       await archive.close();
       expect(Buffer.concat(pieces).equals(fs.readFileSync(diskPath()))).toBe(true);
     },

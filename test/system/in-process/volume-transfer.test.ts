@@ -35,8 +35,8 @@ const receive = (from = ask): Promise<VolumeProgress> => receiveVolume({ path: t
 async function makeVolume(path: string, mib: number, data: Readonly<Record<number, Buffer>>): Promise<void> {
   const file = await open(path, "w");
   await file.truncate(mib * chunkBytes);
-  for (const [place, bytes] of Object.entries(data))
-    await file.write(bytes, 0, bytes.length, Number(place) * chunkBytes);
+  for (const [chunkIndex, bytes] of Object.entries(data))
+    await file.write(bytes, 0, bytes.length, Number(chunkIndex) * chunkBytes);
   await file.close();
 }
 
@@ -137,8 +137,8 @@ test("a copy that fails repeatedly at the same place reports no progress, and it
 });
 
 test("a read error of the source is reported as DISK_FAILED with its place", async () => {
-  const read = async (place: number): Promise<Buffer> => {
-    if (place === 1) throw new Error("EIO: i/o error, read");
+  const read = async (chunkIndex: number): Promise<Buffer> => {
+    if (chunkIndex === 1) throw new Error("EIO: i/o error, read");
     return Buffer.alloc(chunkBytes);
   };
   const broken = (request: SectionRequest) => sectionOf({ read }, 3 * chunkBytes, request);

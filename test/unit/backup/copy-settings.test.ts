@@ -29,8 +29,8 @@ const creation = (spec: VmSpec): Command => ({ kind: "vm-create", spec, uuid: uu
 async function lacking(workers: number, asked: Partial<Copying>, hasOriginal = true): Promise<readonly string[]> {
   const log = new MachineLog();
   log.accept({ kind: "cluster-init", clusterId: "c", level: newestLevel });
-  for (let place = 1; place <= workers; place += 1)
-    log.accept({ ...worker(`n${place}`), drivers: ["qemu"], bridges: ["br0"] } as Command);
+  for (let index = 1; index <= workers; index += 1)
+    log.accept({ ...worker(`n${index}`), drivers: ["qemu"], bridges: ["br0"] } as Command);
   if (hasOriginal) log.accept(creation(exclusive));
   const { spec, leftOut } = await copyOf({ ...exclusive, name: "copy" } as VmSpec, {
     isClone: false,

@@ -13,17 +13,17 @@ const base = { id: "a", uuid: "u", spec: settings, files: [{ part: "disk", bytes
 const view = { uuid: "u", spec: JSON.stringify(settings), bytes, since: "a", changed: Buffer.alloc(76) };
 
 function readPieces(...given: Parameters<typeof sectionsOf>): readonly number[] {
-  const places = [...sectionsOf(...given)].flatMap(({ first, count, isRead }) =>
+  const chunkIndexes = [...sectionsOf(...given)].flatMap(({ first, count, isRead }) =>
     Array.from({ length: count }, (_, slot) => ({ place: first + slot, isRead })),
   );
-  expect(places.map(({ place }) => place)).toEqual([...Array(pieces).keys()]);
-  return places.flatMap(({ place, isRead }) => (isRead ? [place] : []));
+  expect(chunkIndexes.map(({ place }) => place)).toEqual([...Array(pieces).keys()]);
+  return chunkIndexes.flatMap(({ place, isRead }) => (isRead ? [place] : []));
 }
 
 test(`exactly the marked pieces are read (seed ${seed})`, () => {
   const property = fc.property(fc.uniqueArray(fc.nat(pieces - 1), { size: "large" }), (marked) => {
     const changed = Buffer.alloc(76);
-    for (const place of marked) changed[Math.floor(place / 8)]! += 2 ** (place % 8);
+    for (const chunkIndex of marked) changed[Math.floor(chunkIndex / 8)]! += 2 ** (chunkIndex % 8);
     expect(readPieces({ ...view, changed }, base)).toEqual(marked.toSorted((one, other) => one - other));
   });
   fc.assert(property, { seed, numRuns: 30 });

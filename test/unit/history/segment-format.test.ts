@@ -16,9 +16,9 @@ test.each([1, 2, 3])("any text survives, and no damage changes an event or hides
   const text = (): string => Array.from({ length: below(6) }, () => pieces[below(pieces.length)]).join("");
   const events = Array.from({ length: 40 }, (_, at): ShownEvent => {
     const origin = below(2) === 0 ? { by: null, request: null } : { by: "anna", request: text(), source: "::1" };
-    const place = { index: 11 + at, place: 0, timeMs: below(2 ** 40) };
+    const position = { index: 11 + at, place: 0, timeMs: below(2 ** 40) };
     return {
-      ...place,
+      ...position,
       kind: "vm",
       what: "changed",
       subject: text(),

@@ -21,17 +21,17 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
-const placeOfConversion = () => withRawDisk(join(root, "disk.gz"), async ({ path }) => dirname(dirname(path)));
+const directoryOfConversion = () => withRawDisk(join(root, "disk.gz"), async ({ path }) => dirname(dirname(path)));
 
 test("disks are converted and uploaded in /var/tmp, because /tmp may be memory", async () => {
   vi.stubEnv("TMPDIR", undefined);
-  expect(await placeOfConversion()).toBe("/var/tmp");
+  expect(await directoryOfConversion()).toBe("/var/tmp");
   await expect(requireRoom("huge.iso", 2 ** 60)).rejects.toThrow("and /var/tmp has free space for");
 });
 
 test("TMPDIR names another place", async () => {
   vi.stubEnv("TMPDIR", root);
-  expect(await placeOfConversion()).toBe(root);
+  expect(await directoryOfConversion()).toBe(root);
 });
 
 test("an import deletes what a killed one has left a day ago, and nothing else", async () => {
@@ -44,6 +44,6 @@ test("an import deletes what a killed one has left a day ago, and nothing else",
     mkdirSync(join(root, name));
     if (name !== recent) utimesSync(join(root, name), longAgo, longAgo);
   }
-  await placeOfConversion();
+  await directoryOfConversion();
   expect(readdirSync(root).sort()).toEqual([...kept, "disk.gz"].sort());
 });

@@ -118,8 +118,8 @@ test("propose refuses the same commands as apply, and nothing is written", () =>
 test("unreadable rows are an error", () => {
   const load = (table: string, value: string | null) => () => stateFromRows([{ table, key: "k/0", value }]);
   expect(load("kv", "{")).toThrow(/row k\/0 of table kv cannot be read/);
-  const place = { next: expect.stringContaining("node end-vms") };
-  expect(load("session", "[1")).toThrow(expect.objectContaining({ code: "DATABASE_DAMAGED", place }));
+  const details = { next: expect.stringContaining("node end-vms") };
+  expect(load("session", "[1")).toThrow(expect.objectContaining({ code: "DATABASE_DAMAGED", place: details }));
   expect(load("future", "1")).toThrow(/no such table/);
   expect(load("vm", null)).toThrow(/cannot be read/);
 });

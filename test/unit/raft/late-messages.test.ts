@@ -112,8 +112,8 @@ describe("a follower", () => {
   });
 
   test("checks the log again for a heartbeat that differs from the last in its place", () => {
-    for (const place of [{ prevLogIndex: 2 }, { prevLogTerm: 2 }])
-      expect(sent(follower().receive({ ...heartbeat, ...place }), "AppendEntriesResponse")).toMatchObject([
+    for (const position of [{ prevLogIndex: 2 }, { prevLogTerm: 2 }])
+      expect(sent(follower().receive({ ...heartbeat, ...position }), "AppendEntriesResponse")).toMatchObject([
         { success: false },
       ]);
   });

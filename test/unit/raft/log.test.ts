@@ -105,7 +105,7 @@ test("after any operations the log equals the list of its entries", () => {
         expect(bytes(log.slice(start + 1, log.lastIndex))).toEqual(bytes(model));
         expect(model.map(({ index }) => log.termAt(index))).toEqual(model.map(({ term }) => term));
         const fitting = model.filter(
-          (_, place) => place === 0 || model.slice(0, place + 1).reduce((sum, { size }) => sum + size, 0) <= room,
+          (_, index) => index === 0 || model.slice(0, index + 1).reduce((sum, { size }) => sum + size, 0) <= room,
         );
         expect(log.sliceBytes(start + 1, room, 100)).toHaveLength(fitting.length);
       }

@@ -49,7 +49,7 @@ test(`each day has one run, at the time that its clocks show (seed ${seed})`, ()
     const shown = (ms: number): number => at(`${clocks.format(ms).replace(" ", "T")}Z`);
     const days = runs.map(({ dueMs }) => Math.floor((shown(dueMs) - wanted * minuteMs) / dayMs));
     expect(days.length).toBeGreaterThanOrEqual(4);
-    expect(days).toEqual(days.map((_, place) => days[0]! + place));
+    expect(days).toEqual(days.map((_, index) => days[0]! + index));
     for (const { dueMs, nowMs, hasMissed } of runs) {
       const lateMs = (shown(dueMs) - wanted * minuteMs) % dayMs;
       // It is late only by what the clocks have just skipped.

@@ -59,11 +59,11 @@ const folders = fc
     size: "max",
   })
   .map((drawn) =>
-    drawn.map(([hours, back, owner], place): KnownFile => ({
-      name: `f${place}`,
+    drawn.map(([hours, back, owner], index): KnownFile => ({
+      name: `f${index}`,
       takenMs: Date.parse("2026-01-01") + hours * 3_600_000,
       isOwn: owner > 0,
-      base: back === null ? null : `f${place - back}`,
+      base: back === null ? null : `f${index - back}`,
     })),
   );
 

@@ -21,13 +21,15 @@ type Disk = ReadonlyMap<number, number>;
 
 const sha256Of = (data: Uint8Array): Uint8Array => new Uint8Array(createHash("sha256").update(data).digest());
 const hashesOf = (disk: Disk): Map<number, Uint8Array> =>
-  new Map([...disk].filter(([, value]) => value > 0).map(([place, value]) => [place, sha256Of(Buffer.of(value))]));
+  new Map(
+    [...disk].filter(([, value]) => value > 0).map(([chunkIndex, value]) => [chunkIndex, sha256Of(Buffer.of(value))]),
+  );
 
 /** Its chunks have one byte, which the protocol does not notice. */
 function senderOf(disk: Disk): AskSection {
   const source: ChunkSource = {
-    read: async (place) => Buffer.of(disk.get(place) ?? 0),
-    nextData: async (from) => Math.min(...[...disk.keys()].filter((place) => place >= from)),
+    read: async (chunkIndex) => Buffer.of(disk.get(chunkIndex) ?? 0),
+    nextData: async (from) => Math.min(...[...disk.keys()].filter((chunkIndex) => chunkIndex >= from)),
   };
   return (request) => sectionOf(source, chunks * 2 ** 20, request);
 }
@@ -50,7 +52,7 @@ async function receive(own: Disk, ask: AskSection): Promise<{ content: Disk; has
       content.set(piece.place, piece.data[0] ?? 0);
       sent += 1;
     });
-    for (const [place, sha256] of found.hashes) hashes.set(place, sha256);
+    for (const [chunkIndex, sha256] of found.hashes) hashes.set(chunkIndex, sha256);
     first = found.until;
   }
   return { content, hashes, sent };
@@ -60,7 +62,8 @@ const run = fc.tuple(fc.nat(chunks - 1), fc.oneof(fc.constantFrom(1, 255, 256, 2
 const anyDisk = fc.array(run, { maxLength: 3 }).map((runs): Disk => {
   const disk = new Map<number, number>();
   for (const [first, count, value] of runs)
-    for (let place = first; place < Math.min(chunks, first + count); place += 1) disk.set(place, value);
+    for (let chunkIndex = first; chunkIndex < Math.min(chunks, first + count); chunkIndex += 1)
+      disk.set(chunkIndex, value);
   return disk;
 });
 
@@ -70,8 +73,10 @@ property.prop([anyDisk, anyDisk, fc.constantFrom(senderOf, formerSenderOf)], { s
     const { content, hashes, sent } = await receive(own, sender(disk));
     expect(hashesOf(content)).toEqual(hashesOf(disk));
     expect(hashes).toEqual(hashesOf(disk));
-    const places = [...new Set([...disk.keys(), ...own.keys()])];
-    expect(sent).toBe(places.filter((place) => (disk.get(place) ?? 0) !== (own.get(place) ?? 0)).length);
+    const chunkIndexes = [...new Set([...disk.keys(), ...own.keys()])];
+    expect(sent).toBe(
+      chunkIndexes.filter((chunkIndex) => (disk.get(chunkIndex) ?? 0) !== (own.get(chunkIndex) ?? 0)).length,
+    );
   },
 );
 
@@ -85,7 +90,7 @@ test("a receiver of release 0.4.0 gets the hash of all hashes, also of those of 
 });
 
 test("an end that is changed in transit skips no data", async () => {
-  const disk = new Map(Array.from({ length: 300 }, (_, place) => [place, 1]));
+  const disk = new Map(Array.from({ length: 300 }, (_, chunkIndex) => [chunkIndex, 1]));
   const ask: AskSection = async function* (request) {
     for await (const piece of senderOf(disk)(request))
       yield piece.kind === "end" && piece.place === 256 ? { ...piece, place: 1_280 } : piece;

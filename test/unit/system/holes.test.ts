@@ -22,7 +22,8 @@ async function mibsToRead(sizeMib: number, positions: readonly number[]): Promis
     for (const position of positions) await file.write("x", position);
     const holes = holesOfFile(() => file);
     const found: number[] = [];
-    for (let place = 0; place < sizeMib; place += 1) if (!(await holes.cover(place * mib, mib))) found.push(place);
+    for (let chunkIndex = 0; chunkIndex < sizeMib; chunkIndex += 1)
+      if (!(await holes.cover(chunkIndex * mib, mib))) found.push(chunkIndex);
     return found;
   } finally {
     await file.close();
@@ -35,16 +36,16 @@ describe.skipIf(spawnSync("perl", ["-e", "1"]).status !== 0)("with Perl, which f
   property.prop([fc.array(position, { maxLength: 20 })], { seed: 1, numRuns: 20 })(
     "exactly the data is read",
     async (written) => {
-      const positions = written.map(([place, offset]) => place * mib + offset);
-      const places = [...new Set(written.map(([place]) => place))].sort((one, other) => one - other);
-      expect(await mibsToRead(8_192, positions)).toEqual(places);
+      const positions = written.map(([chunkIndex, offset]) => chunkIndex * mib + offset);
+      const chunkIndexes = [...new Set(written.map(([chunkIndex]) => chunkIndex))].sort((one, other) => one - other);
+      expect(await mibsToRead(8_192, positions)).toEqual(chunkIndexes);
     },
   );
 
   test("also if there are more holes than one search returns", async () => {
-    const places = Array.from({ length: 2_500 }, (_, count) => count * 2);
-    const positions = places.map((place) => place * mib + 5_000);
-    expect(await mibsToRead(5_000, positions)).toEqual(places);
+    const chunkIndexes = Array.from({ length: 2_500 }, (_, count) => count * 2);
+    const positions = chunkIndexes.map((chunkIndex) => chunkIndex * mib + 5_000);
+    expect(await mibsToRead(5_000, positions)).toEqual(chunkIndexes);
   });
 });
 

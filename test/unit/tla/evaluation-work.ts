@@ -3,7 +3,7 @@ import { LargeFunction, Shape } from "../../../src/tla/values/mapping.ts";
 
 /** An evaluation calls one of these for each element of a set that it visits. */
 const accesses = [
-  [Shape.prototype, "placeOf"],
+  [Shape.prototype, "fieldIndex"],
   [Shape.prototype, "indexOf"],
   [Shape.prototype, "entryHash"],
   [LargeFunction.prototype, "get"],

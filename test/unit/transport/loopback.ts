@@ -187,8 +187,16 @@ export function entriesOf(count: number, bytes: number, firstIndex = 1): readonl
 }
 
 export function heartbeat(from: NodeId, to: NodeId, round: number, entries: readonly Entry[] = []): RaftMessage {
-  const place = { group: "meta", from, to, term: 1 };
-  return { kind: "AppendEntriesRequest", ...place, prevLogIndex: 0, prevLogTerm: 0, entries, leaderCommit: 0, round };
+  const envelope = { group: "meta", from, to, term: 1 };
+  return {
+    kind: "AppendEntriesRequest",
+    ...envelope,
+    prevLogIndex: 0,
+    prevLogTerm: 0,
+    entries,
+    leaderCommit: 0,
+    round,
+  };
 }
 
 /** Returns the error with which a promise rejects. */

@@ -51,12 +51,12 @@ test("missing fields have the value zero, and missing optional fields null", asy
 });
 
 test("the client gets a UserError of the handler unchanged", async () => {
-  const place = { node: "n1", group: "meta", leader: "127.0.0.1:7", next: "Ask ünser leader." };
+  const details = { node: "n1", group: "meta", leader: "127.0.0.1:7", next: "Ask ünser leader." };
   const client = await served({
-    vm: { create: () => Promise.reject(new UserError("NOT_LEADER", "nicht hier: ü", place)) },
+    vm: { create: () => Promise.reject(new UserError("NOT_LEADER", "nicht hier: ü", details)) },
   });
   const error = await errorOf(client.vm.create({ name: "vm" }));
-  expect([error.code, error.message, error.place]).toEqual(["NOT_LEADER", "nicht hier: ü", place]);
+  expect([error.code, error.message, error.place]).toEqual(["NOT_LEADER", "nicht hier: ü", details]);
 });
 
 test("a handler that gives up because its client has left is no bug", async () => {

@@ -9,13 +9,13 @@ import { type VmDiskPiece, type VmDiskRequest, vmMethods } from "../../../src/tr
 import { handlersOf, startServer } from "./loopback.ts";
 
 const mib = 1024 * 1024;
-const chunks = Array.from({ length: 20 }, (_, place): VmDiskPiece => {
+const chunks = Array.from({ length: 20 }, (_, chunkIndex): VmDiskPiece => {
   return {
     kind: "chunk",
     bytes: 0,
-    place,
+    place: chunkIndex,
     sha256: randomBytes(32),
-    data: place === 3 ? Buffer.alloc(0) : randomBytes(mib),
+    data: chunkIndex === 3 ? Buffer.alloc(0) : randomBytes(mib),
   };
 });
 const request = {

@@ -131,32 +131,32 @@ export function perform(
   indices: boolean,
 ): OperationResult {
   const cell = cells.get(operation.key);
-  const place = indices ? { index } : {};
+  const position = indices ? { index } : {};
   if (operation.kind === "get") {
-    if (cell === undefined) return { kind: "absent", ...place };
+    if (cell === undefined) return { kind: "absent", ...position };
     return {
       kind: "found",
       value: cell.value,
       version: cell.version,
       ...(indices && { changedIndex: cell.changedIndex }),
-      ...place,
+      ...position,
     };
   }
   const version = cell?.version ?? 0;
   if ("ifVersion" in operation && operation.ifVersion !== version)
-    return { kind: "refused", code: "CONFLICT", ...place };
+    return { kind: "refused", code: "CONFLICT", ...position };
   if ("ifValue" in operation && operation.ifValue !== cell?.value)
-    return { kind: "refused", code: "CONFLICT", ...place };
+    return { kind: "refused", code: "CONFLICT", ...position };
   if (operation.kind === "put-if-absent" && cell !== undefined)
-    return { kind: "refused", code: "ALREADY_EXISTS", ...place };
+    return { kind: "refused", code: "ALREADY_EXISTS", ...position };
   if (operation.kind === "delete") {
     if (cell === undefined && operation.ifVersion === undefined)
-      return { kind: "refused", code: "NOT_FOUND", ...place };
+      return { kind: "refused", code: "NOT_FOUND", ...position };
     cells.delete(operation.key);
-    return { kind: "deleted", version, ...place };
+    return { kind: "deleted", version, ...position };
   }
   cells.set(operation.key, { value: operation.value, version: version + 1, changedIndex: index });
-  return { kind: "written", version: version + 1, ...place };
+  return { kind: "written", version: version + 1, ...position };
 }
 
 /**

@@ -19,18 +19,18 @@ export function scratchDirectory(): string {
 export function makeSparse(path: string, sizeMib: number, texts: Readonly<Record<number, string>>): string {
   const file = openSync(path, "w");
   ftruncateSync(file, sizeMib * mib);
-  for (const [place, text] of Object.entries(texts)) writeSync(file, text, Number(place) * mib);
+  for (const [chunkIndex, text] of Object.entries(texts)) writeSync(file, text, Number(chunkIndex) * mib);
   closeSync(file);
   return path;
 }
 
 /** Returns the texts at the beginning of these MiB, without the empty ones. */
-export function textsAt(path: string, places: readonly number[]): Readonly<Record<number, string>> {
+export function textsAt(path: string, chunkIndexes: readonly number[]): Readonly<Record<number, string>> {
   const file = openSync(path, "r");
-  const found = places.map((place) => {
+  const found = chunkIndexes.map((chunkIndex) => {
     const buffer = Buffer.alloc(64);
-    readSync(file, buffer, 0, buffer.length, place * mib);
-    return [place, buffer.toString().replaceAll("\0", "")] as const;
+    readSync(file, buffer, 0, buffer.length, chunkIndex * mib);
+    return [chunkIndex, buffer.toString().replaceAll("\0", "")] as const;
   });
   closeSync(file);
   return Object.fromEntries(found.filter(([, text]) => text !== ""));

@@ -23,7 +23,7 @@ const sizeMib = 2 ** 21;
 const content = { 0: "first", 700: "second", 1_000_001: "third", [sizeMib - 1]: "last" };
 /** It lacks a chunk, has another one, and one where the disk has a hole. */
 const older = { 0: "first", 700: "other", 500_000: "deleted", [sizeMib - 1]: "last" };
-const places = Object.keys({ ...content, ...older }).map(Number);
+const chunkIndexes = Object.keys({ ...content, ...older }).map(Number);
 const onBytes = (): void => undefined;
 const mostSteps = 100;
 
@@ -75,7 +75,7 @@ function scrub(layout: Volume): Promise<number | null> {
 }
 
 function expectCopy(path: string): void {
-  expect([textsAt(path, places), statSync(path).size]).toEqual([content, sizeMib * mib]);
+  expect([textsAt(path, chunkIndexes), statSync(path).size]).toEqual([content, sizeMib * mib]);
   expect(statSync(path).blocks * 512).toBeLessThan(8 * mib);
 }
 
@@ -165,6 +165,6 @@ test("a disk that grows into another range", async () => {
   const disks = [{ name: "root", port: 0, offsetMib: sizeMib, diskMib: sizeMib + 1, former }];
   const file = await open(disk, "r+");
   await fitVolume(fileDevice(file), { diskMib, disks }).finally(() => file.close());
-  const moved = Object.keys(content).map((place) => Number(place) + sizeMib);
+  const moved = Object.keys(content).map((chunkIndex) => Number(chunkIndex) + sizeMib);
   expect(Object.values(textsAt(disk, moved))).toEqual(Object.values(content));
 });

@@ -28,7 +28,7 @@ import {
 } from "../../../src/vm/snapshots/volume-snapshots.ts";
 import { openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/snapshots/kept-volume.ts";
-import { placeVolume } from "../../../src/vm/volumes/volume-integrity.ts";
+import { installVolume } from "../../../src/vm/volumes/volume-integrity.ts";
 
 const mib = 1024 * 1024;
 let root: string;
@@ -175,7 +175,7 @@ test("a replacement that fails or crashes before its rename leaves no snapshot t
 
 async function fill(content: string): Promise<void> {
   writeFileSync(`${disk}.part`, content);
-  await placeVolume(dir, `${disk}.part`);
+  await installVolume(dir, `${disk}.part`);
 }
 
 test("a copy that was passed over becomes a snapshot once, and the file that replaces it stays", async () => {

@@ -94,10 +94,10 @@ export function levelHeld(level: number): Answer {
 
 function knownOf({ id, name, address, status }: ReachedNode, nodes: readonly ReachedNode[]): Known {
   const leader = nodes.some((node) => node.status?.groups[0]?.role === "leader" && node.id === id);
-  const place = { id, name: name || id, address, leader };
+  const identity = { id, name: name || id, address, leader };
   if (status !== null) {
     const { least, most } = status.program ?? firstRelease;
-    return { ...place, version: buildText(status), least, most, reachable: true, heardMs: 0 };
+    return { ...identity, version: buildText(status), least, most, reachable: true, heardMs: 0 };
   }
   const reports = nodes.flatMap((node) => node.status?.groups[0]?.members.filter((member) => member.id === id) ?? []);
   // Use the report of the node that lost the connection last, because it is the latest.
@@ -105,9 +105,16 @@ function knownOf({ id, name, address, status }: ReachedNode, nodes: readonly Rea
     .filter(({ lostMs }) => lostMs !== null)
     .sort((one, other) => lostMsOf(one) - lostMsOf(other))[0];
   if (latest === undefined)
-    return { ...place, version: null, least: null, most: null, reachable: false, heardMs: null };
+    return { ...identity, version: null, least: null, most: null, reachable: false, heardMs: null };
   const { least, most } = latest.program ?? firstRelease;
-  return { ...place, version: latest.program?.version ?? null, least, most, reachable: false, heardMs: latest.lostMs };
+  return {
+    ...identity,
+    version: latest.program?.version ?? null,
+    least,
+    most,
+    reachable: false,
+    heardMs: latest.lostMs,
+  };
 }
 
 const lostMsOf = ({ lostMs }: MemberStatus): number => lostMs ?? Infinity;
@@ -154,7 +161,7 @@ function isOlder(nodes: readonly ReachedNode[], one: Known, other: Known): boole
   };
   const mine = rank(one);
   const theirs = rank(other);
-  const at = theirs.findIndex((part, place) => part !== (mine[place] ?? 0));
+  const at = theirs.findIndex((part, index) => part !== (mine[index] ?? 0));
   return at >= 0 && (theirs[at] ?? 0) > (mine[at] ?? 0);
 }
 

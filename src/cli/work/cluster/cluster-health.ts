@@ -172,8 +172,8 @@ function healthAnswer(
 
 function shardJson(known: ShardHealth, nodes: readonly ReachedNode[]): object {
   const { shard, health, leaderId, voterIds, answering } = known;
-  const place = { group: shard.group, health, leaderId: leaderId || null };
-  return { ...place, voters: voterIds.length, answering, state: shard.state, next: shardAdvice(known, nodes) };
+  const identity = { group: shard.group, health, leaderId: leaderId || null };
+  return { ...identity, voters: voterIds.length, answering, state: shard.state, next: shardAdvice(known, nodes) };
 }
 
 function stateCell({ state }: PeerState): Cell {

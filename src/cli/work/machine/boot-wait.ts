@@ -9,7 +9,7 @@ import { type Clock, realClock } from "../../../client/session/clock.ts";
 import { notify } from "../../terminal/output.ts";
 import { isService, reportStatus } from "../../terminal/service-manager.ts";
 
-interface NodePlace {
+interface NodeLocation {
   readonly dataDir: string;
   readonly listen: string;
 }
@@ -27,10 +27,10 @@ const longestWaitMs = 60_000;
 const pauseMs = 250;
 
 /** Resolves when the daemon can start, and says what it waits for. Throws `TIMEOUT` if that does not come. */
-export async function awaitMachine(place: NodePlace, clock: Clock = realClock, say = report): Promise<void> {
+export async function awaitMachine(location: NodeLocation, clock: Clock = realClock, say = report): Promise<void> {
   const endMs = clock.now() + longestWaitMs;
   let reported = "";
-  for (let missing = await findMissing(place); missing !== null; missing = await findMissing(place)) {
+  for (let missing = await findMissing(location); missing !== null; missing = await findMissing(location)) {
     if (clock.now() >= endMs) throw stillMissing(missing);
     if (missing.what !== reported) say(missing);
     reported = missing.what;
@@ -39,9 +39,9 @@ export async function awaitMachine(place: NodePlace, clock: Clock = realClock, s
 }
 
 /** Throws the error of a start that failed. If the address has gone in the meantime, systemd must try again. */
-export async function rethrowStartFailure(place: NodePlace, error: unknown): Promise<never> {
+export async function rethrowStartFailure(location: NodeLocation, error: unknown): Promise<never> {
   const isRefusal = error instanceof UserError && error.code === "INVALID_ARGUMENT";
-  const missing = isRefusal ? await missingAddress(place) : null;
+  const missing = isRefusal ? await missingAddress(location) : null;
   throw missing === null ? error : stillMissing(missing);
 }
 
@@ -54,11 +54,11 @@ function report({ what, next }: Missing): void {
   reportStatus(`waiting for ${what}`);
 }
 
-async function findMissing(place: NodePlace): Promise<Missing | null> {
-  return missingData(place) ?? (await missingAddress(place));
+async function findMissing(location: NodeLocation): Promise<Missing | null> {
+  return missingData(location) ?? (await missingAddress(location));
 }
 
-function missingData({ dataDir }: NodePlace): Missing | null {
+function missingData({ dataDir }: NodeLocation): Missing | null {
   const [note] = notesOfMissingNode(dataDir);
   if (note === undefined) return null;
   const why = isUnmounted(dataDir, note) ? `${note.mountPoint} is not mounted` : "the directory is empty";
@@ -80,7 +80,7 @@ const lateReasons: Readonly<Record<string, string>> = {
  * Checks whether the listen address exists yet. Only a systemd service waits for it; elsewhere the user sees the error
  * at once. A new node opens no port, so it needs no address.
  */
-async function missingAddress({ dataDir, listen }: NodePlace): Promise<Missing | null> {
+async function missingAddress({ dataDir, listen }: NodeLocation): Promise<Missing | null> {
   if (!isService() || !containsNode(dataDir)) return null;
   const { host } = parseAddress(listen, 0);
   const server = createServer();

@@ -18,7 +18,7 @@ import type { NodeStatusResponse } from "../../../transport/messages.generated.t
 import { addressAt } from "../../flags/listen-address.ts";
 import { defaultRequestMs } from "../../../client/session/daemon-session.ts";
 import { checkMachine } from "./machine-preflight.ts";
-import { placeIn, storeSettings, usualNodeFile } from "./node-file.ts";
+import { locationIn, storeSettings, usualNodeFile } from "./node-file.ts";
 import { launchDaemon } from "./node-launch.ts";
 
 export interface WantedDaemon {
@@ -46,7 +46,7 @@ export interface MachineDaemon {
   readonly warnings: readonly string[];
 }
 
-interface Place {
+interface Location {
   readonly dataDir: string;
   readonly file: string;
   readonly isService: boolean;
@@ -61,9 +61,9 @@ export async function ensureDaemon(wanted: WantedDaemon): Promise<MachineDaemon>
     wanted.dataDir === undefined ? running.length === 1 || at === wanted.listen : status.dataDir === wanted.dataDir;
   let daemon = running.find(isMeant);
   if (daemon === undefined) {
-    const place = await placeOf(wanted);
-    daemon = running.find(({ status }) => status.dataDir === place.dataDir);
-    if (daemon === undefined) return start(wanted, place);
+    const location = await locationOf(wanted);
+    daemon = running.find(({ status }) => status.dataDir === location.dataDir);
+    if (daemon === undefined) return start(wanted, location);
   }
   requireSame(wanted, daemon.status, daemon.at);
   const { dataDir } = daemon.status;
@@ -73,7 +73,7 @@ export async function ensureDaemon(wanted: WantedDaemon): Promise<MachineDaemon>
 function isOfService(dataDir: string): boolean {
   if (process.geteuid?.() !== 0 || !hasService()) return false;
   // Ignore an invalid configuration file, because it does not affect a daemon that is already running.
-  return tryOr(() => placeIn(usualNodeFile).dataDir === dataDir, fallBack(false, "UserError"));
+  return tryOr(() => locationIn(usualNodeFile).dataDir === dataDir, fallBack(false, "UserError"));
 }
 
 function hasService(): boolean {
@@ -134,14 +134,14 @@ function requireSame({ name, listen }: WantedDaemon, status: NodeStatusResponse,
  * Chooses the data directory and the configuration file. The systemd service accepts any directory as long as it has no
  * node. After that, another directory gets a daemon without systemd.
  */
-async function placeOf({ dataDir: given, check }: WantedDaemon): Promise<Place> {
+async function locationOf({ dataDir: given, check }: WantedDaemon): Promise<Location> {
   const isRoot = process.geteuid?.() === 0;
   if (hasService() && !isRoot && given === undefined)
     throw new UserError("FORBIDDEN", "the daemon of this machine is a service, which only root can set up", {
       next: "Repeat the command with sudo. For a daemon of your own user, give --data-dir.",
     });
   if (hasService() && isRoot) {
-    const { dataDir = rootsDataDir } = placeIn(usualNodeFile);
+    const { dataDir = rootsDataDir } = locationIn(usualNodeFile);
     const isFree = async () =>
       systemctl("is-active").status !== 0 &&
       !notesOfMissingNode(dataDir).some((note) => isUnmounted(dataDir, note)) &&
@@ -155,10 +155,10 @@ async function placeOf({ dataDir: given, check }: WantedDaemon): Promise<Place> 
   return { dataDir, file: join(dataDir, "node.yaml"), isService: false };
 }
 
-async function start(wanted: WantedDaemon, place: Place): Promise<MachineDaemon> {
-  const { dataDir, file, isService } = place;
+async function start(wanted: WantedDaemon, location: Location): Promise<MachineDaemon> {
+  const { dataDir, file, isService } = location;
   requireMounted(dataDir);
-  const settings = await settingsFor(wanted, place);
+  const settings = await settingsFor(wanted, location);
   const { listen } = settings;
   const warnings = await checkMachine({ ...wanted, listen, needsQemu: wanted.needsQemu && settings.isNew });
   // Stop a service that is still waiting for its disk or its address, because it has read the old settings.
@@ -182,8 +182,8 @@ async function start(wanted: WantedDaemon, place: Place): Promise<MachineDaemon>
 }
 
 /** Flags override the configuration file, which overrides the defaults. A member keeps its name and its address. */
-async function settingsFor(wanted: WantedDaemon, { dataDir, file }: Place) {
-  const filed = existsSync(file) ? placeIn(file) : {};
+async function settingsFor(wanted: WantedDaemon, { dataDir, file }: Location) {
+  const filed = existsSync(file) ? locationIn(file) : {};
   const stored = await wanted.check.storedNode(dataDir);
   const name = wanted.name ?? stored?.name ?? filed.id ?? wanted.defaultName;
   const isSetAside = stored !== null && (await wanted.prepare?.(stored)) === true;

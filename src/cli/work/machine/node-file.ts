@@ -66,18 +66,18 @@ export function addressIn(path: string): string | null {
     if (!isError(error, "absent", "denied")) logUnexpected(error);
     return null;
   }
-  return placeIn(path).listen ?? null;
+  return locationIn(path).listen ?? null;
 }
 
 /** The settings that say which node a daemon is, and where. */
-export interface NodePlace {
+export interface NodeLocation {
   readonly id?: string | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
   readonly dataDir?: string | undefined;
 }
 
-export function placeIn(path: string): NodePlace {
+export function locationIn(path: string): NodeLocation {
   const file = open(path);
   const texts = new Map(entriesOf(file).map(([name, value]) => [name, () => file.text(value)]));
   const read = (name: string, convert: (text: string) => string): string | undefined => {
@@ -97,16 +97,16 @@ export function placeIn(path: string): NodePlace {
  * Gives the file these settings, and keeps its other settings and its comments. `dataDirText` is written if the data
  * directory changes.
  */
-export function storeSettings(path: string, place: NodePlace, dataDirText: string): void {
+export function storeSettings(path: string, location: NodeLocation, dataDirText: string): void {
   const isNew = !existsSync(path);
-  const former = isNew ? {} : placeIn(path);
-  const changed = (["id", "listen", "advertise", "dataDir"] as const).filter((key) => former[key] !== place[key]);
+  const former = isNew ? {} : locationIn(path);
+  const changed = (["id", "listen", "advertise", "dataDir"] as const).filter((key) => former[key] !== location[key]);
   if (changed.length === 0) return;
   const document = parseDocument(isNew ? "" : readTextFileSync(path));
   for (const key of changed) {
     if (key === "dataDir") document.set("data-dir", dataDirText);
-    else if (place[key] === undefined) document.delete(key);
-    else document.set(key, place[key]);
+    else if (location[key] === undefined) document.delete(key);
+    else document.set(key, location[key]);
   }
   writeWholeSync(path, document.toString({ lineWidth: 0 }), isNew ? 0o600 : statSync(path).mode);
 }

@@ -97,9 +97,9 @@ function whenReached(thrown: unknown): null {
 export function reasonIn(logPath: string, start: number): UserError {
   const text = readFileSync(logPath).subarray(start).toString("utf8").trim();
   const next = `Its log is ${logPath}.`;
-  const { code, message, ...place } = errorAtEnd(text) ?? {};
+  const { code, message, ...details } = errorAtEnd(text) ?? {};
   if (code !== undefined && isErrorCode(code) && message !== undefined) {
-    const known = Object.entries(place).filter(
+    const known = Object.entries(details).filter(
       ([name, value]) => ["node", "group", "leader", "next"].includes(name) && typeof value === "string",
     );
     return new UserError(code, message, { next, ...Object.fromEntries(known) });

@@ -10,8 +10,8 @@ import { withRows } from "../../state/forecast.ts";
 import type { MachineState } from "../../state/state.ts";
 import { firstHolders } from "../backups/scheduled-vms.ts";
 
-/** Returns a project id. `place` distinguishes the projects that get their ids in the same entry. */
-const idAt = ({ index, dateMs }: Moment, place: number): string => `${index}-${place}-${dateMs.toString(36)}`;
+/** Returns a project id. `position` distinguishes the projects that get their ids in the same entry. */
+const idAt = ({ index, dateMs }: Moment, position: number): string => `${index}-${position}-${dateMs.toString(36)}`;
 
 export function newIdentity(moment: Moment): ProjectIdentity {
   return { id: idAt(moment, 0), createdIndex: moment.index, createdMs: moment.dateMs };
@@ -23,9 +23,9 @@ export function withProjectIds(state: MachineState, command: Command, decision: 
   if (!decision.accepted || decision.writes.length === 0) return decision;
   const creations = latestCreations(state);
   const projects = new Map(
-    state.projects.keys().map((name, place): [string, ProjectRecord] => {
+    state.projects.keys().map((name, position): [string, ProjectRecord] => {
       const { index: createdIndex = 0, timeMs: createdMs = 0 } = creations.get(name) ?? {};
-      return [name, { ...state.projects.get(name), identity: { id: idAt(moment, place), createdIndex, createdMs } }];
+      return [name, { ...state.projects.get(name), identity: { id: idAt(moment, position), createdIndex, createdMs } }];
     }),
   );
   const writes = [...projects].map(([key, record]): Write => ({ table: "project", key, record }));

@@ -31,7 +31,7 @@ function decideSet(state: MachineState, command: Of<"pool-set">): Decision {
   const before = state.cephPools.get(name);
   const refusal = before === undefined ? nameRefusal(state, name) : changeRefusal(state, before, command);
   if (refusal !== null) return refusal;
-  const same = listCephPools(state).find((other) => other.name !== name && isSamePlace(other, command));
+  const same = listCephPools(state).find((other) => other.name !== name && isSameLocation(other, command));
   if (same !== undefined) return refuse("ALREADY_EXISTS", "ceph-pool-twice", cephPool, same.name);
   const config = Object.fromEntries(Object.entries(command.config).sort(([one], [other]) => (one < other ? -1 : 1)));
   const record: CephPoolRecord = {
@@ -50,7 +50,7 @@ function decideSet(state: MachineState, command: Of<"pool-set">): Decision {
   return written({ table: "shared-pool", key: name, record }, event);
 }
 
-function isSamePlace(one: CephPoolRecord, other: CephPoolRecord): boolean {
+function isSameLocation(one: CephPoolRecord, other: CephPoolRecord): boolean {
   return one.fsid === other.fsid && one.cephPool === other.cephPool;
 }
 
@@ -66,7 +66,7 @@ function nameRefusal(state: MachineState, name: Name): Refused | null {
 
 function changeRefusal(state: MachineState, before: CephPoolRecord, wanted: CephPoolRecord): Refused | null {
   const { name, cephPool, fsid } = before;
-  if (isSamePlace(before, wanted) || listCephVolumes(state).every(({ pool }) => pool !== name)) return null;
+  if (isSameLocation(before, wanted) || listCephVolumes(state).every(({ pool }) => pool !== name)) return null;
   return refuse("WRONG_STATE", "ceph-pool-differs", name, cephPool, fsid);
 }
 

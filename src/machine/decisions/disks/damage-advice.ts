@@ -16,8 +16,8 @@ const namedLimit = 10;
 export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage): string {
   const volume = cephVolumeOf(state, vm);
   if (volume !== undefined) {
-    const place = `Its disks belong in the image ${volume.namespace}/${volume.image} of pool ${volume.pool}.`;
-    return [place, ...copyAdvice(state, vm), backupAdvice(state, vm, "`blixard vm restore FILE`")].join(" ");
+    const location = `Its disks belong in the image ${volume.namespace}/${volume.image} of pool ${volume.pool}.`;
+    return [location, ...copyAdvice(state, vm), backupAdvice(state, vm, "`blixard vm restore FILE`")].join(" ");
   }
   const start = `\`blixard vm start ${vm.spec.name} --accept-data-loss\``;
   const rescue = {

@@ -14,7 +14,7 @@ import { wantsCephPool } from "../../state/ceph-volumes.ts";
 /** A group of diskless VMs that must fail over, and how many such VMs fit on the other workers. */
 interface Wanted {
   readonly load: Load;
-  readonly places: number;
+  readonly slots: number;
 }
 
 /** The loss of one worker, before the VM is placed. */
@@ -77,7 +77,7 @@ export class FailoverRisk {
     if (vm !== undefined && copy !== undefined) return this.ofCopy(node, copy === node ? vm.owner : copy);
     const load = this.#loads.get(node) ?? noLoad;
     const { cpus, memoryMib } = this.#spec;
-    return 1 - this.#places(node, load, { vms: 1, cpus, memoryMib }, 1);
+    return 1 - this.#slots(node, load, { vms: 1, cpus, memoryMib }, 1);
   }
 
   #removeVm(): void {
@@ -96,9 +96,9 @@ export class FailoverRisk {
     const losses = new Map<NodeId, Loss>();
     for (const [lost, load] of this.#loads) {
       const scarce = disklessGroups(load).flatMap((group) => {
-        const enough = group.vms + mostPlacesTaken(this.#spec, group);
-        const places = this.#places(lost, load, group, enough);
-        return places < enough ? [{ load: group, places }] : [];
+        const enough = group.vms + mostSlotsTaken(this.#spec, group);
+        const slots = this.#slots(lost, load, group, enough);
+        return slots < enough ? [{ load: group, slots }] : [];
       });
       if (scarce.length + load.replicated.size > 0) losses.set(lost, { load, scarce });
     }
@@ -106,17 +106,17 @@ export class FailoverRisk {
   }
 
   #disklessStranded(lost: NodeId, load: FailoverLoad): number {
-    return Math.max(0, ...disklessGroups(load).map((group) => group.vms - this.#places(lost, load, group, group.vms)));
+    return Math.max(0, ...disklessGroups(load).map((group) => group.vms - this.#slots(lost, load, group, group.vms)));
   }
 
   /** Counts how many VMs of `group` fit, up to `enough`, after the replicated VMs of `lost` have failed over. */
-  #places(lost: NodeId, { replicated }: FailoverLoad, group: Load, enough: number): number {
-    let places = 0;
+  #slots(lost: NodeId, { replicated }: FailoverLoad, group: Load, enough: number): number {
+    let slots = 0;
     for (const [node, free] of this.#free) {
-      if (node !== lost) places += placesIn(minus(free, replicated.get(node)), group);
-      if (places >= enough) return enough;
+      if (node !== lost) slots += slotsIn(minus(free, replicated.get(node)), group);
+      if (slots >= enough) return enough;
     }
-    return places;
+    return slots;
   }
 }
 
@@ -124,9 +124,9 @@ export class FailoverRisk {
 function strandedWith({ load, scarce }: Loss, node: NodeId, free: VmSize, left = free): number {
   const copies = load.replicated.get(node);
   let diskless = 0;
-  for (const { load: group, places } of scarce) {
-    const taken = placesIn(minus(free, copies), group) - placesIn(minus(left, copies), group);
-    diskless = Math.max(diskless, group.vms - places + taken);
+  for (const { load: group, slots } of scarce) {
+    const taken = slotsIn(minus(free, copies), group) - slotsIn(minus(left, copies), group);
+    diskless = Math.max(diskless, group.vms - slots + taken);
   }
   return lacking(copies, left) + diskless;
 }
@@ -148,18 +148,18 @@ function disklessGroups({ diskless }: FailoverLoad): readonly Load[] {
 }
 
 /** Returns how many VMs of the average size of `group` fit into `free`. */
-function placesIn(free: VmSize, { vms, cpus, memoryMib }: Load): number {
+function slotsIn(free: VmSize, { vms, cpus, memoryMib }: Load): number {
   const byCpus = cpus === 0 ? Infinity : (free.cpus * vms) / cpus;
   return Math.max(0, Math.floor(Math.min(byCpus, (free.memoryMib * vms) / memoryMib)));
 }
 
-function mostPlacesTaken(size: VmSize, { vms, cpus, memoryMib }: Load): number {
+function mostSlotsTaken(size: VmSize, { vms, cpus, memoryMib }: Load): number {
   const byCpus = cpus === 0 ? 0 : (size.cpus * vms) / cpus;
   return Math.ceil(Math.max(byCpus, (size.memoryMib * vms) / memoryMib));
 }
 
 function lacking(group: Load | undefined, free: VmSize): number {
-  return group === undefined ? 0 : Math.max(0, group.vms - placesIn(free, group));
+  return group === undefined ? 0 : Math.max(0, group.vms - slotsIn(free, group));
 }
 
 function minus(free: VmSize, taken: VmSize | undefined): VmSize {

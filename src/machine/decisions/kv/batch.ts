@@ -112,8 +112,8 @@ function decideOutcome(meta: MachineState, { id, votes, isLate }: Step<"batch-de
   if (batch === undefined || batch.outcome !== undefined) return changed(id);
   // Ignore the vote of a group that has been replaced, or that voted on keys which have moved since.
   const voted = partsOf(meta, batch.operations).map((part) => {
-    const fits = ({ group, items = part.places }: BatchVote | { group: string; items?: number[] }): boolean =>
-      group === part.group && items.length === part.places.length;
+    const fits = ({ group, items = part.indexes }: BatchVote | { group: string; items?: number[] }): boolean =>
+      group === part.group && items.length === part.indexes.length;
     return { part, vote: votes.findLast(fits) };
   });
   if (!isLate && voted.some(({ vote }) => vote === undefined)) return changed(id);
@@ -129,7 +129,7 @@ function outcomeOf(
   const items = Array.from({ length }, (): BatchItem<Phrase> => ({ outcome: "withheld" }));
   for (const { part, vote } of voted) {
     if (vote !== undefined && vote.items === undefined) return { index, is: "answered", shard: part.shard };
-    for (const [at, item] of (vote?.items ?? []).entries()) items[present(part.places[at], "the vote fits")] = item;
+    for (const [at, item] of (vote?.items ?? []).entries()) items[present(part.indexes[at], "the vote fits")] = item;
   }
   const withheld = items.map((item): BatchItem<Phrase> =>
     item.outcome === "refused" ? item : { outcome: "withheld" },

@@ -36,14 +36,14 @@ export function decideOperation(state: MachineState, operation: KvOperation, ind
 export function decideBatch(state: MachineState, batch: BatchCommand, index: number): Decision {
   const written = new Map<string, KvRecord | null>();
   const items: BatchItem<Phrase>[] = [];
-  let firstRefused: { readonly place: number; readonly refused: Refused } | null = null;
+  let firstRefused: { readonly position: number; readonly refused: Refused } | null = null;
   for (const operation of batch.operations) {
     const { key } = operation;
     const now = written.has(key) ? (written.get(key) ?? undefined) : state.kv.get(key);
     const refused = conditionRefused(operation, now);
     if (refused !== null) {
       items.push({ outcome: "refused", code: refused.code, message: refused.message });
-      firstRefused ??= { place: items.length, refused };
+      firstRefused ??= { position: items.length, refused };
       continue;
     }
     const record = outcomeOf(operation, now, index);
@@ -59,8 +59,8 @@ export function decideBatch(state: MachineState, batch: BatchCommand, index: num
     if (excess === null) return accept({ items }, ...writesOf(state, written));
     return { ...excess, items: items.map(() => ({ outcome: "withheld" })) };
   }
-  const { place, refused } = firstRefused;
-  const message = phrase("batch-refused", place, items.length, refused.message);
+  const { position, refused } = firstRefused;
+  const message = phrase("batch-refused", position, items.length, refused.message);
   const withheld = items.map((item): BatchItem<Phrase> =>
     item.outcome === "refused" ? item : { outcome: "withheld" },
   );

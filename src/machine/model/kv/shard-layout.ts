@@ -30,8 +30,8 @@ export function shardOf(key: string, { count, depth }: Layout): number {
   if (count <= 1) return count;
   const end = endOfDirectory(key, depth);
   const power = powerFor(count);
-  const place = crc32(end === -1 ? key : key.slice(0, end)) % power;
-  return 1 + (place < count ? place : place - power / 2);
+  const slot = crc32(end === -1 ? key : key.slice(0, end)) % power;
+  return 1 + (slot < count ? slot : slot - power / 2);
 }
 
 /** Returns the shard from which this one takes its keys. */

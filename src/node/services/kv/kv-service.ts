@@ -132,14 +132,14 @@ function errorIn({ replica }: ServiceParts, group: string, { code, message, phra
 }
 
 /** Returns the group of a key for an error, if the cluster has shards. */
-function placeOf({ replica: { machine }, shards }: ServiceParts, key: string): { readonly group?: string } {
+function detailsOf({ replica: { machine }, shards }: ServiceParts, key: string): { readonly group?: string } {
   return shards.keys.isSharded ? { group: shardName(shardOf(key, layoutOf(machine))) } : {};
 }
 
 function itemOf(record: KvRecord | null, key: string, parts: ServiceParts): KvRecord {
   if (record !== null) return record;
   throw new UserError("NOT_FOUND", `there is no key ${key}`, {
-    ...placeOf(parts, key),
+    ...detailsOf(parts, key),
     next: "List keys with `blixard kv ls /`.",
   });
 }
@@ -238,7 +238,7 @@ class ProgramSession implements SessionHandler {
     if (!reply.ok) {
       this.#stream.refuse(
         sequence,
-        new UserError(reply.code, reply.message, key === "" ? {} : placeOf(this.#parts, key), reply.phrase),
+        new UserError(reply.code, reply.message, key === "" ? {} : detailsOf(this.#parts, key), reply.phrase),
       );
       return;
     }

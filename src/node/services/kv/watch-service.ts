@@ -27,7 +27,7 @@ export async function* watchKeys(
   const isInMeta = (): boolean => !keys.isSharded && position === "";
   await checkStart(parts, request.since ?? 0, request.epoch, context, isInMeta);
   if (isAhead(replica.machine, request.since, position)) await parts.requests.linearize(timeoutOf(context));
-  const place = { epoch: parts.epoch(), nodeId: replica.raft.self };
+  const identity = { epoch: parts.epoch(), nodeId: replica.raft.self };
   let cursors = isInMeta() ? undefined : firstCursors(replica.machine, prefix, request.since, position);
   const feed: Feed<Init<KvWatchResponse>> = {
     page(after) {
@@ -39,10 +39,10 @@ export async function* watchKeys(
       const { entries, ...rest } = replica.history.after(after, prefix, pageEntries, pageBytes);
       return {
         ...rest,
-        messages: entries.map(({ index, changes }) => ({ index, changes: changes.map(changeOf), ...place })),
+        messages: entries.map(({ index, changes }) => ({ index, changes: changes.map(changeOf), ...identity })),
       };
     },
-    marker: (index) => ({ index, ...place }),
+    marker: (index) => ({ index, ...identity }),
   };
   if (cursors === undefined)
     yield* followers.read(feed, { since: request.since ?? replica.appliedIndex, follow, signal });
@@ -50,7 +50,7 @@ export async function* watchKeys(
   const timeoutMs = Math.min(timeoutOf(context), firstAnswerMs);
   const watch = { keys, meta: () => replica.machine, clock: monotonicClock, prefix, follow, signal, timeoutMs };
   for await (const watched of followers.counted(watchShards(watch, cursors)))
-    yield { ...watched, changes: watched.changes.map(changeOf), ...place };
+    yield { ...watched, changes: watched.changes.map(changeOf), ...identity };
 }
 
 function changeOf({ key, record, version }: KeyChange): Init<KvChange> {
@@ -70,13 +70,13 @@ export async function checkStart(
   isOfMeta = (): boolean => true,
 ): Promise<void> {
   requireCluster(parts);
-  const place = { node: parts.replica.raft.self, group: parts.replica.raft.group };
+  const details = { node: parts.replica.raft.self, group: parts.replica.raft.group };
   if (epoch !== 0 && epoch !== parts.epoch()) {
     throw new UserError(
       "WRONG_EPOCH",
       `index ${since} is of epoch ${epoch}; the cluster was recovered and is in epoch ${parts.epoch()}`,
       {
-        ...place,
+        ...details,
         next: "What followed that index may be lost: read the present state, and follow from there.",
       },
     );

@@ -110,12 +110,12 @@ async function findLives(
   const lives = scope === null ? all : all.filter((life) => hasLife(scope, life));
   if (lives.length > 0) return lives;
   const message = `the history has no ${titleOf(id.slice(0, 80))}`;
-  const place = {
+  const details = {
     node: parts.replica.raft.self,
     next: "Check the name. `blixard events --from 400d --kind vm` shows all VMs, and the gaps of the history.",
   };
-  if (scope === null) throw new UserError("NOT_FOUND", message, place);
-  throw new MissingVm(message, place, { name: id, isForeign: all.length > 0 });
+  if (scope === null) throw new UserError("NOT_FOUND", message, details);
+  throw new MissingVm(message, details, { name: id, isForeign: all.length > 0 });
 }
 
 /** A deleted VM belongs to the project that it had last. */

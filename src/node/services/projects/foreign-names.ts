@@ -52,9 +52,9 @@ export class ForeignNames {
   }
 
   #fromPhrase([name, ...values]: Phrase): Phrase {
-    const place = otherWorkloads[name as WordingName];
+    const position = otherWorkloads[name as WordingName];
     const shown = values.map((value, at) => {
-      if (place === "all" || place === at + 1) return this.#scope.hasName(String(value)) ? value : anotherVm;
+      if (position === "all" || position === at + 1) return this.#scope.hasName(String(value)) ? value : anotherVm;
       return typeof value === "object" && value !== null ? this.#fromPhrase(value) : value;
     });
     return [name, ...shown];
@@ -80,9 +80,9 @@ export class ForeignNames {
     // A `MissingVm` repeats what the user has sent. A removed name would show that the VM exists.
     if (!(error instanceof UserError) || error instanceof MissingVm) return error;
     const { next } = error.place;
-    const place = next === undefined ? error.place : { ...error.place, next: this.fromText(next) };
+    const details = next === undefined ? error.place : { ...error.place, next: this.fromText(next) };
     const { text, phrase } = this.#fromPair(error.message, error.phrase);
-    return new UserError(error.code, text, place, phrase);
+    return new UserError(error.code, text, details, phrase);
   }
 
   /** Works at any depth, and also in fields that contain JSON. */

@@ -1,4 +1,4 @@
-import { type ErrorPlace, UserError } from "../../../base/errors.ts";
+import { type ErrorDetails, UserError } from "../../../base/errors.ts";
 
 interface AskedVm {
   readonly name: string;
@@ -10,8 +10,8 @@ interface AskedVm {
 export class MissingVm extends UserError {
   readonly asked: AskedVm;
 
-  constructor(message: string, place: ErrorPlace, asked: AskedVm) {
-    super("NOT_FOUND", message, place);
+  constructor(message: string, details: ErrorDetails, asked: AskedVm) {
+    super("NOT_FOUND", message, details);
     this.asked = asked;
   }
 }

@@ -194,10 +194,10 @@ export class PointInTimeViews {
     }
     return {
       ...volume,
-      async read(place, total) {
+      async read(chunkIndex, total) {
         grant.cancelled.throwIfAborted();
-        grant.noteProgress(place * mebibyte, total);
-        return readChunk(volume, place, total).catch(async (error: unknown) => {
+        grant.noteProgress(chunkIndex * mebibyte, total);
+        return readChunk(volume, chunkIndex, total).catch(async (error: unknown) => {
           await disks.noteReadError(vm.uuid, error);
           throw error;
         });

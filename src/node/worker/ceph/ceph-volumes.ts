@@ -18,7 +18,7 @@ import { keepLayout } from "../../../shell/ceph/image-layout.ts";
 import type { FencingEpoch, VolumeWriters } from "../../../shell/volume-writers.ts";
 import type { CephRunner } from "../../../vm/ceph/ceph-runner.ts";
 import type { ImageRecord, ImageSteps } from "../../../vm/ceph/image-record.ts";
-import { removeFormerServers, type ServerPlace } from "../../../vm/ceph/image-server.ts";
+import { removeFormerServers, type ImageServerOptions } from "../../../vm/ceph/image-server.ts";
 import { RbdImage } from "../../../vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../../vm/ceph/rbd-volume.ts";
 import type { RunDir } from "../../../vm/driver.ts";
@@ -50,19 +50,19 @@ export interface CephDraft {
 
 export class CephVolumes {
   readonly #options: CephVolumeOptions;
-  readonly #place: ServerPlace;
+  readonly #serverOptions: ImageServerOptions;
   /** By name. Each has the key of its VM, which is expensive to fetch. */
   readonly #images = new Map<string, RbdImage>();
   readonly #awaitedRenewals = new Map<string, number>();
 
   constructor(options: CephVolumeOptions) {
     this.#options = options;
-    this.#place = { directory: join(options.dataDir, "image-servers"), timeoutMs: options.timeoutMs };
+    this.#serverOptions = { directory: join(options.dataDir, "image-servers"), timeoutMs: options.timeoutMs };
   }
 
   /** Deletes the files of the servers that have ended with a former daemon. Must precede the use of any volume. */
   removeRemains(): Promise<void> {
-    return removeFormerServers(this.#place);
+    return removeFormerServers(this.#serverOptions);
   }
 
   /** Returns the volume of a VM if it is in Ceph, or the draft in which this worker makes its first one. */
@@ -145,7 +145,7 @@ export class CephVolumes {
       requireRight: () => requireRight(this.#options, row()),
       begin,
     };
-    return new RbdVolume(runDirectory(first.uuid), this.image(first), record, this.#place);
+    return new RbdVolume(runDirectory(first.uuid), this.image(first), record, this.#serverOptions);
   }
 }
 

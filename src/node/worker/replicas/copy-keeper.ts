@@ -39,7 +39,7 @@ const usingSteps: ReadonlySet<string> = new Set(["inspect", "digest", "sync", "h
 /** These steps give the copy the content of the volume. */
 const fillingSteps: ReadonlySet<string> = new Set(["open", "fill", "apply", "apply-last"]);
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyEndpoint" | "log">;
 type Answer = Promise<Init<LinkCopyResponse>>;
 
 export class CopyKeeper {
@@ -63,7 +63,7 @@ export class CopyKeeper {
   }
 
   async #serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
-    const { runs, copyPlace } = this.#options;
+    const { runs, copyEndpoint } = this.#options;
     const { step, uuid, since, bytes, base } = request;
     const vm = getVmByUuid(this.#options.machine(), uuid);
     if (vm === undefined) throw this.#refusal();
@@ -97,9 +97,9 @@ export class CopyKeeper {
       const isAllowed = step === "reopen" || step === "grow" ? mayReopen : mayFill;
       if (!isAllowed(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
       if (step === "reopen") await this.#takeStamp(request);
-      if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyPlace })) };
+      if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyEndpoint })) };
       if (step === "grow")
-        return { link, ...(await server.prepareNext({ link, bytes, ...copyPlace }, request.link, true)) };
+        return { link, ...(await server.prepareNext({ link, bytes, ...copyEndpoint }, request.link, true)) };
       if (step === "complete") return server.complete(request.link, base).then(() => this.#stampFilled(request));
       if (!fillingSteps.has(step))
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
@@ -115,7 +115,7 @@ export class CopyKeeper {
       }
       await server.applyPatch(request.link, base, request.changedBytes);
       await this.#stampFilled(request);
-      return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyPlace })) };
+      return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyEndpoint })) };
     });
     return whileAdvancing(done, async () => pieces + (await server.progress()), stalled);
   }
@@ -156,10 +156,10 @@ export class CopyKeeper {
 
   /** Starts a server for one round of a resync, or for a new file. */
   async #open(request: LinkCopyRequest, link: string, fetch: ReceiveOptions["ask"], over: AbortSignal): Answer {
-    const { runs, copyPlace, log } = this.#options;
+    const { runs, copyEndpoint, log } = this.#options;
     const { uuid, base, bytes, usedBytes, changedBytes, isNew } = request;
     const server = new CopyServer(runs.of(uuid));
-    const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyPlace };
+    const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyEndpoint };
     const patch = this.#mayPatch(request) ? await this.#withRoom(request, () => server.startPatch(order)) : null;
     if (patch === "compare") return { needsComparison: true };
     const isPatch = patch !== null;
@@ -207,7 +207,7 @@ export class CopyKeeper {
 
   /** Lets the target of a move connect to the file here: the replica, or the volume of the guest that leaves. */
   async #join(request: LinkCopyRequest, link: string, signal: AbortSignal): Answer {
-    const { runs, copyPlace, machine, self } = this.#options;
+    const { runs, copyEndpoint, machine, self } = this.#options;
     const dir = runs.of(request.uuid);
     // The target may learn of the move earlier than this node.
     const isBehind = (): boolean =>
@@ -218,7 +218,7 @@ export class CopyKeeper {
       if (vm === undefined) throw this.#refusal();
       const { size: bytes } = await stat(volumePath(dir));
       const present = vm.owner === self ? null : `${vm.migration.copy?.since}-`;
-      const served = await new CopyServer(dir).prepareNext({ link, bytes, ...copyPlace }, present);
+      const served = await new CopyServer(dir).prepareNext({ link, bytes, ...copyEndpoint }, present);
       this.#endAfterAbort(request, link);
       return { link, ...served };
     });

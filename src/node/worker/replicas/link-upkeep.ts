@@ -84,13 +84,13 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
     isReadable = false;
   };
   try {
-    const place = await findDamage({
+    const chunkIndex = await findDamage({
       path: volumePath(dir),
       link,
-      hashesOfCopy: async (places, isUrgent) => (await askCopy({ places }, isUrgent)).hashes,
+      hashesOfCopy: async (chunkIndexes, isUrgent) => (await askCopy({ places: chunkIndexes }, isUrgent)).hashes,
       async dataOfCopy(first) {
-        const { dataPlaces: places, dataUntil: until } = await askCopy({ listsData: true, first });
-        return { places, until };
+        const { dataPlaces: chunkIndexes, dataUntil: until } = await askCopy({ listsData: true, first });
+        return { places: chunkIndexes, until };
       },
       signal,
       first: readScrubProgress(dir).nextMib,
@@ -100,7 +100,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
     });
     // A truncated disk differs from its copy, too, or ends before it. Then the copy must take over.
     await disks.requireIntact(uuid);
-    if (place !== null) return await keepBothVersions(options, disks, copy, place);
+    if (chunkIndex !== null) return await keepBothVersions(options, disks, copy, chunkIndex);
   } catch (error) {
     if (failure === null) throw error;
     return failure;
@@ -112,13 +112,13 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
 }
 
 /** Keeps the replica's version as a snapshot, because the exclusion starts a resync that overwrites it. */
-async function keepBothVersions({ runs }: Options, disks: DiskChecks, copy: LinkedCopy, place: number) {
+async function keepBothVersions({ runs }: Options, disks: DiskChecks, copy: LinkedCopy, chunkIndex: number) {
   const { uuid, name, peer } = copy;
   const { snapshot } = await peer.vm.linkCopy({ step: "keep", uuid, link: name });
   const kept = `snapshot ${snapshot} keeps the version of the second copy`;
-  const detail = `a scrub has found that the two copies differ at ${place} MiB; ${kept}`;
+  const detail = `a scrub has found that the two copies differ at ${chunkIndex} MiB; ${kept}`;
   await disks.report(uuid, { kind: "differs", detail });
   // The resync compares everything.
   await noteScrubProgress(runs.of(uuid), { nextMib: 0 });
-  return `it differs from the disk at ${place} MiB, so one of them is damaged; ${kept}`;
+  return `it differs from the disk at ${chunkIndex} MiB, so one of them is damaged; ${kept}`;
 }

@@ -6,7 +6,7 @@ import { UserError } from "../../../base/errors.ts";
 import { sleep } from "../../../system/expected-errors.ts";
 import type { RunDir, VmMemory } from "../../../vm/driver.ts";
 import { connectBoth } from "../../../vm/qemu/disks/disk-mirror.ts";
-import { placeArrivedVolume, removeArrivingVolume, syncArrivingVolume } from "../../../vm/volumes/volume-file.ts";
+import { installArrivedVolume, removeArrivingVolume, syncArrivingVolume } from "../../../vm/volumes/volume-file.ts";
 
 /** Data is synced this often, so that little is left to sync while the guest is suspended. */
 const syncEveryMs = 1_000;
@@ -46,7 +46,7 @@ export class VolumeArrival {
     await syncArrivingVolume(this.#dir);
     // If the move is over, the copy must not replace an older one, of which the cluster knows.
     signal.throwIfAborted();
-    await placeArrivedVolume(this.#dir);
+    await installArrivedVolume(this.#dir);
   }
 
   /** Returns why the volume could not come, if that is known here. */

@@ -8,7 +8,7 @@ import type { VmDiskPiece, VmDiskRequest } from "../../../transport/messages.gen
 import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
-import { placeVolume } from "../../../vm/volumes/volume-integrity.ts";
+import { installVolume } from "../../../vm/volumes/volume-integrity.ts";
 import { readSection, receiveVolume, syncVolume, type VolumeProgress } from "../../../vm/volumes/volume-transfer.ts";
 import type { VolumeReceived, Request } from "../../../worker/vms/event.ts";
 import { asksForSize, type SectionRequest, type VolumePiece } from "../../../system/disk-section.ts";
@@ -85,8 +85,8 @@ export class VolumeTransfers {
     try {
       await this.#vms.endCopyServer(uuid);
       const path = await runs.newVolume(runs.of(uuid));
-      const place = (file: string): Promise<void> => placeVolume(runs.of(uuid), file);
-      const { sent, total } = await receiveVolume({ path, place, ask, onProgress });
+      const install = (file: string): Promise<void> => installVolume(runs.of(uuid), file);
+      const { sent, total } = await receiveVolume({ path, install, ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });
       return { kind: "complete" };

@@ -142,8 +142,9 @@ class QemuView {
     const nextData = nextDataBy(new Holes((from) => this.#findHoles(reader, from)));
     return {
       bytes: reader.size,
-      read: (place, total) => reader.read(place * chunkBytes, lengthOf(place, total), clusterBytes).catch(explain),
-      nextData: (place) => nextData(place).catch(explain),
+      read: (chunkIndex, total) =>
+        reader.read(chunkIndex * chunkBytes, lengthOf(chunkIndex, total), clusterBytes).catch(explain),
+      nextData: (chunkIndex) => nextData(chunkIndex).catch(explain),
       check: () => Promise.resolve(), // QEMU refuses to read blocks that it could not copy
       release,
     };

@@ -29,7 +29,7 @@ import { makeRunDirectory, volumePath } from "../../run-directory.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
 import { patchProgress, removeDraft, requirePatchRoom } from "../../replicas/volume-patch.ts";
 import { otherNamesOfVolume } from "../../snapshots/volume-snapshots.ts";
-import { inspectVolume, noteSize, placeVolume } from "../../volumes/volume-integrity.ts";
+import { inspectVolume, noteSize, installVolume } from "../../volumes/volume-integrity.ts";
 import {
   freeAt,
   isDiskFull,
@@ -288,13 +288,13 @@ export class CopyServer {
     await makeRunDirectory(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     await receiveVolume({ path: this.#part, older: volumePath(this.#dir), ask, other });
-    await placeVolume(this.#dir, this.#part);
+    await installVolume(this.#dir, this.#part);
   }
 
   /** Returns the hashes of chunks of the copy that this link writes. */
-  async hashes(link: string, places: readonly number[]): Promise<Uint8Array> {
+  async hashes(link: string, chunkIndexes: readonly number[]): Promise<Uint8Array> {
     if ((await this.#pid(link)) === null) throw new UserError("NOT_FOUND", `its ${program} has ended`);
-    return hashesAt(volumePath(this.#dir), places).catch((error: Error) => {
+    return hashesAt(volumePath(this.#dir), chunkIndexes).catch((error: Error) => {
       throw new UserError("DISK_FAILED", error.message);
     });
   }
@@ -336,7 +336,7 @@ export class CopyServer {
     // Check twice: the first sync may take long, and a concurrent one may get the kernel's only error report.
     await this.check(link);
     await this.check(link);
-    await placeVolume(this.#dir, this.#part);
+    await installVolume(this.#dir, this.#part);
     await writeFile(this.#base, base || link, { mode: 0o600 });
   }
 

@@ -238,14 +238,14 @@ export class QemuLink implements VmLink {
       .catch(ignore("disk-full"));
   }
 
-  async amongDisks(places: readonly number[]): Promise<readonly number[]> {
+  async amongDisks(chunkIndexes: readonly number[]): Promise<readonly number[]> {
     const sizes = await blockNodes(this.#qemu.qmp);
-    const isIn = (range: string, place: number): boolean => {
-      const offset = place - Number(range.slice(rangePrefix.length));
+    const isIn = (range: string, chunkIndex: number): boolean => {
+      const offset = chunkIndex - Number(range.slice(rangePrefix.length));
       return offset >= 0 && offset * chunkBytes < (sizes.get(range) ?? 0);
     };
     const ranges = rangesIn(sizes);
-    return places.filter((place) => ranges?.some((range) => isIn(range, place)) ?? true);
+    return chunkIndexes.filter((chunkIndex) => ranges?.some((range) => isIn(range, chunkIndex)) ?? true);
   }
 
   async whileStill<T>(work: () => Promise<T>): Promise<T> {

@@ -2,7 +2,7 @@
 
 import { readSchema } from "../../../../src/trace/schema-file.ts";
 import type { Files } from "../../../unit/verify/run-files.ts";
-import { nameOf, placesOf } from "./small-edits.ts";
+import { nameOf, locationsOf } from "./small-edits.ts";
 
 export interface Schema {
   readonly $ref?: string;
@@ -20,7 +20,7 @@ export interface Schema {
  * at a greater depth counts once, because all lines share its definition.
  */
 export function missingFields(runs: Iterable<Files>, schema = readSchema() as Schema): readonly string[] {
-  const present = new Set([...runs].flatMap((files) => [...placesOf(files)].map(nameOf)));
+  const present = new Set([...runs].flatMap((files) => [...locationsOf(files)].map(nameOf)));
   const resolved = (part: Schema): Schema =>
     part.$ref ? resolved(schema.$defs![part.$ref.split("/").at(-1)!]!) : part;
   const namesOfField = new Map<Schema | string, string[]>();

@@ -7,7 +7,7 @@ import { shardEvents } from "../../../../src/trace/lines/traced-shard.ts";
 import { verifyLines } from "../../../../src/verify/check.ts";
 import { Replay, type ReplayVerdict } from "../../../unit/verify/replay.ts";
 import { type Files, numbered } from "../../../unit/verify/run-files.ts";
-import { type Edit, editedFiles, nameOf, type Place, placesOf, SmallEdits, valueAt } from "./small-edits.ts";
+import { type Edit, editedFiles, nameOf, type Location, locationsOf, SmallEdits, valueAt } from "./small-edits.ts";
 
 export interface SearchOptions {
   readonly runs: ReadonlyMap<string, Files>;
@@ -24,7 +24,7 @@ export interface Result extends ReplayVerdict {
   readonly what: string;
 }
 
-interface PlaceInRun extends Place {
+interface LocationInRun extends Location {
   readonly run: string;
 }
 
@@ -50,15 +50,17 @@ const wordFields = new Set([
 
 /** Yields the verdict of each edit. */
 export async function* search({ runs, specDirectory, sample, only }: SearchOptions): AsyncGenerator<Result> {
-  const places = [...runs].flatMap(([run, files]) => [...placesOf(files)].map((place) => ({ ...place, run })));
-  const words = wordsIn(places);
-  const chosen = sample === undefined ? places : drawPlaces(places, sample.seed, sample.places);
+  const locations = [...runs].flatMap(([run, files]) =>
+    [...locationsOf(files)].map((location) => ({ ...location, run })),
+  );
+  const words = wordsIn(locations);
+  const chosen = sample === undefined ? locations : drawLocations(locations, sample.seed, sample.places);
   for (const [run, files] of runs) {
     const edits = new SmallEdits(files, words);
     const made = new Set<string>();
     let replay: Replay | undefined;
-    for (const place of chosen.filter((one) => one.run === run)) {
-      const all = edits.at(place).filter(({ kind }) => only?.test(kind) ?? true);
+    for (const location of chosen.filter((one) => one.run === run)) {
+      const all = edits.at(location).filter(({ kind }) => only?.test(kind) ?? true);
       for (const edit of sample === undefined ? all : drawEdits(all, sample.seed)) {
         const what = `${run}: ${edit.kind} ${edit.what}`.trimEnd();
         if (made.has(what)) continue;
@@ -70,9 +72,9 @@ export async function* search({ runs, specDirectory, sample, only }: SearchOptio
   }
 }
 
-function wordsIn(places: readonly Place[]): ReadonlyMap<string, ReadonlySet<string>> {
+function wordsIn(locations: readonly Location[]): ReadonlyMap<string, ReadonlySet<string>> {
   const words = new Map([...wordFields].map((field) => [field, new Set<string>()]));
-  for (const place of places) words.get(String(place.path.at(-1)))?.add(String(valueAt(place)));
+  for (const location of locations) words.get(String(location.path.at(-1)))?.add(String(valueAt(location)));
   return words;
 }
 
@@ -86,8 +88,8 @@ function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): R
 }
 
 /** Each name has its own random numbers, so a new field does not change the sample of the others. */
-function drawPlaces(places: readonly PlaceInRun[], seed: number, count: number): readonly PlaceInRun[] {
-  return [...groupBy(places, nameOf)].flatMap(([name, all]) => {
+function drawLocations(locations: readonly LocationInRun[], seed: number, count: number): readonly LocationInRun[] {
+  return [...groupBy(locations, nameOf)].flatMap(([name, all]) => {
     const chance = new Chance(seed).stream(name);
     return [...new Set(Array.from({ length: count }, () => chance.pick(all)))];
   });

@@ -11,7 +11,7 @@ import type { Files } from "../../../unit/verify/run-files.ts";
 type Key = string | number;
 
 /** A line of a run, or a field at any depth of it. */
-export interface Place {
+export interface Location {
   readonly line: Line;
   readonly path: readonly Key[];
 }
@@ -29,12 +29,12 @@ const stamps: ReadonlySet<Key> = new Set(["group", "node", "incarnation", "seq",
 const absent = Symbol("absent");
 
 /** Returns the name of a field without its indices: `Apply.vmChanges[].owner`. For a line, its event. */
-export function nameOf({ line, path }: Place): string {
+export function nameOf({ line, path }: Location): string {
   return line.event + path.map((key) => (typeof key === "number" ? "[]" : `.${key}`)).join("");
 }
 
 /** Yields each line, and each field in it but its stamps. */
-export function* placesOf(files: Files): Generator<Place> {
+export function* locationsOf(files: Files): Generator<Location> {
   for (const line of files.flatMap(({ lines }) => lines)) {
     yield { line, path: [] };
     for (const path of pathsIn(line)) if (!stamps.has(path[0]!)) yield { line, path };
@@ -49,7 +49,7 @@ function* pathsIn(value: unknown, path: readonly Key[] = []): Generator<readonly
   }
 }
 
-export function valueAt({ line, path }: Place): unknown {
+export function valueAt({ line, path }: Location): unknown {
   return path.reduce<unknown>((value, key) => (value as Record<Key, unknown> | undefined)?.[key], line);
 }
 
@@ -75,10 +75,10 @@ export class SmallEdits {
     this.#words = words;
   }
 
-  at(place: Place): readonly Edit[] {
-    if (place.path.length === 0) return this.#ofLine(place.line);
-    const changes = this.#otherValuesAt(place).flatMap((value) => this.#ofField("field", place, value));
-    return [...changes, ...this.#ofField("omit", place, absent)];
+  at(location: Location): readonly Edit[] {
+    if (location.path.length === 0) return this.#ofLine(location.line);
+    const changes = this.#otherValuesAt(location).flatMap((value) => this.#ofField("field", location, value));
+    return [...changes, ...this.#ofField("omit", location, absent)];
   }
 
   #ofLine(line: Line): readonly Edit[] {
@@ -98,31 +98,31 @@ export class SmallEdits {
   }
 
   /** A value that the schema refuses shows nothing about the specification, so it is used only if there is no other. */
-  #otherValuesAt(place: Place): readonly unknown[] {
-    const value = valueAt(place);
-    const words = [...(this.#words.get(place.path.at(-1)!) ?? [])];
+  #otherValuesAt(location: Location): readonly unknown[] {
+    const value = valueAt(location);
+    const words = [...(this.#words.get(location.path.at(-1)!) ?? [])];
     const others = words.includes(value as string) ? words.filter((word) => word !== value) : [];
     const plausible = [...others, ...(others.length === 0 ? otherValues(value, this.#nodes) : [])];
     // A digest stays one if a digit is appended.
-    if (place.path.at(-1) === "digest") plausible.push(`${String(value)}0`);
-    const valid = plausible.filter((other) => lineProblem(withValue(place.line, place.path, other)) === null);
+    if (location.path.at(-1) === "digest") plausible.push(`${String(value)}0`);
+    const valid = plausible.filter((other) => lineProblem(withValue(location.line, location.path, other)) === null);
     return valid.length > 0 ? valid : plausible.slice(0, 1);
   }
 
-  #ofField(verb: string, place: Place, value: unknown): readonly Edit[] {
-    const { line } = place;
-    const change = `${JSON.stringify(valueAt(place))} → ${value === absent ? "nothing" : JSON.stringify(value)}`;
+  #ofField(verb: string, location: Location, value: unknown): readonly Edit[] {
+    const { line } = location;
+    const change = `${JSON.stringify(valueAt(location))} → ${value === absent ? "nothing" : JSON.stringify(value)}`;
     const what = `of ${line.node} at line ${line.seq}: ${change.slice(0, 200)}`;
-    const edited = (places: readonly Place[]) => {
+    const edited = (locations: readonly Location[]) => {
       const lines = new Map<Line, readonly Line[]>();
       // From the end, because an item that is left out moves the later ones.
-      for (const one of places.toReversed())
+      for (const one of locations.toReversed())
         lines.set(one.line, [withValue(lines.get(one.line)?.[0] ?? one.line, one.path, value) as Line]);
       return lines;
     };
     return [
-      { kind: `${verb} ${nameOf(place)}`, what, replacements: () => edited([place]) },
-      { kind: `all ${verb} ${nameOf(place)}`, what, replacements: () => edited(this.#twinsOf(place)) },
+      { kind: `${verb} ${nameOf(location)}`, what, replacements: () => edited([location]) },
+      { kind: `all ${verb} ${nameOf(location)}`, what, replacements: () => edited(this.#twinsOf(location)) },
     ];
   }
 
@@ -130,11 +130,11 @@ export class SmallEdits {
    * Returns the places that say the same. An item of a list, such as an entry or a change, is the same in the lines of
    * all events. Any other field is the same in the lines of its event that have its value.
    */
-  #twinsOf({ line, path }: Place): readonly Place[] {
+  #twinsOf({ line, path }: Location): readonly Location[] {
     const isInItem = typeof path[1] === "number";
     const fact = JSON.stringify(valueAt({ line, path: path.slice(0, isInItem ? 2 : 1) }));
     const field = path[0]!;
-    return this.#lines.flatMap((other): Place[] => {
+    return this.#lines.flatMap((other): Location[] => {
       const value = other[field];
       if (!isInItem) return other.event === line.event && JSON.stringify(value) === fact ? [{ line: other, path }] : [];
       const items: readonly unknown[] = Array.isArray(value) && other["group"] === line["group"] ? value : [];

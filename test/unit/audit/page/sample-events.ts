@@ -30,8 +30,16 @@ export class SampleEvents {
   /** Adds an entry with an event for each word. */
   entry(words: string, fields: Partial<ExportEvent> = {}): this {
     const index = ++this.#index;
-    for (const [place, what] of words.split(" ").entries())
-      this.events.push({ ...blank, ...ofCluster, index, place, timeMs: startMs + index * 1000, what, ...fields });
+    for (const [position, what] of words.split(" ").entries())
+      this.events.push({
+        ...blank,
+        ...ofCluster,
+        index,
+        place: position,
+        timeMs: startMs + index * 1000,
+        what,
+        ...fields,
+      });
     return this;
   }
 

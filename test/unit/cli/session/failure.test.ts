@@ -6,8 +6,11 @@ import { UserError, exitStatus } from "../../../../src/base/errors.ts";
 
 describe("a failure", () => {
   test("shows what failed, where, what to do next, and the code", () => {
-    const place = { node: "n1", group: "meta", leader: "127.0.0.1:7102", next: "Try `blixard cluster status`." };
-    const { text, exit, json } = failureOf(new UserError("NO_LEADER", "no leader is known", place), "blixard vm list");
+    const details = { node: "n1", group: "meta", leader: "127.0.0.1:7102", next: "Try `blixard cluster status`." };
+    const { text, exit, json } = failureOf(
+      new UserError("NO_LEADER", "no leader is known", details),
+      "blixard vm list",
+    );
     expect(text).toBe(
       [
         "error: no leader is known",
@@ -17,7 +20,7 @@ describe("a failure", () => {
       ].join("\n"),
     );
     expect(exit).toBe(4);
-    expect(json).toEqual({ error: { code: "NO_LEADER", message: "no leader is known", ...place, retrySafe: true } });
+    expect(json).toEqual({ error: { code: "NO_LEADER", message: "no leader is known", ...details, retrySafe: true } });
   });
 
   test("omits unknown parts; in JSON they are null", () => {

@@ -20,7 +20,7 @@ import { startedWorker } from "./job-worker.ts";
 
 const sizeMib = 8_192;
 const texts = { 0: "root", 100: "deleted", 5_000: "deleted", 8_000: "logs" };
-const places = Object.keys(texts).map(Number);
+const chunkIndexes = Object.keys(texts).map(Number);
 const withoutDeleted = { 0: "root", 8_000: "logs" };
 /** A disk between these two was deleted. `logs` has grown, and is still in its former range. */
 const former = [{ offsetMib: 8_000, diskMib: 100, untilMib: 8_392 }];
@@ -42,7 +42,11 @@ async function workerWith(layout: object, changed?: Uint8Array) {
   const reads: number[] = [];
   const openView = async (): Promise<PointInTimeView> => {
     const view = await openOfflineView(path, () => false);
-    return { ...view, changed: changed!, read: (place, total) => (reads.push(place), view.read(place, total)) };
+    return {
+      ...view,
+      changed: changed!,
+      read: (chunkIndex, total) => (reads.push(chunkIndex), view.read(chunkIndex, total)),
+    };
   };
   const { vms, options } = await startedWorker({ runs }, changed && { uuid, handle: { openView } });
   Object.assign(vms.disks, { findBeforeUse: async () => null });
@@ -74,7 +78,7 @@ async function workerWith(layout: object, changed?: Uint8Array) {
 
 test("the chunks that QEMU has marked are read without a search for holes", async () => {
   const changed = Buffer.alloc(sizeMib / 8);
-  for (const place of [100, 101, 5_000]) changed[place >> 3]! |= 1 << (place & 7);
+  for (const chunkIndex of [100, 101, 5_000]) changed[chunkIndex >> 3]! |= 1 << (chunkIndex & 7);
   const { vm, held, client, chunksOf } = await workerWith({ diskMib: sizeMib }, changed);
   const searches = countSearches();
   const sections = [
@@ -86,7 +90,7 @@ test("the chunks that QEMU has marked are read without a search for holes", asyn
 
 test("free space that a guest has discarded is marked, but not read", async () => {
   const { vm, held, client, reads, chunksOf } = await workerWith({ diskMib: sizeMib }, Buffer.alloc(sizeMib / 8, 255));
-  expect(await chunksOf(held.openView(vm, client))).toEqual(places);
+  expect(await chunksOf(held.openView(vm, client))).toEqual(chunkIndexes);
   expect(reads.length).toBeLessThan(100);
 });
 
@@ -96,7 +100,7 @@ test("QEMU knows which disks were deleted, so their ranges are freed without a s
   const growth = new FileGrowth(dir, new Qmp(async () => ({ kind: "ok", value: {} })));
   await growth.removeRanges([], afterDeletion, () => Promise.reject(new Error("nothing is to be freed")));
   await growth.removeRanges(["range-100"], afterDeletion, async () => undefined);
-  expect([textsAt(path, places), searches()]).toEqual([withoutDeleted, 0]);
+  expect([textsAt(path, chunkIndexes), searches()]).toEqual([withoutDeleted, 0]);
 });
 
 test("a deleted disk that is not freed yet is in no backup, clone or snapshot", async () => {
@@ -104,12 +108,12 @@ test("a deleted disk that is not freed yet is in no backup, clone or snapshot", 
   expect(await chunksOf(held.openView(vm, client))).toEqual([0, 8_000]);
   expect(await chunksOf(held.openCopyView(vm, client))).toEqual([0, 8_000]);
   await new Snapshots(options, vms, held).create(vm, "later", () => undefined, client);
-  expect(textsAt(join(dir.path, "snapshots/later.raw"), places)).toEqual(withoutDeleted);
+  expect(textsAt(join(dir.path, "snapshots/later.raw"), chunkIndexes)).toEqual(withoutDeleted);
 });
 
 test("a file that is being read, or is also a snapshot, is freed later", async () => {
   const { dir, path, vm, vms, options, held, client, chunksOf } = await workerWith(afterDeletion);
-  const free = async () => [await freeDeletedDisks(options, vms, vm), textsAt(path, places)];
+  const free = async () => [await freeDeletedDisks(options, vms, vm), textsAt(path, chunkIndexes)];
   const { end } = await vms.beginJob(vm.uuid, "read");
   expect(await free()).toEqual([false, texts]);
   end();

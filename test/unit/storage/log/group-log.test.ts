@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 
 import { present } from "../../../../src/base/assert.ts";
 import { packEntries, type Entry } from "../../../../src/base/entry.ts";
-import { GroupLog, type ReadRecord, type RecordPlace } from "../../../../src/storage/log/group-log.ts";
+import { GroupLog, type ReadRecord, type RecordPosition } from "../../../../src/storage/log/group-log.ts";
 import type { LogPart, LogRecord } from "../../../../src/storage/log/log-record.ts";
 import { entriesOf } from "../../../conformance/storage/storage-contract.ts";
 
@@ -33,15 +33,15 @@ const writes: fc.Arbitrary<Write> = fc.record({
   ),
 });
 
-const nameOf = ({ segment, at }: RecordPlace): string => `${segment} ${at}`;
+const nameOf = ({ segment, at }: RecordPosition): string => `${segment} ${at}`;
 
 /** Stores records by their positions. */
 class Disk {
-  readonly records = new Map<string, RecordPlace & ReadRecord>();
+  readonly records = new Map<string, RecordPosition & ReadRecord>();
   private segment = 1;
   private at = 0;
 
-  next(newSegment: boolean): RecordPlace {
+  next(newSegment: boolean): RecordPosition {
     if (newSegment) {
       this.segment = this.segment + 1;
       this.at = 0;
@@ -50,13 +50,13 @@ class Disk {
   }
 
   write(record: LogRecord, bytes: number): void {
-    const place = { segment: this.segment, at: this.at };
+    const position = { segment: this.segment, at: this.at };
     this.at += bytes;
-    this.records.set(nameOf(place), { ...place, record, end: this.at });
+    this.records.set(nameOf(position), { ...position, record, end: this.at });
   }
 
-  readonly read = (place: RecordPlace): ReadRecord =>
-    present(this.records.get(nameOf(place)), "a record is read where it was written");
+  readonly read = (position: RecordPosition): ReadRecord =>
+    present(this.records.get(nameOf(position)), "a record is read where it was written");
 }
 
 const textsOf = (entries: readonly Entry[]): readonly string[] =>
@@ -75,9 +75,9 @@ function run(steps: readonly Write[], log: GroupLog, disk: Disk): readonly Entry
     if (rest < expected.length) part.truncateFrom = rest + 1;
     if (count > 0) part.run = { first: rest + 1, last: rest + count, term: term + 1, packed: packEntries(entries) };
     if (rest > kept) part.trimTo = rest - kept;
-    const place = disk.next(newSegment);
+    const position = disk.next(newSegment);
     const written = log.toWrite(part);
-    log.apply(written, place);
+    log.apply(written, position);
     disk.write({ parts: shared ? [{ ...part, group: "other" }, written] : [written] }, bytes);
     log.written();
     expected = [...expected.slice(0, rest), ...entries];

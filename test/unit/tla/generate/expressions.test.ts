@@ -212,8 +212,8 @@ test.prop([fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { minLength: 200, maxLength:
     const generated = specification.generated();
     const tests = laws.map((_, at) => generated.invariant(`Law${at}`));
     const values = [0, 0, 0];
-    for (const [place, value] of changes) {
-      values[place] = value;
+    for (const [index, value] of changes) {
+      values[index] = value;
       const state = stateOf(specification, ...values);
       expect(tests.map((holds) => holds(state))).toEqual(laws.map((_, at) => specification.holds(`Law${at}`, state)));
     }

@@ -41,15 +41,15 @@ function apply(
   sequence: Sequence,
   array: readonly number[],
 ): readonly [Sequence, readonly number[]] {
-  const place = array.length === 0 ? 0 : n % array.length;
+  const index = array.length === 0 ? 0 : n % array.length;
   if (edit === "append") {
     const more = Array.from({ length: n / 4 }, (_, i) => n + i);
     return [more.reduce((all, item) => all.append(item), sequence), [...array, ...more]];
   }
   if (array.length === 0) return [sequence, array];
-  if (edit === "cut") return [sequence.slice(1, place), array.slice(0, place)];
-  if (edit === "tail") return [sequence.slice(place + 1, array.length), array.slice(place)];
-  return [sequence.with(place + 1, n), array.with(place, n)];
+  if (edit === "cut") return [sequence.slice(1, index), array.slice(0, index)];
+  if (edit === "tail") return [sequence.slice(index + 1, array.length), array.slice(index)];
+  return [sequence.with(index + 1, n), array.with(index, n)];
 }
 
 describe("values", () => {

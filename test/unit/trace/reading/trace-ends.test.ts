@@ -24,8 +24,8 @@ afterEach(() => {
   rmSync(root, { recursive: true, force: true });
 });
 
-function write(place: number, lines: number): void {
-  const writer = writers[place]!;
+function write(index: number, lines: number): void {
+  const writer = writers[index]!;
   for (let at = 0; at < lines; at++)
     writer.append("meta", { event: "Persist", count: 1, term: 1, role: "Leader", lastLogIndex: 1, commitIndex: 0 });
   writer.flush();

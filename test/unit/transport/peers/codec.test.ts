@@ -9,12 +9,12 @@ import { WireError } from "../../../../src/transport/wire-buffer.ts";
 import { entriesOf, heartbeat } from "../loopback.ts";
 
 const nat = fc.maxSafeNat();
-const place = { group: fc.constantFrom("meta", "shard-1"), from: fc.uuid(), to: fc.uuid(), term: nat };
+const envelope = { group: fc.constantFrom("meta", "shard-1"), from: fc.uuid(), to: fc.uuid(), term: nat };
 const kind = <Kind extends RaftMessage["kind"]>(name: Kind): fc.Arbitrary<Kind> => fc.constant(name);
 
 const appendEntries = fc
   .record({
-    ...place,
+    ...envelope,
     kind: kind("AppendEntriesRequest"),
     prevLogIndex: fc.nat(),
     prevLogTerm: fc.nat(10),
@@ -32,19 +32,19 @@ const appendEntries = fc
   });
 
 const messages: fc.Arbitrary<RaftMessage> = fc.oneof(
-  fc.record({ ...place, kind: kind("PreVoteRequest"), lastLogIndex: nat, lastLogTerm: nat }),
-  fc.record({ ...place, kind: kind("PreVoteResponse"), voteGranted: fc.boolean() }),
+  fc.record({ ...envelope, kind: kind("PreVoteRequest"), lastLogIndex: nat, lastLogTerm: nat }),
+  fc.record({ ...envelope, kind: kind("PreVoteResponse"), voteGranted: fc.boolean() }),
   fc.record({
-    ...place,
+    ...envelope,
     kind: kind("RequestVoteRequest"),
     lastLogIndex: nat,
     lastLogTerm: nat,
     transfer: fc.boolean(),
   }),
-  fc.record({ ...place, kind: kind("RequestVoteResponse"), voteGranted: fc.boolean() }),
+  fc.record({ ...envelope, kind: kind("RequestVoteResponse"), voteGranted: fc.boolean() }),
   appendEntries,
   fc.record({
-    ...place,
+    ...envelope,
     kind: kind("AppendEntriesResponse"),
     success: fc.boolean(),
     matchIndex: nat,
@@ -52,20 +52,20 @@ const messages: fc.Arbitrary<RaftMessage> = fc.oneof(
     promiseMs: fc.nat(60_000),
   }),
   fc
-    .record({ ...place, kind: kind("RelayRequest"), learner: fc.uuid(), prevLogIndex: fc.nat(), lastLogTerm: nat })
+    .record({ ...envelope, kind: kind("RelayRequest"), learner: fc.uuid(), prevLogIndex: fc.nat(), lastLogTerm: nat })
     .map((message) => ({ ...message, lastLogIndex: message.prevLogIndex + 1, leaderCommit: 1, round: 2 })),
-  fc.record({ ...place, kind: kind("InstallSnapshotRequest"), lastIncludedIndex: nat, round: nat }),
-  fc.record({ ...place, kind: kind("ReadIndexRequest"), question: nat }),
+  fc.record({ ...envelope, kind: kind("InstallSnapshotRequest"), lastIncludedIndex: nat, round: nat }),
+  fc.record({ ...envelope, kind: kind("ReadIndexRequest"), question: nat }),
   fc.record({
-    ...place,
+    ...envelope,
     kind: kind("ReadIndexResponse"),
     question: nat,
     granted: fc.boolean(),
     round: nat,
     index: nat,
   }),
-  fc.record({ ...place, kind: kind("TimeoutNowRequest"), lastLogIndex: nat }),
-  fc.record({ ...place, kind: kind("RemovedNotice"), configurationIndex: nat, wasMember: fc.boolean() }),
+  fc.record({ ...envelope, kind: kind("TimeoutNowRequest"), lastLogIndex: nat }),
+  fc.record({ ...envelope, kind: kind("RemovedNotice"), configurationIndex: nat, wasMember: fc.boolean() }),
 );
 
 /** Converts the bytes of entries to numbers, so that a view and an array with the same bytes are equal. */

@@ -17,15 +17,17 @@ test("the output of `rbd diff` gives each chunk that an extent touches, and all 
   for (const seed of seeds) {
     const extents = extentsOf(new Chance(seed));
     const set = (await ChunkSet.ofDiff(`${JSON.stringify(extents)}\n`))!;
-    const places = Array.from({ length: 120 }, (_, place) => place);
-    const touched = places.filter((place) =>
-      extents.some(({ offset, length }) => offset < (place + 1) * mebibyte && offset + length > place * mebibyte),
+    const chunkIndexes = Array.from({ length: 120 }, (_, chunkIndex) => chunkIndex);
+    const touched = chunkIndexes.filter((chunkIndex) =>
+      extents.some(
+        ({ offset, length }) => offset < (chunkIndex + 1) * mebibyte && offset + length > chunkIndex * mebibyte,
+      ),
     );
     const holes = set.holes();
-    for (const place of places) {
-      const found = [set.has(place), !(await holes.cover(place * mebibyte, mebibyte)), set.next(place)];
-      const has = touched.includes(place);
-      expect(found, `seed ${seed}`).toEqual([has, has, touched.find((one) => one >= place) ?? Infinity]);
+    for (const chunkIndex of chunkIndexes) {
+      const found = [set.has(chunkIndex), !(await holes.cover(chunkIndex * mebibyte, mebibyte)), set.next(chunkIndex)];
+      const has = touched.includes(chunkIndex);
+      expect(found, `seed ${seed}`).toEqual([has, has, touched.find((one) => one >= chunkIndex) ?? Infinity]);
     }
     expect(set.size).toBe(touched.length);
   }

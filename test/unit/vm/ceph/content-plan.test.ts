@@ -24,8 +24,8 @@ function changed(chance: Chance, spec: VmSpec, names: string[]): VmSpec {
 async function use(store: VolumeStore, spec: VmSpec, text: string): Promise<void> {
   await store.fit(spec);
   for (const { offsetMib, diskMib } of rangesOf(spec))
-    for (const place of new Set([offsetMib, offsetMib + diskMib - 1]))
-      await store.write(place * steps.mebibyte, Buffer.from(`${text}${place}\0`));
+    for (const chunkIndex of new Set([offsetMib, offsetMib + diskMib - 1]))
+      await store.write(chunkIndex * steps.mebibyte, Buffer.from(`${text}${chunkIndex}\0`));
 }
 
 test.for([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(

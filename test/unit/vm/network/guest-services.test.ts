@@ -27,8 +27,8 @@ async function bound(port = 0, address = "127.0.0.1"): Promise<Datagrams> {
 }
 
 const open: OpenSockets = async (wishes, receive) => {
-  for (const [place, { kind, address, port }] of wishes.entries())
-    receive(place, kind === "bind" ? await bound() : connect(port, address));
+  for (const [index, { kind, address, port }] of wishes.entries())
+    receive(index, kind === "bind" ? await bound() : connect(port, address));
 };
 
 function queryFor(name: string): Buffer {

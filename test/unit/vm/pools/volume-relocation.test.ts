@@ -41,9 +41,11 @@ async function contentOf(dir: RunDir) {
 
 function volumesOn({ root }: TestPools): readonly string[] {
   const found = readdirSync(root, { recursive: true, withFileTypes: true });
-  const places = found.filter(({ name }) => name === "disk.raw").map(({ parentPath }) => parentPath);
+  const locations = found.filter(({ name }) => name === "disk.raw").map(({ parentPath }) => parentPath);
   // Node.js 24 follows links, and so finds a volume twice.
-  return places.filter((place) => relative(realpathSync(root), realpathSync(place)) === relative(root, place));
+  return locations.filter(
+    (location) => relative(realpathSync(root), realpathSync(location)) === relative(root, location),
+  );
 }
 
 test.for([
@@ -53,7 +55,7 @@ test.for([
 ] as const)("from %s to %s, the link names complete files after every crash", async ([from, to]) => {
   const machine = await TestPools.with(["fast", "slow"]);
   const target = to === null ? null : machine.directory(to);
-  const places = new Set<string | null>();
+  const locations = new Set<string | null>();
   for (let step = 0, hasDied = true; hasDied; step += 1) {
     const dir = await vmIn(machine, from);
     const before = await contentOf(dir);
@@ -62,7 +64,7 @@ test.for([
     hasDied = crash.calls > step;
     crash.diesAt = Infinity;
     expect(await contentOf(dir), `step ${step}`).toEqual(before);
-    if (hasDied) places.add(poolOf(dir));
+    if (hasDied) locations.add(poolOf(dir));
 
     await endRelocation(dir);
     expect(isRelocating(dir)).toBe(false);
@@ -72,7 +74,7 @@ test.for([
     expect(volumesOn(machine)).toEqual([target === null ? dir.path : join(target, basename(dir.path))]);
     await deleteRunDirectory(dir);
   }
-  expect(places.size).toBe(2);
+  expect(locations.size).toBe(2);
 });
 
 test("a move that is cancelled, or whose snapshots change, leaves the files where they are", async () => {

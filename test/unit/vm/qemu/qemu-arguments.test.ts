@@ -51,7 +51,7 @@ describe("the QEMU command line", () => {
       { name: "data", port: 1, offsetMib: 2, diskMib: 3 },
     ];
     const argv = qemuArguments({ ...machine, volume: { diskMib: 5, disks } });
-    const nodes = argv.flatMap((word, place) => (word === "-blockdev" ? [JSON.parse(argv[place + 1] ?? "")] : []));
+    const nodes = argv.flatMap((word, index) => (word === "-blockdev" ? [JSON.parse(argv[index + 1] ?? "")] : []));
     expect(nodes.map((node) => [node["node-name"], node.offset, node.size])).toEqual([
       ["top", undefined, undefined],
       ["front", undefined, undefined],

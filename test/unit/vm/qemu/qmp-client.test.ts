@@ -99,9 +99,9 @@ describe("the QMP client", () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
     const answers = ["stop", "cont", "quit"].map((command) => client.ask(command, {}, 1_000));
-    for (const [place, answer] of answers.entries()) {
+    for (const [index, answer] of answers.entries()) {
       vi.advanceTimersByTime(900);
-      sockets[0]!.write(`{"return": {}, "id": ${place + 2}}\n`);
+      sockets[0]!.write(`{"return": {}, "id": ${index + 2}}\n`);
       expect(await answer).toEqual({ kind: "ok", value: {} });
     }
     client.close();

@@ -10,19 +10,19 @@ describe("the firewall for guests on the user network", () => {
     const lines = guestRules(["127.0.0.53", "2001:db8::53"])
       .split("\n")
       .map((line) => line.trim());
-    const place = (line: string): number => {
+    const index = (line: string): number => {
       expect(lines).toContain(line);
       return lines.indexOf(line);
     };
-    const resolver = place("ip daddr 127.0.0.53 meta l4proto { tcp, udp } th dport 53 accept");
-    expect(place("ip6 daddr 2001:db8::53 meta l4proto { tcp, udp } th dport 53 accept")).toBe(resolver + 1);
+    const resolver = index("ip daddr 127.0.0.53 meta l4proto { tcp, udp } th dport 53 accept");
+    expect(index("ip6 daddr 2001:db8::53 meta l4proto { tcp, udp } th dport 53 accept")).toBe(resolver + 1);
     for (const rejected of [
       'oifname "lo" reject',
       "fib daddr type { local, broadcast, multicast } reject",
       "ip daddr 169.254.0.0/16 reject",
       "ip6 daddr { fe80::/10, fd00:ec2::254 } reject",
     ])
-      expect(place(rejected)).toBeGreaterThan(resolver);
+      expect(index(rejected)).toBeGreaterThan(resolver);
     // Only what others have begun and the link to a copy are exempt, not each established connection: the guest may have
     // begun it while there was no table.
     expect(lines.filter((line) => line.startsWith("ct "))).toEqual([

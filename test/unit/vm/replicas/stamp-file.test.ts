@@ -9,7 +9,7 @@ import { stampVerdict } from "../../../../src/machine/model/disks/stamp-note.ts"
 import { isMismatchOf } from "../../../../src/node/worker/replicas/local-stamps.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { readStamped, stampFile, writeStampNote } from "../../../../src/vm/replicas/stamp-file.ts";
-import { placeVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
+import { installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 
 const uuid = "3f0c1a52-8c1e-4c58-9d0b-2a6f0e7b9c11";
 const stamp = { run: Number.MAX_SAFE_INTEGER, tick: Number.MAX_SAFE_INTEGER };
@@ -53,7 +53,7 @@ test("a brought file must have the stamp that the log has for its former worker"
 
 test("a file that the worker puts in place keeps the stamp", async () => {
   writeFileSync(at("next"), "other content");
-  await placeVolume(dir, at("next"));
+  await installVolume(dir, at("next"));
   expect(await verdict()).toBe("matches");
   expect((await readStamped(dir))?.note?.file?.inode).toBe(String(statSync(at("disk.raw")).ino));
 });

@@ -26,7 +26,7 @@ import { PatchDraft } from "../../../../src/vm/replicas/patch-draft.ts";
 import { blockExtents, chunkExtents, clusterBytes, writeEmptyImage } from "../../../../src/vm/replicas/patch-files.ts";
 import { CopyServer } from "../../../../src/vm/qemu/replicas/copy-server.ts";
 import { requireVolume } from "../../../../src/vm/volumes/volume-file.ts";
-import { inspectVolume, placeVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
+import { inspectVolume, installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { replaceVolume, snapshotPath } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { readSection, type SectionRequest } from "../../../../src/vm/volumes/volume-transfer.ts";
 import { remainsDuring, writeRemains } from "../power-cuts.ts";
@@ -39,9 +39,9 @@ const contentOf = (...chunks: number[]): Buffer => Buffer.concat(chunks.map((val
 /** Returns the value of each chunk; -1 if it has several. */
 const chunksOf = (path: string): number[] => {
   const content = readFileSync(path);
-  return Array.from({ length: content.length / mib }, (_, place) => {
-    const value = content[place * mib]!;
-    return content.subarray(place * mib, (place + 1) * mib).equals(Buffer.alloc(mib, value)) ? value : -1;
+  return Array.from({ length: content.length / mib }, (_, chunkIndex) => {
+    const value = content[chunkIndex * mib]!;
+    return content.subarray(chunkIndex * mib, (chunkIndex + 1) * mib).equals(Buffer.alloc(mib, value)) ? value : -1;
   });
 };
 
@@ -61,8 +61,8 @@ function pair(former: number[], next: number[]) {
   /** The chunks of one comparison reach the patch in any order, so each chunk gets a comparison of its own. */
   const compareInOrder = async (draft: PatchDraft) => {
     const part = join(root, "part.raw");
-    for (const [place, value] of next.entries()) {
-      writeFileSync(part, contentOf(...former.with(place, value)));
+    for (const [chunkIndex, value] of next.entries()) {
+      writeFileSync(part, contentOf(...former.with(chunkIndex, value)));
       await draft.compare((section) => readSection(part, section));
     }
   };
@@ -192,7 +192,7 @@ test("the new file of an interrupted fill is resumed, not replaced by a patch", 
 test("a patch is never applied to the file that replaces its copy", async () => {
   const { dir, copy } = await mixture();
   writeFileSync(join(dir.path, "arrived"), contentOf(7, 7, 7));
-  await placeVolume(dir, join(dir.path, "arrived"));
+  await installVolume(dir, join(dir.path, "arrived"));
   expect([await inspectVolume(dir), chunksOf(copy)]).toEqual([null, [7, 7, 7]]);
 });
 

@@ -66,8 +66,8 @@ test("a disk that turns out to be too large leaves the room that the log of the 
   const wanted = { bytes: 200 * data.length, dataBytes: 0, freeBytes: async () => free };
   const disk = await IncomingVolume.open({ path: join(root, randomUUID()) }, wanted);
   const send = async (): Promise<void> => {
-    for (let place = 0; place < 200; place += 1) {
-      await disk.write({ place, sha256, data });
+    for (let chunkIndex = 0; chunkIndex < 200; chunkIndex += 1) {
+      await disk.write({ place: chunkIndex, sha256, data });
       free -= data.length;
     }
   };

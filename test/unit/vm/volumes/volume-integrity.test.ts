@@ -20,7 +20,7 @@ import { FileVolume } from "../../../../src/vm/volumes/file-volume.ts";
 import { giveUpVolume } from "../../../../src/vm/snapshots/kept-volume.ts";
 import { readScrubProgress } from "../../../../src/vm/replicas/scrub-progress.ts";
 import { ensureVolume, requireVolume } from "../../../../src/vm/volumes/volume-file.ts";
-import { inspectVolume, placeVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
+import { inspectVolume, installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { findDamage } from "../../../../src/vm/replicas/volume-scrub.ts";
 import { receiveVolume } from "../../../../src/vm/volumes/volume-transfer.ts";
 
@@ -53,7 +53,7 @@ test("a file that was truncated under a guest stays damaged when it grows again,
   truncateSync(path, 4 * mib);
   expect(await inspectVolume(dir)).toMatchObject({ kind: "truncated" });
   writeFileSync(`${path}.part`, Buffer.alloc(2 * mib));
-  await placeVolume(dir, `${path}.part`);
+  await installVolume(dir, `${path}.part`);
   expect(await inspectVolume(dir)).toBeNull();
 });
 
@@ -116,7 +116,7 @@ test("an image does not replace a volume that cannot be read", async () => {
 test("a call that would destroy the only copy of data violates an invariant", async () => {
   const { dir, path } = await volumeOf(1);
   const ask = () => expect.unreachable();
-  await expect(placeVolume(dir, path)).rejects.toThrow(InvariantViolation);
+  await expect(installVolume(dir, path)).rejects.toThrow(InvariantViolation);
   await expect(receiveVolume({ path, older: `${path}.part`, ask })).rejects.toThrow(InvariantViolation);
   await expect(giveUpVolume(dir, "", 0)).rejects.toThrow(InvariantViolation);
   expect(statSync(path).size).toBe(mib);

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { readListen } from "../../../../../src/cli/flags/listen-address.ts";
 import { nodeNameOf, reachableHost } from "../../../../../src/cli/work/machine/machine-choices.ts";
 import { clockWarnings } from "../../../../../src/cli/work/machine/machine-preflight.ts";
-import { placeIn, storeSettings } from "../../../../../src/cli/work/machine/node-file.ts";
+import { locationIn, storeSettings } from "../../../../../src/cli/work/machine/node-file.ts";
 
 test.each([
   ["PVE-1.example.org", "pve-1"],
@@ -44,8 +44,8 @@ test("the settings file of the package keeps its comments, and a name stays text
   const file = join(directory, "node.yaml");
   copyFileSync(new URL("../../../../../share/node.yaml", import.meta.url), file);
   const lines = readFileSync(file, "utf8").split("\n");
-  const place = { id: "007", listen: "[2001:db8::1]:7100", advertise: undefined, dataDir: "/var/lib/blixard" };
-  storeSettings(file, place, place.dataDir);
-  expect(placeIn(file)).toEqual(place);
+  const location = { id: "007", listen: "[2001:db8::1]:7100", advertise: undefined, dataDir: "/var/lib/blixard" };
+  storeSettings(file, location, location.dataDir);
+  expect(locationIn(file)).toEqual(location);
   expect(readFileSync(file, "utf8").split("\n")).toEqual(expect.arrayContaining(lines));
 });

@@ -87,7 +87,7 @@ property.prop([
   expect(Math.min(mostBytesOf(unread), mostBytesOf(record))).toBeGreaterThanOrEqual(kvCodec.bytesOf(record));
   const row = Buffer.from(`\0/k\0${kvCodec.encode(record)}`);
   const lanes = { low: 0, high: 0 };
-  const place = { keyAt: 1, keyEnd: 3, valueEnd: row.length };
-  if (kvCodec.hashPacked(lanes, lanes, row, place))
-    expect(kvCodec.bytesOfPacked(row, place)).toBe(kvCodec.bytesOf(record));
+  const position = { keyAt: 1, keyEnd: 3, valueEnd: row.length };
+  if (kvCodec.hashPacked(lanes, lanes, row, position))
+    expect(kvCodec.bytesOfPacked(row, position)).toBe(kvCodec.bytesOf(record));
 });

@@ -24,9 +24,9 @@ const running = {
   async openView() {
     return {
       bytes: 5 * mebibyte,
-      read: (place: number): Promise<Buffer> => {
-        running.reads = place + 1;
-        if (place < 3) return Promise.resolve(Buffer.alloc(mebibyte, place + 1));
+      read: (chunkIndex: number): Promise<Buffer> => {
+        running.reads = chunkIndex + 1;
+        if (chunkIndex < 3) return Promise.resolve(Buffer.alloc(mebibyte, chunkIndex + 1));
         return new Promise((_, reject) => (running.failRead = () => reject(new Error("EIO: i/o error, read"))));
       },
       check: () => Promise.resolve(),

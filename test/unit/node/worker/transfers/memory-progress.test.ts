@@ -15,9 +15,9 @@ function longestWaitSeconds(passes: readonly (readonly [gib: number, throttlePer
   const convergence = new Convergence();
   let waited = 0;
   let longest = 0;
-  for (const [place, [gib, throttle]] of passes.entries())
+  for (const [index, [gib, throttle]] of passes.entries())
     for (let leftMib = gib * 1024; leftMib > 0; leftMib -= 110) {
-      waited = convergence.advances(at(leftMib, place + 1, throttle)) ? 0 : waited + 1;
+      waited = convergence.advances(at(leftMib, index + 1, throttle)) ? 0 : waited + 1;
       longest = Math.max(longest, waited);
     }
   return longest;

@@ -1,16 +1,16 @@
-/** The place of each setting in the week. `test/unit/program/week-places.test.ts` fails if one has no row. */
+/** The place of each setting in the week. `test/unit/program/week-settings.test.ts` fails if one has no row. */
 
 import type { SettingName } from "../../../src/machine/model/vms/vm-settings.ts";
 
 export type Workload = "db" | "pc" | "api";
 
 /** The flags with which workloads are created, or why none has the setting. `$SITE` is the directory of the site. */
-type Place = Readonly<Partial<Record<Workload, string>>> | { readonly reason: string };
+type SettingUse = Readonly<Partial<Record<Workload, string>>> | { readonly reason: string };
 
-const both = (flags: string): Place => ({ db: flags, pc: flags });
+const both = (flags: string): SettingUse => ({ db: flags, pc: flags });
 const health = "--health-interval 5s --health-timeout 60s";
 
-export const settingPlaces: Readonly<Record<SettingName, Place>> = {
+export const settingUses: Readonly<Record<SettingName, SettingUse>> = {
   description: both("--description of-the-week"),
   driver: both("--driver qemu"),
   image: { db: "--image linux", pc: "--image loader" },
@@ -58,7 +58,7 @@ export const settingPlaces: Readonly<Record<SettingName, Place>> = {
 
 /** Returns the settings that a workload has, each with its flags. */
 export function settingsOf(workload: Workload): readonly (readonly [SettingName, string])[] {
-  return Object.entries(settingPlaces).flatMap(([name, place]) =>
-    "reason" in place || place[workload] === undefined ? [] : [[name as SettingName, place[workload]] as const],
+  return Object.entries(settingUses).flatMap(([name, use]) =>
+    "reason" in use || use[workload] === undefined ? [] : [[name as SettingName, use[workload]] as const],
   );
 }

@@ -7,12 +7,12 @@ import { readFileSync, readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { settingNames } from "../../../src/machine/model/vms/vm-settings.ts";
 import { registry } from "../../../src/program/registry.ts";
-import { settingPlaces } from "../../slow/week/places.ts";
+import { settingUses } from "../../slow/week/setting-uses.ts";
 import { commandRows, idsNotInWeek } from "../../command-rows.ts";
 
 const folder = new URL("../../slow/week/", import.meta.url);
 const source = readdirSync(folder)
-  .filter((file) => !["places.ts", "guests.ts"].includes(file))
+  .filter((file) => !["setting-uses.ts", "guests.ts"].includes(file))
   .map((file) => readFileSync(new URL(file, folder), "utf8"))
   .join("\n");
 
@@ -20,9 +20,9 @@ const source = readdirSync(folder)
 const isGiven = (id: string): boolean =>
   new RegExp(`["\`]${id.replace(":", "[ :]")}["\` ]|^ +${id}: `, "m").test(source);
 
-test("each setting has a row in test/slow/week/places.ts", () => {
-  expect(Object.keys(settingPlaces).sort()).toEqual([...settingNames].sort());
-  expect(Object.entries(settingPlaces).filter(([, place]) => Object.values(place).join("") === "")).toEqual([]);
+test("each setting has a row in test/slow/week/setting-uses.ts", () => {
+  expect(Object.keys(settingUses).sort()).toEqual([...settingNames].sort());
+  expect(Object.entries(settingUses).filter(([, use]) => Object.values(use).join("") === "")).toEqual([]);
 });
 
 test("each command is given in test/slow/week, or has a reason in test/command-rows.ts", () => {
