@@ -131,12 +131,12 @@ function horizontals({ label, format = plainNumber }: Axis, area: PlotArea): rea
 
 function verticals({ label, format = plainNumber }: Axis, area: PlotArea): readonly string[] {
   const { bottom } = area;
-  const marks = area.xs.ticks.map((tick) => {
+  const markers = area.xs.ticks.map((tick) => {
     const x = area.x(tick);
     return `<line class="axis" x1="${x}" y1="${bottom}" x2="${x}" y2="${bottom + 5}"/>${text(x, bottom + 20, format(tick), "middle")}`;
   });
   const frame = `<line class="axis" x1="${room.left}" y1="${bottom}" x2="${width - room.right}" y2="${bottom}"/>`;
-  return [frame, ...marks, text(round((room.left + width - room.right) / 2), height - 10, label, "middle")];
+  return [frame, ...markers, text(round((room.left + width - room.right) / 2), height - 10, label, "middle")];
 }
 
 function drawLine({ name, points, dashed = false, colour }: Line, at: number, area: PlotArea): readonly string[] {
@@ -148,12 +148,12 @@ function drawLine({ name, points, dashed = false, colour }: Line, at: number, ar
       `<line class="${style} bar" x1="${area.x(x)}" y1="${area.y(low)}" x2="${area.x(x)}" y2="${area.y(high)}"/>`,
     ];
   });
-  const marks = points.map(({ x, y }) => mark(area.x(x), area.y(y), colour, dashed));
+  const markers = points.map(({ x, y }) => marker(area.x(x), area.y(y), colour, dashed));
   return [
     ...legend(name, style, at, colour, dashed),
     ...bars,
     `<polyline class="${style}" points="${path}"/>`,
-    ...marks,
+    ...markers,
   ];
 }
 
@@ -163,13 +163,13 @@ function legend(name: string, style: string, at: number, colour: number, dashed:
   const y = 42 + legendRow * Math.floor(at / 2);
   return [
     `<line class="${style}" x1="${x}" y1="${y}" x2="${x + 26}" y2="${y}"/>`,
-    mark(x + 13, y, colour, dashed),
+    marker(x + 13, y, colour, dashed),
     text(x + 34, y + 4, name, "start"),
   ];
 }
 
 /** Draws a circle, square, diamond or triangle, depending on the colour. Marks of dashed lines are hollow. */
-function mark(x: number, y: number, colour: number, hollow: boolean): string {
+function marker(x: number, y: number, colour: number, hollow: boolean): string {
   const style = `class="c${colour} ${hollow ? "hollow" : "full"}"`;
   if (colour === 0) return `<circle ${style} cx="${x}" cy="${y}" r="3.5"/>`;
   if (colour === 1) return `<rect ${style} x="${round(x - 3.5)}" y="${round(y - 3.5)}" width="7" height="7"/>`;

@@ -89,10 +89,10 @@ function writerOf({ tag, origin }: Candidate, cluster: ClusterIdentity): "cluste
 
 /** Files have the same writer if they share a VM, a schedule or a cluster, also through other files. */
 function haveOneWriter(files: readonly Candidate[]): boolean {
-  const marksOf = ({ tag, origin }: Candidate) => [tag, origin?.scheduleId ?? tag, origin?.clusterId ?? tag];
+  const idsOf = ({ tag, origin }: Candidate) => [tag, origin?.scheduleId ?? tag, origin?.clusterId ?? tag];
   const related = new Set(files.slice(0, 1));
   for (const known of related)
-    for (const file of files) if (marksOf(file).some((mark) => marksOf(known).includes(mark))) related.add(file);
+    for (const file of files) if (idsOf(file).some((id) => idsOf(known).includes(id))) related.add(file);
   return related.size === files.length;
 }
 

@@ -20,8 +20,8 @@ export const chunkBytes = 64 * 1024;
 export const tagBytes = 16;
 const numberBytes = 6;
 export const chunkOverheadBytes = numberBytes + tagBytes;
-export const endMark = Buffer.from("blixard-end\n");
-export const endBytes = numberBytes + tagBytes + endMark.length;
+export const endMarker = Buffer.from("blixard-end\n");
+export const endBytes = numberBytes + tagBytes + endMarker.length;
 
 const kinds = { chunk: 0, end: 1, label: 2 } as const;
 const nothing = Buffer.alloc(0);
@@ -67,7 +67,7 @@ export class FileCipher {
   }
 
   sealEnd(contentBytes: number): Buffer {
-    return Buffer.concat([this.#seal(kinds.end, contentBytes, nothing, nothing), endMark]);
+    return Buffer.concat([this.#seal(kinds.end, contentBytes, nothing, nothing), endMarker]);
   }
 
   /** Returns the length of the content. The caller must check the mark. */

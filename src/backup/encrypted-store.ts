@@ -10,7 +10,7 @@ import {
   chunkOverheadBytes,
   type EncryptedLabel,
   endBytes,
-  endMark,
+  endMarker,
   FileCipher,
   storedBytesOf,
   tagBytes,
@@ -100,9 +100,9 @@ async function openEncrypted(file: StoredFile, path: string, encryption: Encrypt
   const line = await firstLine(file);
   const label = parseJson<Partial<EncryptedLabel>>(line.toString()) ?? undefined;
   const end = await file.read(Math.max(0, file.bytes - endBytes), endBytes);
-  const hasMark = end.subarray(-endMark.length).equals(endMark);
+  const hasMarker = end.subarray(-endMarker.length).equals(endMarker);
   if (label?.blixard !== "encrypted" || typeof label.salt !== "string") {
-    if (hasMark) throw damaged(path, "a byte of its label was changed");
+    if (hasMarker) throw damaged(path, "a byte of its label was changed");
     if (label === undefined) throw damaged(path, "it is cut off, or is no backup");
     if ((parseFileName(basename(path))?.takenMs ?? Infinity) < (encryption.sinceMs ?? 0)) return file;
     throw new UserError("BACKUP_KEY_WRONG", `${path} is not encrypted, so the key cannot prove who has written it`, {
@@ -115,10 +115,10 @@ async function openEncrypted(file: StoredFile, path: string, encryption: Encrypt
   const contentBytes = cipher.openEnd(end);
   const start = line.length + tagBytes;
   if (label.keyId !== key.id && contentBytes === null) throw wrongKey(path, label.keyId, key.id);
-  if (file.bytes < start + endBytes || (contentBytes === null && !hasMark)) throw damaged(path, "it is cut off");
+  if (file.bytes < start + endBytes || (contentBytes === null && !hasMarker)) throw damaged(path, "it is cut off");
   if (!cipher.isLabel(line, await file.read(line.length, tagBytes)))
     throw damaged(path, "a byte of its label was changed");
-  if (contentBytes === null || !hasMark) throw damaged(path, "a byte of its end was changed");
+  if (contentBytes === null || !hasMarker) throw damaged(path, "a byte of its end was changed");
   const surplus = file.bytes - (start + storedBytesOf(contentBytes) + endBytes);
   if (surplus !== 0) throw damaged(path, `${Math.abs(surplus)} bytes were ${surplus < 0 ? "cut out" : "inserted"}`);
   if (parseFileName(basename(path)) !== null && label.name !== basename(path))

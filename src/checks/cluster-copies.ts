@@ -12,7 +12,7 @@ import { withSilenceLimit } from "../system/silence-limit.ts";
 import { traceCopies } from "../trace/archive/stored-file.ts";
 import { storedBytes } from "../trace/writing/removal.ts";
 import { TraceCopy } from "../trace/transfer/trace-copy.ts";
-import { copiesMark } from "../trace/reading/trace-files.ts";
+import { copiesMarker } from "../trace/reading/trace-files.ts";
 import type { MemberCopy, TraceSource } from "../verify/follow/trace-source.ts";
 import { MemberFailures } from "./cluster-failures.ts";
 import { continueCopy } from "./former-copies.ts";
@@ -226,15 +226,15 @@ function reasonOf(thrown: unknown): string {
 
 /** Marks the directory as one with copies of this cluster. `cluster` is empty while the node belongs to none. */
 function claim(directory: string, cluster: string): void {
-  const mark = join(directory, copiesMark);
+  const marker = join(directory, copiesMarker);
   const text = `Copies of the traces of the blixard cluster ${cluster}\n`;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const found = existsSync(mark) ? readFileSync(mark, "utf8") : undefined;
+  const found = existsSync(marker) ? readFileSync(marker, "utf8") : undefined;
   if (found === text) return;
   if (found === undefined ? readdirSync(directory).length > 0 : !text.startsWith(found.trimEnd())) {
     const what =
       found === undefined ? "is not empty, and has no copies of traces" : "has the traces of another cluster";
     throw new UserError("ALREADY_EXISTS", `${directory} ${what}`, { next: "Name a new directory with --copies." });
   }
-  writeFileSync(mark, text);
+  writeFileSync(marker, text);
 }

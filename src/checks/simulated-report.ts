@@ -6,8 +6,8 @@ import { type CheckedRun, failureOf, findingsText } from "./simulated-run.ts";
 /** Returns one line for a run, followed by its findings. */
 export function runText(run: CheckedRun): string {
   const { stats, seed, faults, traceHash, upgraded } = run.result;
-  const mark = failureOf(run) === undefined ? "ok  " : "FAIL";
-  const head = `${mark} seed ${seed}  ${stats.virtualSeconds.toFixed(0)} s  ${stats.lines} lines  ${stats.acknowledged} acknowledged`;
+  const marker = failureOf(run) === undefined ? "ok  " : "FAIL";
+  const head = `${marker} seed ${seed}  ${stats.virtualSeconds.toFixed(0)} s  ${stats.lines} lines  ${stats.acknowledged} acknowledged`;
   return `${head}  ${stats.elections} elections  ${stats.faults} faults  trace ${traceHash.slice(0, 12)}  ${faults.join(",")}${upgraded ? "  upgraded" : ""}${findingsText(run)}`;
 }
 

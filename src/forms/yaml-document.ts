@@ -79,7 +79,7 @@ function syntaxOf(text: string, name: string): CST.Token[] {
 /** Maximum number of consecutive comments, blanks and line ends that are passed to the parser unchanged. */
 const longestGap = 16;
 /** The lexer sends this before a value, which may then look like a comment or like blanks. */
-const valueMark = "\u001f";
+const valueMarker = "\u001f";
 
 /** The parser needs quadratic time for lines without values. So it gets the rest of a long gap as one empty line. */
 function* withShortGaps(lexemes: Iterable<string>): Generator<string, void> {
@@ -96,7 +96,7 @@ function* withShortGaps(lexemes: Iterable<string>): Generator<string, void> {
     buffered = null;
   }
   for (const lexeme of lexemes) {
-    const isGap = former !== valueMark && (isLineEnd(lexeme) || /^(?:#| +$)/.test(lexeme));
+    const isGap = former !== valueMarker && (isLineEnd(lexeme) || /^(?:#| +$)/.test(lexeme));
     former = lexeme;
     gap = isGap ? gap + 1 : 0;
     if (buffered !== null && isGap) {

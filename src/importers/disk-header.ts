@@ -85,8 +85,8 @@ export function isUdfImage(head: Buffer): boolean {
 
 /** Returns the number of the sector with the boot catalogue of an ISO image; null if nothing can boot from it. */
 export function bootCatalogOf(head: Buffer): number | null {
-  const mark = head.toString("latin1", bootRecord, bootRecord + 30);
-  return mark === "\x00CD001\x01EL TORITO SPECIFICATION" ? head.readUInt32LE(bootRecord + 0x47) : null;
+  const signature = head.toString("latin1", bootRecord, bootRecord + 30);
+  return signature === "\x00CD001\x01EL TORITO SPECIFICATION" ? head.readUInt32LE(bootRecord + 0x47) : null;
 }
 
 const entryBytes = 32;
@@ -101,9 +101,9 @@ export function firmwareInCatalog(catalog: Buffer): "bios" | "uefi" | null {
   const found = new Set<number>();
   let platform = catalog[1] ?? 0;
   for (let at = entryBytes; at + entryBytes <= catalog.length; at += entryBytes) {
-    const mark = catalog[at];
-    if (mark === 0x90 || mark === 0x91) platform = catalog[at + 1] ?? 0;
-    else if (mark === bootable) found.add(platform);
+    const signature = catalog[at];
+    if (signature === 0x90 || signature === 0x91) platform = catalog[at + 1] ?? 0;
+    else if (signature === bootable) found.add(platform);
   }
   return found.has(0) ? "bios" : found.has(efi) ? "uefi" : null;
 }

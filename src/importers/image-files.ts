@@ -17,7 +17,7 @@ export interface FileKind {
   /** Name of its format in QEMU. */
   readonly format?: string;
   /** Bytes that identify the file, at an offset, or anywhere in the head if the offset is null. */
-  readonly marks: readonly (readonly [at: number | null, bytes: string])[];
+  readonly signatures: readonly (readonly [at: number | null, bytes: string])[];
   readonly is: "kernel" | "packed" | "virtual disk";
 }
 
@@ -28,32 +28,32 @@ const kinds: readonly FileKind[] = [
   {
     name: "a Linux kernel",
     is: "kernel",
-    marks: [
+    signatures: [
       [0x1fe, "\x55\xaa"],
       [0x202, "HdrS"],
     ],
   },
-  { name: "an ELF file", is: "kernel", marks: [[0, "\x7fELF"]] },
-  { name: "a gzip file", is: "packed", unpack: "gzip", marks: [[0, "\x1f\x8b\x08"]] },
-  { name: "an xz file", is: "packed", unpack: "xz", marks: [[0, "\xfd7zXZ\x00"]] },
-  { name: "a Zstandard file", is: "packed", unpack: "zstd", marks: [[0, "\x28\xb5\x2f\xfd"]] },
+  { name: "an ELF file", is: "kernel", signatures: [[0, "\x7fELF"]] },
+  { name: "a gzip file", is: "packed", unpack: "gzip", signatures: [[0, "\x1f\x8b\x08"]] },
+  { name: "an xz file", is: "packed", unpack: "xz", signatures: [[0, "\xfd7zXZ\x00"]] },
+  { name: "a Zstandard file", is: "packed", unpack: "zstd", signatures: [[0, "\x28\xb5\x2f\xfd"]] },
   {
     name: "a bzip2 file",
     is: "packed",
     unpack: "bzip2",
-    marks: [
+    signatures: [
       [0, "BZh"],
       [4, "1AY&SY"],
     ],
   },
-  { name: "an OVA or tar archive", is: "packed", containsDisk: true, marks: [[257, "ustar"]] },
-  { name: "a qcow2 disk", is: "virtual disk", format: "qcow2", marks: [[0, "QFI\xfb"]] },
-  { name: "a VMDK disk", is: "virtual disk", format: "vmdk", marks: [[0, "KDMV"]] },
-  { name: "a VMDK disk", is: "virtual disk", format: "vmdk", marks: [[0, "# Disk DescriptorFile"]] },
-  { name: "a VHDX disk", is: "virtual disk", format: "vhdx", marks: [[0, "vhdxfile"]] },
-  { name: "a VHD disk", is: "virtual disk", format: "vpc", marks: [[0, "conectix"]] },
-  { name: "a VDI disk", is: "virtual disk", format: "vdi", marks: [[0x40, "\x7f\x10\xda\xbe"]] },
-  { name: "a multiboot kernel", is: "kernel", marks: [[null, "\x02\xb0\xad\x1b"]] },
+  { name: "an OVA or tar archive", is: "packed", containsDisk: true, signatures: [[257, "ustar"]] },
+  { name: "a qcow2 disk", is: "virtual disk", format: "qcow2", signatures: [[0, "QFI\xfb"]] },
+  { name: "a VMDK disk", is: "virtual disk", format: "vmdk", signatures: [[0, "KDMV"]] },
+  { name: "a VMDK disk", is: "virtual disk", format: "vmdk", signatures: [[0, "# Disk DescriptorFile"]] },
+  { name: "a VHDX disk", is: "virtual disk", format: "vhdx", signatures: [[0, "vhdxfile"]] },
+  { name: "a VHD disk", is: "virtual disk", format: "vpc", signatures: [[0, "conectix"]] },
+  { name: "a VDI disk", is: "virtual disk", format: "vdi", signatures: [[0x40, "\x7f\x10\xda\xbe"]] },
+  { name: "a multiboot kernel", is: "kernel", signatures: [[null, "\x02\xb0\xad\x1b"]] },
 ];
 
 /**
@@ -78,7 +78,7 @@ export async function checkImageFiles(files: readonly string[]): Promise<readonl
 
 /** Returns what a file is, by its first bytes; undefined if it may be anything. */
 export function kindOfFile(head: Buffer): FileKind | undefined {
-  return kinds.find(({ marks }) => marks.every(([offset, bytes]) => contains(head, offset, bytes)));
+  return kinds.find(({ signatures }) => signatures.every(([offset, bytes]) => contains(head, offset, bytes)));
 }
 
 function refuseWrong(part: Part, path: string, kind: FileKind | undefined): void {
@@ -103,8 +103,10 @@ function refuseWrong(part: Part, path: string, kind: FileKind | undefined): void
 const order = "The order of the files is: KERNEL INITRD [DISK].";
 
 function contains(head: Buffer, offset: number | null, bytes: string): boolean {
-  const mark = Buffer.from(bytes, "latin1");
-  return offset === null ? head.includes(mark) : head.subarray(offset, offset + mark.length).equals(mark);
+  const signature = Buffer.from(bytes, "latin1");
+  return offset === null
+    ? head.includes(signature)
+    : head.subarray(offset, offset + signature.length).equals(signature);
 }
 
 async function headOf(path: string): Promise<Buffer> {

@@ -28,7 +28,7 @@ export interface NotAnEnvelope {
   readonly message: string;
 }
 
-const packedMark = 1;
+const packedMarker = 1;
 const operations = ["kv-put", "kv-put-if-absent", "kv-cas", "kv-delete"] as const;
 const hasOpened = 1;
 const hasVersion = 2;
@@ -62,7 +62,7 @@ function open(payload: Uint8Array | Passage, state: MachineState | undefined): E
   const passage = passageOf(payload);
   const { run, start, end } = passage;
   let document: unknown;
-  if (start < end && run[start] === packedMark) {
+  if (start < end && run[start] === packedMarker) {
     const isHashed = state !== undefined && levelOf(state) >= 3;
     const envelope = unpack(passage, state !== undefined, isHashed);
     if (envelope === undefined) return { refused: "INVALID_ARGUMENT", message: "the entry is cut short" };
@@ -116,7 +116,7 @@ function pack(
   const writer = new PackedWriter(
     96 + 3 * (client.length + key.length + (value?.length ?? 0) + (ifValue?.length ?? 0)),
   );
-  writer.number(packedMark);
+  writer.number(packedMarker);
   writer.number(operation);
   writer.number(fields);
   writer.number(sequence);

@@ -33,7 +33,7 @@ export interface MergedState extends GroupState {
 }
 
 const replacedTables = new Set(["kv", "session", "layout", "shard", "share", "lock", "batch", "outcome"]);
-const displacedMarks = ["displacedIndex", "displacedOnceIndex"];
+const displacedScalars = ["displacedIndex", "displacedOnceIndex"];
 
 /** Merges all groups into one state. Mutates `shards`: it applies the committed batches that they still lack. */
 export function mergedShards({ meta, latest, layout, shards }: GroupStates): MergedState {
@@ -51,9 +51,9 @@ export function mergedShards({ meta, latest, layout, shards }: GroupStates): Mer
   }
   loader.add(sessions.rows(lastIndex));
   const machine = loader.finish() as Store;
-  for (const mark of displacedMarks) {
-    const index = Math.max(...[meta, ...shards].map((group) => group.machine.marks.get(mark) ?? 0));
-    if (index > 0) machine.marks.set(mark, index);
+  for (const scalar of displacedScalars) {
+    const index = Math.max(...[meta, ...shards].map((group) => group.machine.scalars.get(scalar) ?? 0));
+    if (index > 0) machine.scalars.set(scalar, index);
   }
   return { machine, lastIndex: lastIndex + sessions.size, raisedLimitMib: raiseLimit(machine, layout) };
 }
@@ -80,7 +80,7 @@ function raiseLimit(store: Store, { count }: Layout): number | null {
   const limit = treeLimitOf(store);
   if (limit === 0 || count <= 1 || store.kv.bytes <= limit) return null;
   const limitMib = (limit * count) / 2 ** 20;
-  store.marks.set("treeLimitMib", limitMib);
+  store.scalars.set("treeLimitMib", limitMib);
   return limitMib;
 }
 

@@ -8,7 +8,7 @@ import type { MachineState, Store } from "./state/state.ts";
 import { kvCodec } from "./tables/kv-row.ts";
 import type { RowText } from "./tables/row-change.ts";
 
-const inheritedMarks = ["aheadMs", "displacedIndex", "displacedOnceIndex", "level", "timeMs", "treeLimitMib"];
+const inheritedScalars = ["aheadMs", "displacedIndex", "displacedOnceIndex", "level", "timeMs", "treeLimitMib"];
 
 /** Returns the share of the new shard number `count`. `parent` must have given the keys away. */
 export function shareOfChild(parent: MachineState, { count, depth }: Layout): ShareRecord {
@@ -40,7 +40,7 @@ export function foundingRows(source: MachineState, share: ShareRecord): Iterable
   const first = [...store.cluster.stored()];
   const last = [
     ...[...store.locks.stored()].filter(({ key }) => isOwn(key)),
-    ...[...store.marks.stored()].filter(({ key }) => inheritedMarks.includes(key)),
+    ...[...store.scalars.stored()].filter(({ key }) => inheritedScalars.includes(key)),
     ...sessions.sort((one, other) => (one.key < other.key ? -1 : 1)),
     { table: "share", key: shareKey, value: JSON.stringify(share) },
   ];

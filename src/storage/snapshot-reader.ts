@@ -10,7 +10,7 @@ import type { MergedPosition } from "./rows/merged-rows.ts";
 import { PageMemory } from "./rows/page-memory.ts";
 import type { RowFiles } from "./rows/row-files.ts";
 import type { RowPage } from "./rows/row-page.ts";
-import type { AppliedState, Row, SnapshotMark, SnapshotReader } from "./storage.ts";
+import type { AppliedState, Row, SnapshotCursor, SnapshotReader } from "./storage.ts";
 
 /** A reader prevents checkpoints from completing. So it is closed if the write-ahead log is too large at a check. */
 export interface SnapshotLimit {
@@ -40,7 +40,7 @@ export class SqliteSnapshotReader implements SnapshotReader {
   /** Number of rows of `buffered` that were returned, and the position of that page. */
   #taken = 0;
   #begin: MergedPosition;
-  #rewound: SnapshotMark | undefined;
+  #rewound: SnapshotCursor | undefined;
   #ended: UserError | undefined;
   readonly #queue = new SerialQueue();
   #closing: Promise<void> | undefined;
@@ -104,16 +104,16 @@ export class SqliteSnapshotReader implements SnapshotReader {
     if (this.#buffered?.length === skip) await this.#fill();
   }
 
-  mark(): SnapshotMark {
+  cursor(): SnapshotCursor {
     return this.#rewound ?? { position: this.#begin, skip: this.#taken };
   }
 
-  rewind(mark: SnapshotMark): void {
+  rewind(cursor: SnapshotCursor): void {
     void this.#queue.run(() => {
-      this.#opened.rows.position = mark.position as MergedPosition;
+      this.#opened.rows.position = cursor.position as MergedPosition;
       this.#buffered = null;
       this.#taken = 0;
-      this.#rewound = mark;
+      this.#rewound = cursor;
     });
   }
 

@@ -209,7 +209,7 @@ class OpenStorage implements SqliteStorage {
 
   identity(): Promise<StoredIdentity | undefined> {
     return this.#enter(this.#logLane, "reading the identity", () => {
-      this.#log.markNow();
+      this.#log.writeHighWaterMark();
       return Promise.resolve(this.#log.identity);
     });
   }

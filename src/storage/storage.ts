@@ -142,7 +142,7 @@ export type Retirement =
   | { readonly cause: "duplicate"; readonly address: string };
 
 /** A position between two pages of a snapshot, for the reader that returned it. */
-export interface SnapshotMark {
+export interface SnapshotCursor {
   /** Position of the page that contains the mark. */
   readonly position: unknown;
   /** Number of rows of that page that were already returned. */
@@ -157,9 +157,9 @@ export interface SnapshotReader {
   /** The same, packed; null at the end. */
   nextPacked(maxBytes: number): Promise<PackedRows | null>;
   /** Returns the position of the next page. Must not be called while a page is being read. */
-  mark(): SnapshotMark;
-  /** Continues with the page at `mark`. */
-  rewind(mark: SnapshotMark): void;
+  cursor(): SnapshotCursor;
+  /** Continues with the page at `cursor`. */
+  rewind(cursor: SnapshotCursor): void;
   close(): Promise<void>;
 }
 

@@ -11,7 +11,7 @@ export interface Stretch {
 }
 
 /** What the drawing shows of a row. */
-export interface Mark {
+export interface Glyph {
   readonly lane?: number | undefined;
   /** The lanes of the nodes that have stored the entry before it was decided. */
   readonly stored?: readonly number[] | undefined;
@@ -24,7 +24,7 @@ export interface Mark {
 
 export interface Drawn {
   readonly lanes: readonly unknown[];
-  readonly rows: readonly Mark[];
+  readonly rows: readonly Glyph[];
   readonly stretches: readonly Stretch[];
 }
 
@@ -62,8 +62,8 @@ export class LaneDrawing {
       ["pattern", { id: "maybe", ...hatching }, [["rect", { class: "hatch", width: 1.5, height: 4 }]]],
       ...lanes.map((_, lane) => this.#lifeLine(lane)),
       ...stretches.map((stretch) => this.#stretch(stretch)),
-      ...rows.flatMap((mark, row) => this.#message(mark, row, selected)),
-      ...rows.slice(first, last).flatMap((mark, offset) => this.#step(mark, first + offset)),
+      ...rows.flatMap((glyph, row) => this.#message(glyph, row, selected)),
+      ...rows.slice(first, last).flatMap((glyph, offset) => this.#step(glyph, first + offset)),
     ];
   }
 
@@ -92,7 +92,7 @@ export class LaneDrawing {
     return ["rect", { class: kind === "runs" ? kind : "runs maybe", ...bar }];
   }
 
-  #message({ lane, sender, isSentEarlier }: Mark, row: number, selected: number): readonly Shape[] {
+  #message({ lane, sender, isSentEarlier }: Glyph, row: number, selected: number): readonly Shape[] {
     const sight = this.#sight;
     const from = sender ?? row;
     const isInSight = Math.max(from, row) >= sight.first && Math.min(from, row) < sight.last;
@@ -112,7 +112,7 @@ export class LaneDrawing {
     return [["path", { class: kinds.filter(Boolean).join(" "), d }]];
   }
 
-  #step({ lane, stored = [], isBad }: Mark, row: number): readonly Shape[] {
+  #step({ lane, stored = [], isBad }: Glyph, row: number): readonly Shape[] {
     if (lane === undefined) return [];
     const cy = this.#y(row);
     const ends = [lane, ...stored].map((one) => this.#x(one));

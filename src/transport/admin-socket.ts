@@ -52,10 +52,10 @@ function isInFirstNamespace(): boolean | undefined {
 function fileNames(text: string): { readonly plain: string; readonly marked: string } {
   const address = parseAddress(text);
   const named = isUnspecified(address.host) ? `127.0.0.1:${address.port}` : formatAddress(address);
-  return { plain: `${named}.sock`, marked: `${named}${namespaceMark()}.sock` };
+  return { plain: `${named}.sock`, marked: `${named}${namespaceMarker()}.sock` };
 }
 
-function namespaceMark(): string {
+function namespaceMarker(): string {
   return tryOr(() => `@${/\d+/.exec(readlinkSync("/proc/self/ns/net"))?.[0]}`, fallBack("", "absent", "denied"));
 }
 

@@ -12,7 +12,7 @@
 import { type RangeName, rangeNames, ranges, type Sample, seriesNames, type Values, valuesOf } from "./series.ts";
 
 /** A VM has changed its worker. `index` and `timeMs` are those of the entry in the log. */
-export interface Mark {
+export interface Annotation {
   readonly index: number;
   readonly timeMs: number;
   readonly kind: "move" | "failover";
@@ -36,12 +36,12 @@ const slotsBefore = (index: number): number =>
   rangeNames.slice(0, index).reduce((sum, name) => sum + ranges[name].points, 1);
 const firstSlots = Object.fromEntries(rangeNames.map((name, index) => [name, slotsBefore(index)]));
 const ringBytes = slotsBefore(rangeNames.length) * slotBytes;
-export const mostMarks = 200;
+export const mostAnnotations = 200;
 const longestName = 64;
 
 export class History {
   readonly #bytes: Buffer;
-  #marks: readonly Mark[] = [];
+  #annotations: readonly Annotation[] = [];
   /** Offsets of the slots that have changed since `takeChanges`; null if the whole file must be written. */
   #changed: Set<number> | null = null;
 
@@ -60,17 +60,17 @@ export class History {
         const at = offsetOf(range, step);
         if (isValidSlot(stored, at, range)) stored.copy(history.#bytes, at, at, at + slotBytes);
       }
-    history.#marks = parseMarks(stored.toString("utf8", ringBytes));
+    history.#annotations = parseAnnotations(stored.toString("utf8", ringBytes));
     history.#changed = new Set();
     return history;
   }
 
   encode(): Buffer {
-    return Buffer.concat([this.#bytes, Buffer.from(JSON.stringify(this.#marks))]);
+    return Buffer.concat([this.#bytes, Buffer.from(JSON.stringify(this.#annotations))]);
   }
 
-  get marks(): readonly Mark[] {
-    return this.#marks;
+  get marks(): readonly Annotation[] {
+    return this.#annotations;
   }
 
   get hasChanges(): boolean {
@@ -112,12 +112,16 @@ export class History {
   }
 
   /** A mark that is known stays as it is, but may become complete. */
-  addMark(mark: Mark): void {
-    const isSame = ({ index, timeMs, vm }: Mark) => index === mark.index && timeMs === mark.timeMs && vm === mark.vm;
-    const known = this.#marks.find(isSame);
-    if (known !== undefined && (known.isComplete || !mark.isComplete)) return;
-    const all = [...this.#marks.filter((one) => one !== known), { ...(known ?? mark), isComplete: mark.isComplete }];
-    this.#marks = all.sort((a, b) => a.timeMs - b.timeMs || a.index - b.index).slice(-mostMarks);
+  addAnnotation(annotation: Annotation): void {
+    const isSame = ({ index, timeMs, vm }: Annotation) =>
+      index === annotation.index && timeMs === annotation.timeMs && vm === annotation.vm;
+    const known = this.#annotations.find(isSame);
+    if (known !== undefined && (known.isComplete || !annotation.isComplete)) return;
+    const all = [
+      ...this.#annotations.filter((one) => one !== known),
+      { ...(known ?? annotation), isComplete: annotation.isComplete },
+    ];
+    this.#annotations = all.sort((a, b) => a.timeMs - b.timeMs || a.index - b.index).slice(-mostAnnotations);
     this.#changed = null;
   }
 
@@ -125,7 +129,7 @@ export class History {
   merge(other: History): void {
     for (const range of rangeNames)
       for (let step = 0; step < ranges[range].points; step++) this.#mergeSlot(other.#bytes, offsetOf(range, step));
-    for (const mark of other.#marks) this.addMark(mark);
+    for (const annotation of other.#annotations) this.addAnnotation(annotation);
   }
 
   /** Returns the steps that have samples, of the range that ends at `nowMs`. */
@@ -199,15 +203,15 @@ function isValidSlot(bytes: Buffer, at: number, range: RangeName): boolean {
   );
 }
 
-function parseMarks(text: string): readonly Mark[] {
+function parseAnnotations(text: string): readonly Annotation[] {
   try {
     const isName = (name: unknown): boolean => typeof name === "string" && name.length <= longestName;
-    return (JSON.parse(text) as readonly Mark[])
+    return (JSON.parse(text) as readonly Annotation[])
       .map(({ index, timeMs, kind, vm, from, to, isComplete }) => ({ index, timeMs, kind, vm, from, to, isComplete }))
       .filter(({ index, timeMs }) => Number.isSafeInteger(index) && Number.isFinite(timeMs))
       .filter(({ kind, isComplete }) => (kind === "move" || kind === "failover") && typeof isComplete === "boolean")
       .filter(({ vm, from, to }) => [vm, from, to].every(isName))
-      .slice(-mostMarks);
+      .slice(-mostAnnotations);
   } catch {
     // The text is no JSON, or has another shape.
     return [];

@@ -12,7 +12,7 @@ import type { Volume } from "../machine/model/disks/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
 import type { FillPace } from "./replicas/fill-pace.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
-import type { PointInTimeView, BackupMarks, WriteTracking } from "./snapshots/point-in-time-view.ts";
+import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
@@ -334,7 +334,7 @@ export interface VmHandle {
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory | undefined;
   /** Undefined if the driver does not know what the guest writes between backups. */
-  readonly backupMarks?: BackupMarks | undefined;
+  readonly bitmapTracker?: BitmapTracker | undefined;
   /** Undefined if the driver cannot write a replica. */
   readonly link?: VmLink | undefined;
   /** Undefined unless the volume is shared. */

@@ -18,7 +18,7 @@ import type {
   Waits,
 } from "./driver.ts";
 import type { Agent } from "./guests/guest-agent.ts";
-import type { PointInTimeView, BackupMarks, WriteTracking } from "./snapshots/point-in-time-view.ts";
+import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
@@ -85,8 +85,8 @@ export interface VmControl {
   connectUserPort?(port: number): Promise<Socket>;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory;
-  /** See `VmHandle.backupMarks`. */
-  readonly backupMarks?: BackupMarks;
+  /** See `VmHandle.bitmapTracker`. */
+  readonly bitmapTracker?: BitmapTracker;
   /** See `VmHandle.link`. */
   readonly link?: VmLink;
   /** See `VmHandle.admission`. */

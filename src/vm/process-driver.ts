@@ -101,25 +101,25 @@ function isProgram(dir: RunDir): boolean {
 }
 
 /**
- * Controls a process by signals. The file `mark` distinguishes a paused process from one that another program has
+ * Controls a process by signals. The file `marker` distinguishes a paused process from one that another program has
  * stopped.
  */
 function processControl(identity: VmIdentity, dir: RunDir): VmControl {
-  const mark = join(dir.path, "paused");
+  const marker = join(dir.path, "paused");
   return {
     pause: async () => {
-      await writeFile(mark, "", { mode: 0o600 });
+      await writeFile(marker, "", { mode: 0o600 });
       signalKnown(identity, "SIGSTOP");
     },
     resume: async () => {
       signalKnown(identity, "SIGCONT");
-      await rm(mark, { force: true });
+      await rm(marker, { force: true });
     },
     askToStop: () => terminateOnce(identity, dir),
     quit: async () => undefined, // SIGTERM follows
     status: async () => {
       if (processState(identity.pid)?.state !== "T") return "running";
-      return existsSync(mark) ? "paused" : "unresponsive";
+      return existsSync(marker) ? "paused" : "unresponsive";
     },
     close: () => undefined,
   };

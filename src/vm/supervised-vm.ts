@@ -132,8 +132,8 @@ export class SupervisedVm implements VmHandle {
     return this.#control.admission;
   }
 
-  get backupMarks(): VmHandle["backupMarks"] {
-    return this.#control.backupMarks;
+  get bitmapTracker(): VmHandle["bitmapTracker"] {
+    return this.#control.bitmapTracker;
   }
 
   get diskFault(): VmHandle["diskFault"] {
@@ -408,14 +408,14 @@ export class SupervisedVm implements VmHandle {
   async #markReady(): Promise<void> {
     this.#ready = true;
     // This may fail: the console contains the same information.
-    await writeFile(join(this.#dir.path, "ready"), readyMark(this.identity), { mode: 0o600 }).catch(
+    await writeFile(join(this.#dir.path, "ready"), readyMarker(this.identity), { mode: 0o600 }).catch(
       ignore("disk-full"),
     );
   }
 
   /** Checks the mark on disk. It remains when the console is trimmed or the daemon restarts. */
   async #isMarkedReady(): Promise<boolean> {
-    this.#ready ||= (await this.#read("ready")) === readyMark(this.identity);
+    this.#ready ||= (await this.#read("ready")) === readyMarker(this.identity);
     return this.#ready;
   }
 
@@ -442,6 +442,6 @@ export async function spawned(child: ChildProcess): Promise<void> {
   throw error;
 }
 
-function readyMark(identity: VmIdentity): string {
+function readyMarker(identity: VmIdentity): string {
   return `${identity.pid} ${identity.startTime}\n`;
 }

@@ -18,7 +18,7 @@ export async function terminateOnce(identity: VmIdentity, dir: RunDir): Promise<
   if (terminated.has(identity)) return;
   terminated.add(identity);
   const path = join(dir.path, "terminated");
-  const mark = `${identity.pid} ${identity.startTime}\n`;
-  if ((await readFile(path, "utf8").catch(fallBack("", "absent"))) === mark) return;
-  if (signalKnown(identity, "SIGTERM")) await writeFile(path, mark, { mode: 0o600 }).catch(ignore("disk-full"));
+  const marker = `${identity.pid} ${identity.startTime}\n`;
+  if ((await readFile(path, "utf8").catch(fallBack("", "absent"))) === marker) return;
+  if (signalKnown(identity, "SIGTERM")) await writeFile(path, marker, { mode: 0o600 }).catch(ignore("disk-full"));
 }

@@ -134,20 +134,20 @@ const stragglersMs = 10_000;
  * worker may run the program next.
  */
 export async function endStragglers(directory: string): Promise<void> {
-  const mark = `BLIXARD_RUN=${realPath(directory)}`;
+  const marker = `BLIXARD_RUN=${realPath(directory)}`;
   const end = performance.now() + stragglersMs;
   for (;;) {
     const left = readdirSync("/proc")
       .map(Number)
-      .filter((pid) => Number.isInteger(pid) && hasVariable(pid, mark));
+      .filter((pid) => Number.isInteger(pid) && hasVariable(pid, marker));
     if (left.length === 0 || performance.now() >= end) return;
     for (const pid of left) tryOr(() => process.kill(pid, "SIGKILL"), ignore("ESRCH"));
     await delay(20);
   }
 }
 
-function hasVariable(pid: number, mark: string): boolean {
-  if (readProc(pid, "environ")?.split("\0").includes(mark) !== true) return false;
+function hasVariable(pid: number, marker: string): boolean {
+  if (readProc(pid, "environ")?.split("\0").includes(marker) !== true) return false;
   const state = processState(pid)?.state;
   return state !== undefined && state !== "Z" && state !== "X";
 }

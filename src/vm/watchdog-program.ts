@@ -121,13 +121,13 @@ async function fence() {
  * have begun.
  */
 async function sweep() {
-  const marks = [`BLIXARD_RUN=${process.cwd()}`, `BLIXARD_RUNNER=${pid}`];
+  const markers = [`BLIXARD_RUN=${process.cwd()}`, `BLIXARD_RUNNER=${pid}`];
   for (let found = true; found; await delay(20)) {
     found = false;
     for (const entry of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
       try {
         const environment = readFileSync(`/proc/${entry}/environ`, "latin1").split("\0");
-        if (!marks.every((mark) => environment.includes(mark)) || startTimeOf(entry) === "") continue;
+        if (!markers.every((marker) => environment.includes(marker)) || startTimeOf(entry) === "") continue;
         process.kill(Number(entry), "SIGKILL");
         found = true;
       } catch {

@@ -1,6 +1,6 @@
 /** What the server sends to the browser. The server makes all texts about the cluster; the page only arranges them. */
 
-import type { Mark, Stretch } from "../trace/lane-drawing.ts";
+import type { Glyph, Stretch } from "../trace/lane-drawing.ts";
 
 /** A text as parts, so that no text of a user is ever parsed as markup. The browser shows times in its own zone. */
 export type Sentence = readonly (string | { readonly bold: string } | { readonly timeMs: number })[];
@@ -211,7 +211,7 @@ export interface Timeline {
   readonly stretches: readonly Stretch[];
 }
 
-export interface Step extends Mark {
+export interface Step extends Glyph {
   /** Stays the same while rows come and go. */
   readonly id: string;
   readonly text: Sentence;

@@ -92,7 +92,7 @@ async function cutPower({ cluster, owner, keeper, chance, writer, recovers }: Sc
 
 /** The machine of the copy dies while it applies a patch. Afterwards, the copy must become equal again. */
 async function dieInPatch({ cluster, owner, keeper, chance, writer, recovers, onInterruptedPatch }: Scene) {
-  const mark = `${fileOn(keeper, writer)}.patch/complete.json`;
+  const marker = `${fileOn(keeper, writer)}.patch/complete.json`;
   await keeper.kill9();
   await endProcessesIn(keeper.dataDir);
   const change = `dd if=/dev/urandom of=/dev/vda bs=1M seek=${areasMib} count=8 conv=notrunc,fsync`;
@@ -101,10 +101,10 @@ async function dieInPatch({ cluster, owner, keeper, chance, writer, recovers, on
   await keeper.start();
   const recovered = recovers().finally(() => over.abort());
   recovered.catch(() => undefined); // it is awaited below
-  while (!existsSync(mark) && !over.signal.aborted) await delay(1);
+  while (!existsSync(marker) && !over.signal.aborted) await delay(1);
   if (!over.signal.aborted) {
     keeper.pause();
-    if (existsSync(mark)) onInterruptedPatch();
+    if (existsSync(marker)) onInterruptedPatch();
     await restart(keeper, chance, true);
   }
   await recovered;

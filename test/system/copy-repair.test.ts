@@ -30,7 +30,7 @@ import { eventually } from "./eventually.ts";
 import { missingRoot, otherQemu } from "./other-qemu.ts";
 import { readSection, type SectionRequest } from "../../src/vm/volumes/volume-transfer.ts";
 import type { FillPace } from "../../src/vm/replicas/fill-pace.ts";
-import { takeEqualMark } from "../../src/vm/replicas/equal-mark.ts";
+import { takeEqualMarker } from "../../src/vm/replicas/equal-marker.ts";
 import { presentBoot } from "../../src/vm/present-boot.ts";
 import { endLink } from "../../src/vm/qemu/replicas/link-end.ts";
 import { processState } from "../../src/vm/vm-process.ts";
@@ -144,8 +144,8 @@ async function pair(other?: "owner" | "copy") {
       await endLink(dir);
       change.after?.();
       await endLink(dir);
-      const isEqual = await takeEqualMark(dir, change.since ?? 7);
-      expect(await takeEqualMark(dir, 7)).toBe(false);
+      const isEqual = await takeEqualMarker(dir, change.since ?? 7);
+      expect(await takeEqualMarker(dir, 7)).toBe(false);
       return isEqual;
     },
     age: () => link.forgetDurable(() => server.sync(name)),

@@ -139,9 +139,9 @@ step("a failover is marked, and the failed worker fills the gap when it returns"
   await n1.start();
   const filled = await topWith("mail", "n1 has sent its samples", ({ missing }) => missing.length === 0);
   expect(filled.points).toEqual(expect.arrayContaining([...finished(before)]));
-  const marksOfWorker = async () =>
+  const annotationsOfWorker = async () =>
     (await n3.json(["worker", "top", "n1"])).marks.map(({ kind, vm }: Json) => `${kind} ${vm}`);
-  await expect.poll(marksOfWorker, { timeout: patienceMs }).toEqual(["move web", "failover mail"]);
+  await expect.poll(annotationsOfWorker, { timeout: patienceMs }).toEqual(["move web", "failover mail"]);
 });
 
 /** Six days that a worker could have recorded: busy by day, and with a backup each night. */
@@ -158,8 +158,14 @@ function pastDays(untilMs: number): History {
       values: { ...values, received: load * mib, sent: 3 * load * mib },
     });
   }
-  const mark = { index: 1, timeMs: untilMs - hourMs / 2, kind: "failover", vm: "shop", isComplete: true } as const;
-  history.addMark({ ...mark, from: "<img src=x onerror=alert(1)>", to: "n1" });
+  const annotation = {
+    index: 1,
+    timeMs: untilMs - hourMs / 2,
+    kind: "failover",
+    vm: "shop",
+    isComplete: true,
+  } as const;
+  history.addAnnotation({ ...annotation, from: "<img src=x onerror=alert(1)>", to: "n1" });
   return history;
 }
 

@@ -19,15 +19,15 @@ import type { Cluster } from "./cluster.ts";
 import type { TestNode } from "./test-node.ts";
 
 export const mib = 1024 * 1024;
-const markAt = 5 * mib;
-const mark = createHash("sha512").update("the good data").digest();
+const markerAt = 5 * mib;
+const marker = createHash("sha512").update("the good data").digest();
 export const waits = ["--wait", "--timeout", "180s"];
 
 /** Imports the image `marked`, of 8 MiB. */
 export async function importMarkedImage(cluster: Cluster, directory: string): Promise<void> {
   const path = join(directory, "marked.raw");
   const disk = bootDisk("!\r\n", 8 * mib);
-  mark.copy(disk, markAt);
+  marker.copy(disk, markerAt);
   writeFileSync(path, disk);
   await cluster.any.json(["image", "import", path, "--name", "marked", "--memory", "16", "--ready", "!"]);
 }
@@ -42,7 +42,7 @@ export const diskOf = ({ dataDir }: TestNode, uuid: string): string => join(data
 
 export function isGood(path: string): boolean {
   try {
-    return mark.equals(readFileSync(path).subarray(markAt, markAt + mark.length));
+    return marker.equals(readFileSync(path).subarray(markerAt, markerAt + marker.length));
   } catch {
     return false;
   }
@@ -70,7 +70,7 @@ export function goodFiles({ nodes }: Cluster, uuid: string): readonly string[] {
 export const damages = {
   cut: (path: string) => truncateSync(path, mib),
   missing: (path: string) => rmSync(path),
-  changed: (path: string) => writeAt(path, markAt, "rot"),
+  changed: (path: string) => writeAt(path, markerAt, "rot"),
   // Not even root can open a link to itself.
   unreadable(path: string) {
     rmSync(path);

@@ -50,11 +50,11 @@ async function places(): Promise<{ owner: TestNode; keeper: TestNode }> {
 async function shell(node: TestNode, command: string): Promise<string> {
   const text = (): string => readFileSync(fileOn(node, "console.log"), "latin1");
   const serial = connectIn({ path: fileOn(node, "") }, "serial.sock").resume();
-  const mark = `end${text().length}`;
+  const marker = `end${text().length}`;
   const from = text().length;
-  serial.write(`${command}\recho ${mark}\r`);
+  serial.write(`${command}\recho ${marker}\r`);
   // The shell shows each typed character by itself.
-  await eventually(() => text().includes(`\n${mark}`, from), waitMs, `the shell has run ${command}`);
+  await eventually(() => text().includes(`\n${marker}`, from), waitMs, `the shell has run ${command}`);
   serial.destroy();
   return text().slice(from);
 }

@@ -24,19 +24,19 @@ beforeAll(async () => {
 });
 
 /** Returns the processes that sleep for this number of seconds. The number identifies the program. */
-function sleepersOf(mark: string, elsewhere?: Set<number>): readonly OwnProcess[] {
-  return processesIn(run.directory, elsewhere).filter(({ commandLine }) => commandLine.join(" ") === `sleep ${mark}`);
+function sleepersOf(marker: string, elsewhere?: Set<number>): readonly OwnProcess[] {
+  return processesIn(run.directory, elsewhere).filter(({ commandLine }) => commandLine.join(" ") === `sleep ${marker}`);
 }
 
 /**
  * Checks the processes of a program until the returned function is called, which returns all cases of two at the same
  * time.
  */
-function watch(mark: string): () => readonly string[] {
+function watch(marker: string): () => readonly string[] {
   const seen: string[] = [];
   const elsewhere = new Set<number>();
   const timer = setInterval(() => {
-    const all = sleepersOf(mark, elsewhere);
+    const all = sleepersOf(marker, elsewhere);
     if (all.length > 1) seen.push(all.map(({ pid, directory }) => `${pid} in ${directory}`).join(" and "));
   }, 20);
   return () => {

@@ -230,12 +230,12 @@ export class BackupRuns {
 
   async #whileStopped(work: () => Promise<unknown>): Promise<void> {
     await this.#give("vm", "stop", this.#vm.name, "--wait");
-    const marks = join(await this.#vm.directory(), "resting-marks.json");
-    expect(fs.existsSync(marks), "the stop was orderly").toBe(true);
+    const bitmaps = join(await this.#vm.directory(), "resting-marks.json");
+    expect(fs.existsSync(bitmaps), "the stop was orderly").toBe(true);
     await work();
     await this.#give("vm", "start", this.#vm.name, "--wait");
     await this.#settled();
-    expect(fs.existsSync(marks), "no marks at rest are left while the disk is written").toBe(false);
+    expect(fs.existsSync(bitmaps), "no marks at rest are left while the disk is written").toBe(false);
   }
 
   /** A root disk that has had another one behind it would move to another place, so the VM gets a disk instead. */

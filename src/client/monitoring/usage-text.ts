@@ -7,14 +7,14 @@ interface UsagePoint extends Values {
   readonly timeMs: number;
 }
 
-type UsageMark = { readonly timeMs: number } & Readonly<Record<"kind" | "vm" | "from" | "to", string>>;
+type UsageAnnotation = { readonly timeMs: number } & Readonly<Record<"kind" | "vm" | "from" | "to", string>>;
 
 /** `UsageResponse`, without the types of Node.js that the generated messages need. */
 export interface UsageData extends Readonly<Record<"fromMs" | "untilMs" | "stepMs" | "cpus" | "memoryBytes", number>> {
   readonly range: string;
   readonly points: readonly UsagePoint[];
   readonly latest: UsagePoint | null;
-  readonly marks: readonly UsageMark[];
+  readonly marks: readonly UsageAnnotation[];
   readonly missing: readonly string[];
 }
 
@@ -69,21 +69,24 @@ export function measured(points: readonly UsagePoint[], name: SeriesName): reado
 }
 
 /** Marks of one kind that follow each other closely, such as those of a drain. */
-export interface MarkGroup {
+export interface AnnotationGroup {
   readonly timeMs: number;
   readonly kind: string;
   readonly text: string;
 }
 
 /** The marks of a worker name the VMs. Those of a VM are never grouped. */
-export function markGroups({ marks, stepMs }: UsageData, isWorker: boolean): readonly MarkGroup[] {
-  const groups: [UsageMark, ...UsageMark[]][] = [];
-  for (const mark of marks) {
+export function annotationGroups({ marks, stepMs }: UsageData, isWorker: boolean): readonly AnnotationGroup[] {
+  const groups: [UsageAnnotation, ...UsageAnnotation[]][] = [];
+  for (const annotation of marks) {
     const isLike = ([{ kind, from, to, timeMs }]: (typeof groups)[number]): boolean =>
-      kind === mark.kind && from === mark.from && to === mark.to && mark.timeMs - timeMs < 2 * stepMs;
+      kind === annotation.kind &&
+      from === annotation.from &&
+      to === annotation.to &&
+      annotation.timeMs - timeMs < 2 * stepMs;
     const group = isWorker ? groups.findLast(isLike) : undefined;
-    if (group === undefined) groups.push([mark]);
-    else group.push(mark);
+    if (group === undefined) groups.push([annotation]);
+    else group.push(annotation);
   }
   return groups.map(([{ timeMs, kind, from, to }, ...others], at) => {
     const names = [...new Set(groups[at]?.map(({ vm }) => vm))];

@@ -17,19 +17,19 @@ export interface Blocks {
 }
 
 /** The script writes while the shell command `condition` succeeds. After each flush it prints the count so far. */
-export function writerScript(mark: string, condition: string): string {
+export function writerScript(marker: string, condition: string): string {
   const write = `dd of=/dev/vda bs=${blockBytes} seek=$((n % ${blocksOnDisk})) conv=sync,fsync status=none`;
-  return `n=0; while ${condition}; do echo "${mark} $n" | ${write} || exit; n=$((n + 1)); echo $n; done`;
+  return `n=0; while ${condition}; do echo "${marker} $n" | ${write} || exit; n=$((n + 1)); echo $n; done`;
 }
 
 /** `latencyMs` is the average time of a write with its flush, as the kernel of the guest has measured it. */
 export async function writeBlocks(guest: ObservedGuest, count = 16): Promise<Blocks & { readonly latencyMs: number }> {
-  const mark = randomUUID();
+  const marker = randomUUID();
   // The eighth number is the time of all writes and their flushes (Documentation/block/stat.rst of Linux).
   const readTime = "read _ _ _ _ _ _ _ ms _ </sys/block/vda/stat";
-  const writer = writerScript(mark, `[ $n -lt ${count} ]`);
+  const writer = writerScript(marker, `[ $n -lt ${count} ]`);
   const totalMs = await guest.run(`${readTime}; before=$ms; ${writer} >/dev/null; ${readTime}; echo $((ms - before))`);
-  return { mark, count, latencyMs: Math.round((10 * Number(totalMs)) / count) / 10 };
+  return { mark: marker, count, latencyMs: Math.round((10 * Number(totalMs)) / count) / 10 };
 }
 
 /** Throws if a block is missing. The guest reads past its cache. `loss` and `next` explain a loss to the user. */

@@ -73,8 +73,8 @@ export async function checkReplica(guest: ObservedGuest): Promise<Finding> {
 
 /** The guest writes all the time. It keeps the count in its memory, so a restart would lose it. */
 export async function checkLiveMigration(run: ValidationRun, guest: ObservedGuest, target: Worker): Promise<Finding> {
-  const mark = randomUUID();
-  const writer = writerScript(mark, "busybox usleep 200000");
+  const marker = randomUUID();
+  const writer = writerScript(marker, "busybox usleep 200000");
   const awaitWrite =
     'seen=$(tail -n 1 /tmp/count); while [ "$(tail -n 1 /tmp/count)" = "$seen" ]; do [ -s /tmp/errors ] && cat /tmp/errors >&2 && exit 1; sleep 1; done';
   await guest.run(`echo 0 >/tmp/count; setsid sh -c '${writer}' </dev/null >>/tmp/count 2>/tmp/errors & ${awaitWrite}`);
@@ -88,7 +88,7 @@ export async function checkLiveMigration(run: ValidationRun, guest: ObservedGues
     );
   const count = Number(await guest.run(`ls /tmp/count >/dev/null || exit; ${awaitWrite}; tail -n 1 /tmp/count`));
   const next = `Check the disk of ${target.name}. If it is sound, report this bug with \`blixard cluster validate --report FILE\`.`;
-  await requireBlocks(guest, { mark, count }, "the live migration has lost data", next);
+  await requireBlocks(guest, { mark: marker, count }, "the live migration has lost data", next);
   const pauseMs = await guest.until("the length of the pause", async () => (await guest.inspect()).trial.pauseMs);
   const result = passed(`the guest has kept its memory and ${count} blocks; it paused for ${pauseMs} ms`, { pauseMs });
   if (firstFailure === null) return result;

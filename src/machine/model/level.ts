@@ -420,8 +420,8 @@ export const lastLevel = Object.keys(levels).length;
 export const newestLevel: number = 8;
 
 /** Returns the level of the cluster. */
-export function levelOf(state: { readonly marks: { peek(mark: "level"): number | undefined } }): number {
-  return state.marks.peek("level") ?? 1;
+export function levelOf(state: { readonly scalars: { peek(scalar: "level"): number | undefined } }): number {
+  return state.scalars.peek("level") ?? 1;
 }
 
 const levelOfKind: ReadonlyMap<unknown, number> = new Map(
@@ -505,8 +505,8 @@ export const copyOrderLevel = 7;
 /** From this level on, the log records damage of volumes, and their replacement (`damage-record.ts`). */
 export const damageLevel = 7;
 
-/** From this level on, the changes since a backup outlive QEMU (`backup-marks.ts`), and archives leave out holes. */
-export const lastingMarksLevel = 7;
+/** From this level on, the changes since a backup outlive QEMU (`dirty-bitmaps.ts`), and archives leave out holes. */
+export const persistentBitmapsLevel = 7;
 
 /** From this level on, a resync changes a replica in its place (`vm/replicas/volume-patch.ts`). */
 export const resyncLevel = 7;

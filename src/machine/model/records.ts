@@ -12,7 +12,7 @@ import type { Name, NodeId } from "./names.ts";
 import type { WorkerSnapshots } from "./disks/snapshot-record.ts";
 import type { StampRecord } from "./disks/stamp-record.ts";
 import type { PcSettings } from "./vms/pc-settings.ts";
-import type { TestGuestMark, Trial, ValidationRecord } from "./cluster/validation-record.ts";
+import type { TestGuestMarker, Trial, ValidationRecord } from "./cluster/validation-record.ts";
 import type { ShutdownRecord } from "./cluster/shutdown-record.ts";
 
 export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement/placement-record.ts";
@@ -94,7 +94,7 @@ export interface VmSpec extends PcSettings {
   /** Lower numbers start first with the cluster, and shut down last. Absent or 0: after all numbers. */
   readonly startOrder?: number;
   /** The VM is a test guest of `cluster validate`. */
-  readonly validation?: TestGuestMark;
+  readonly validation?: TestGuestMarker;
 }
 
 /** New values of fields of a specification. Null removes a field. */

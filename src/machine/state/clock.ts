@@ -29,8 +29,8 @@ const toleratedMs = 10_000;
  * that ends a joint change contain 0, and have the time of the previous entry.
  */
 export function momentOf(state: MachineState, index: number, timeMs: number): Moment {
-  const lastMs = state.marks.get("timeMs") ?? 0;
-  const aheadMs = state.marks.get("aheadMs") ?? 0;
+  const lastMs = state.scalars.get("timeMs") ?? 0;
+  const aheadMs = state.scalars.get("aheadMs") ?? 0;
   const clockMs = Number.isSafeInteger(timeMs) && timeMs > 0 ? timeMs : lastMs - aheadMs;
   const nowMs = Math.max(lastMs, clockMs + aheadMs);
   const isBack = levelOf(state) >= 3 && clockMs + aheadMs < lastMs - toleratedMs;
@@ -39,7 +39,8 @@ export function momentOf(state: MachineState, index: number, timeMs: number): Mo
 
 /** Stores the time. `wasRead` is true if the command depends on it. */
 export function advance(store: Store, { nowMs, dateMs }: Moment, wasRead: boolean, changes: RowChange[]): void {
-  const lastMs = store.marks.get("timeMs") ?? 0;
-  if (nowMs >= lastMs + stepMs || (wasRead && nowMs > lastMs)) changes.push(store.marks.set("timeMs", nowMs));
-  if (nowMs - dateMs !== (store.marks.get("aheadMs") ?? 0)) changes.push(store.marks.set("aheadMs", nowMs - dateMs));
+  const lastMs = store.scalars.get("timeMs") ?? 0;
+  if (nowMs >= lastMs + stepMs || (wasRead && nowMs > lastMs)) changes.push(store.scalars.set("timeMs", nowMs));
+  if (nowMs - dateMs !== (store.scalars.get("aheadMs") ?? 0))
+    changes.push(store.scalars.set("aheadMs", nowMs - dateMs));
 }

@@ -126,7 +126,7 @@ export function keepEvents(
     store.eventKeys.remove(key);
     changes.push(store.events.delete(key));
   }
-  changes.push(store.marks.set("eventFloor", floor));
+  changes.push(store.scalars.set("eventFloor", floor));
 }
 
 function firstOf(keys: Iterable<string>, count: number): readonly string[] {
@@ -178,7 +178,7 @@ export interface EventPage {
 
 /** Returns the index of the latest entry of which an event was deleted. A reader can begin there or later. */
 export function eventFloor(state: MachineState): number {
-  return state.marks.get("eventFloor") ?? 0;
+  return state.scalars.get("eventFloor") ?? 0;
 }
 
 /**

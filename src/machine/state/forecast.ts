@@ -35,13 +35,13 @@ export class Forecast {
   readonly #workers = new Map<NodeId, WorkerRecord>();
   readonly #copies = new Map<string, CopyRecord | undefined>();
   readonly #leases = new Map<NodeId, LeaseRecord>();
-  readonly #marks = new Map<string, number>();
+  readonly #scalars = new Map<string, number>();
 
   constructor(real: MachineState) {
     const copied = {
       usage: new Map(real.usage),
       poolUsage: new Map(real.poolUsage),
-      vmsByMark: new Map([...real.vmsByMark].map(([node, marks]) => [node, new Map(marks)])),
+      vmsByAffinityKey: new Map([...real.vmsByAffinityKey].map(([node, counts]) => [node, new Map(counts)])),
       publishing: new Map([...real.publishing].map(([port, names]) => [port, new Set(names)])),
       secondCopies: new Map(real.secondCopies),
       failoverLoads: new Map(real.failoverLoads),
@@ -58,7 +58,7 @@ export class Forecast {
       workers: withRows(real.workers, this.#workers),
       copies: withRows(real.copies, this.#copies),
       leases: withRows(real.leases, this.#leases),
-      marks: withRows(real.marks, this.#marks),
+      scalars: withRows(real.scalars, this.#scalars),
     };
   }
 
@@ -82,7 +82,7 @@ export class Forecast {
     for (const write of writes) {
       if (write.table === "vm") this.#setVm(write.key, write.record);
       if (write.table === "copy") this.#setCopy(write.key, write.record ?? undefined);
-      if (write.table === "mark") this.#marks.set(write.key, write.record);
+      if (write.table === "mark") this.#scalars.set(write.key, write.record);
     }
   }
 

@@ -44,8 +44,8 @@ const defaultVoters = 5;
 
 /** Returns the setting of the cluster, or null if nobody has set it. */
 export function voterSettingOf(state: MachineState): VoterSetting | null {
-  const count = state.marks.get("voters");
-  return count === undefined ? null : { count, isHeld: state.marks.get("votersHeld") === 1 };
+  const count = state.scalars.get("voters");
+  return count === undefined ? null : { count, isHeld: state.scalars.get("votersHeld") === 1 };
 }
 
 export function wantedVoters(state: MachineState): VoterSetting {
@@ -54,7 +54,7 @@ export function wantedVoters(state: MachineState): VoterSetting {
 
 /** Returns whether the members should check the traces of the cluster. */
 export function isCheckOn(state: MachineState): boolean {
-  return levelOf(state) >= checkLevel && state.marks.peek("checkOff") !== 1;
+  return levelOf(state) >= checkLevel && state.scalars.peek("checkOff") !== 1;
 }
 
 /** An authority with its pin. */

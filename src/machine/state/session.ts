@@ -370,8 +370,8 @@ function displaceOldest(store: Store, changes: RowChange[]): void {
   deleteChunks(store, oldest, Number.MAX_SAFE_INTEGER, changes);
   (isOnce ? store.singleUse : store.sessions).delete(oldest.client);
   forgetUserSession(store, oldest);
-  const mark = isOnce && levelOf(store) >= 3 ? "displacedOnceIndex" : "displacedIndex";
-  changes.push(store.marks.set(mark, oldest.lastIndex));
+  const scalar = isOnce && levelOf(store) >= 3 ? "displacedOnceIndex" : "displacedIndex";
+  changes.push(store.scalars.set(scalar, oldest.lastIndex));
 }
 
 /**
@@ -380,11 +380,11 @@ function displaceOldest(store: Store, changes: RowChange[]): void {
  * is refused as well if its client has acknowledged replies. This also affects programs that write rarely.
  */
 function wasDisplaced(state: MachineState, { sequence, opened, acknowledged }: Envelope, level: number): boolean {
-  const displacedIndex = state.marks.get("displacedIndex");
+  const displacedIndex = state.scalars.get("displacedIndex");
   if (level < 3 && opened === undefined) return displacedIndex !== undefined && acknowledged > 1;
   if (opened === undefined) return false;
   // A session that was used once can only have had request 1.
-  const onceIndex = sequence === 1 ? (state.marks.get("displacedOnceIndex") ?? 0) : 0;
+  const onceIndex = sequence === 1 ? (state.scalars.get("displacedOnceIndex") ?? 0) : 0;
   return opened < Math.max(displacedIndex ?? 0, onceIndex);
 }
 

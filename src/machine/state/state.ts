@@ -109,7 +109,7 @@ export interface MachineState {
    * that were used once (from level 3 on). `eventFloor`: the last entry of which an event was deleted. `turn`: see
    * `strategy.ts`. `level`: see `level.ts`.
    */
-  readonly marks: ReadableTable<number>;
+  readonly scalars: ReadableTable<number>;
   /** By client, ordered by last use, the oldest first. Without sessions that were used once. */
   readonly sessions: ReadonlyMap<string, Session>;
   /** Sessions of clients that have sent only request 1, in the same order. */
@@ -125,7 +125,7 @@ export interface MachineState {
   /** View: for each worker, the names of its VMs that are not at rest. It need not look at the others. */
   readonly active: ReadonlyMap<NodeId, ReadonlySet<string>>;
   /** View: number of VMs on each worker that have a mark (see `labels.ts`). */
-  readonly vmsByMark: ReadonlyMap<NodeId, ReadonlyMap<string, number>>;
+  readonly vmsByAffinityKey: ReadonlyMap<NodeId, ReadonlyMap<string, number>>;
   /** View: names of the VMs that publish a port, by `portKey`. */
   readonly publishing: ReadonlyMap<string, ReadonlySet<string>>;
   /** Names of the VMs that have an address on a bridge; see `connectionsFor`. */
@@ -199,7 +199,7 @@ export interface Store extends MachineState {
   readonly locks: Table<number>;
   readonly events: Table<EventRecord>;
   readonly eventKeys: SortedKeys;
-  readonly marks: Table<number>;
+  readonly scalars: Table<number>;
   readonly sessions: Map<string, Session>;
   readonly singleUse: Map<string, Session>;
   readonly userSessions: Map<string, readonly Session[]>;
@@ -207,7 +207,7 @@ export interface Store extends MachineState {
   readonly projectUsage: Map<string, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
   readonly active: Map<NodeId, Set<string>>;
-  readonly vmsByMark: Map<NodeId, Map<string, number>>;
+  readonly vmsByAffinityKey: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
   readonly networkVms: Map<string, Set<string>>;
@@ -380,7 +380,7 @@ function emptyStore(): Store {
     locks: new Table("lock", json<number>(), sum),
     events: new Table("event", eventCodec, sum),
     eventKeys: new SortedKeys(),
-    marks: new Table("mark", json<number>(), sum),
+    scalars: new Table("mark", json<number>(), sum),
     sessions: new Map(),
     singleUse: new Map(),
     userSessions: new Map(),
@@ -396,7 +396,7 @@ function emptyViews() {
     projectUsage: new Map(),
     needingAction: new Map(),
     active: new Map(),
-    vmsByMark: new Map(),
+    vmsByAffinityKey: new Map(),
     publishing: new Map(),
     connected: new Map(),
     networkVms: new Map(),

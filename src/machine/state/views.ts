@@ -4,7 +4,7 @@
  */
 
 import { usedMib } from "../model/disks/volume-layout.ts";
-import { markInProject, marksOf } from "../model/placement/labels.ts";
+import { affinityKeyInProject, affinityKeysOf } from "../model/placement/labels.ts";
 import { storageOf, usageKey } from "../model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../model/records.ts";
 import { connectionsFor } from "../model/networks/vm-network.ts";
@@ -38,7 +38,7 @@ interface VmViews extends FailoverViews {
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
   readonly active: Map<NodeId, Set<string>>;
-  readonly vmsByMark: Map<NodeId, Map<string, number>>;
+  readonly vmsByAffinityKey: Map<NodeId, Map<string, number>>;
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
   readonly networkVms: Map<string, Set<string>>;
@@ -177,7 +177,7 @@ export function holders({ owner, migration }: VmRecord): readonly NodeId[] {
 }
 
 function countVm(views: VmViews, vm: VmRecord, node: NodeId, sign: 1 | -1): void {
-  countMarks(views, vm, node, sign);
+  countAffinityKeys(views, vm, node, sign);
   addUsage(views.usage, node, { ...noUsage, vms: sign });
   for (const pool of reservedPools(vm, node)) addDisk(views.usage, node, pool, sign * usedMib(vm.spec));
 }
@@ -205,15 +205,17 @@ function addUsage(usage: Map<NodeId, Usage>, node: NodeId, more: Usage): void {
   else usage.set(node, now);
 }
 
-function countMarks({ vmsByMark }: VmViews, { spec }: VmRecord, node: NodeId, sign: 1 | -1): void {
-  const counts = vmsByMark.get(node) ?? new Map<string, number>();
+function countAffinityKeys({ vmsByAffinityKey }: VmViews, { spec }: VmRecord, node: NodeId, sign: 1 | -1): void {
+  const counts = vmsByAffinityKey.get(node) ?? new Map<string, number>();
   const { project } = spec;
-  const marks = marksOf(spec).flatMap((mark) => (project === undefined ? mark : [mark, markInProject(mark, project)]));
-  for (const mark of marks) {
-    const count = (counts.get(mark) ?? 0) + sign;
-    if (count === 0) counts.delete(mark);
-    else counts.set(mark, count);
+  const affinityKeys = affinityKeysOf(spec).flatMap((affinityKey) =>
+    project === undefined ? affinityKey : [affinityKey, affinityKeyInProject(affinityKey, project)],
+  );
+  for (const affinityKey of affinityKeys) {
+    const count = (counts.get(affinityKey) ?? 0) + sign;
+    if (count === 0) counts.delete(affinityKey);
+    else counts.set(affinityKey, count);
   }
-  if (counts.size === 0) vmsByMark.delete(node);
-  else vmsByMark.set(node, counts);
+  if (counts.size === 0) vmsByAffinityKey.delete(node);
+  else vmsByAffinityKey.set(node, counts);
 }

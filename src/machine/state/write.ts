@@ -120,7 +120,7 @@ const plainTables = {
   schedule: "schedules",
   backup: "backups",
   cluster: "cluster",
-  mark: "marks",
+  mark: "scalars",
   layout: "layout",
   shard: "shards",
   share: "share",

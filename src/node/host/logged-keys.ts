@@ -14,7 +14,7 @@ import { configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 
 /** Every command that sets a key contains this. Most commands do not, and need not be decoded. */
-const mark = Buffer.from('"publicKey"');
+const marker = Buffer.from('"publicKey"');
 
 export class LoggedKeys {
   readonly #replica: Replica;
@@ -45,7 +45,7 @@ export class LoggedKeys {
     this.#keys = new Map();
     for (let index = Math.max(appliedIndex, log.startIndex) + 1; index <= log.lastIndex; index += 1) {
       const payload = payloadOf(present(log.entryAt(index), "the log has all entries after its start"));
-      if (!payload.includes(mark)) continue;
+      if (!payload.includes(marker)) continue;
       const envelope = decodeEnvelope(payload);
       if ("refused" in envelope) continue;
       const { command } = envelope;

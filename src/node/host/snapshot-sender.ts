@@ -7,7 +7,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
-import type { PackedRows, SnapshotMark, SnapshotReader } from "../../storage/storage.ts";
+import type { PackedRows, SnapshotCursor, SnapshotReader } from "../../storage/storage.ts";
 import { openRows, type RowsOnDisk } from "./rows-on-disk.ts";
 import type { SnapshotPage, SnapshotResume } from "../../transport/peers/transport.ts";
 
@@ -25,7 +25,7 @@ interface Kept {
   readonly group: GroupId;
   readonly reader: SnapshotReader;
   /** Position before each page, from the first on. */
-  readonly marks: SnapshotMark[];
+  readonly cursors: SnapshotCursor[];
   /**
    * Number of the latest stream that sends this snapshot. An earlier stream, whose connection is broken, stops when it
    * sees a higher number.
@@ -70,7 +70,7 @@ export class SnapshotSender {
         const page = await kept.reader.nextPacked(pageBytes);
         if (kept.sender !== sender) return;
         number += 1;
-        kept.marks[number] = kept.reader.mark();
+        kept.cursors[number] = kept.reader.cursor();
         const head = { applied: number === 1 ? kept.reader.applied : null, clock: this.#clock(), snapshot, number };
         yield page === null ? { ...head, rows: [], last: true } : pageToSend(head, page);
         if (page === null || kept.sender !== sender) return;
@@ -82,7 +82,7 @@ export class SnapshotSender {
 
   async #open(group: GroupId, atLeastIndex: number, snapshot: string): Promise<Kept> {
     const reader = await openRows(this.#onDisk, group, atLeastIndex, openTimeoutMs);
-    const kept: Kept = { group, reader, marks: [reader.mark()], sender: 0, timer: null };
+    const kept: Kept = { group, reader, cursors: [reader.cursor()], sender: 0, timer: null };
     this.#kept.set(snapshot, kept);
     for (const [id, oldest] of this.#kept)
       if (this.#kept.size > mostKept && oldest.timer !== null) this.#drop(id, oldest);
@@ -91,13 +91,13 @@ export class SnapshotSender {
 
   #resume(group: GroupId, { snapshot, received }: SnapshotResume): Kept {
     const kept = this.#kept.get(snapshot);
-    const mark = kept?.marks[received];
-    if (kept === undefined || kept.group !== group || mark === undefined) {
+    const cursor = kept?.cursors[received];
+    if (kept === undefined || kept.group !== group || cursor === undefined) {
       throw new UserError("NOT_FOUND", "this snapshot was deleted", { group, next: "Ask for a new one." });
     }
     if (kept.timer !== null) clearTimeout(kept.timer);
     kept.timer = null;
-    kept.reader.rewind(mark);
+    kept.reader.rewind(cursor);
     return kept;
   }
 

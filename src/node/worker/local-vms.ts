@@ -15,7 +15,7 @@ import { endOfConsole } from "../../vm/guests/console-log.ts";
 import { endReason } from "../../vm/end-reason.ts";
 import { markReported, readUnreported } from "../../vm/last-sighting.ts";
 import { CopyServer } from "../../vm/qemu/replicas/copy-server.ts";
-import { takeEqualMark } from "../../vm/replicas/equal-mark.ts";
+import { takeEqualMarker } from "../../vm/replicas/equal-marker.ts";
 import { readScrubProgress } from "../../vm/replicas/scrub-progress.ts";
 import { isUp, readIsolation, readUnconfined, uuidOf } from "../../vm/run-directory.ts";
 import { startedMs } from "../../vm/vm-process.ts";
@@ -115,7 +115,7 @@ export class LocalVms {
     this.disks = new DiskChecks(options, {
       isRunning: (uuid) => this.#handles.has(uuid),
       onSnapshot,
-      onDifference: (uuid) => void this.#forgetBackupMarks(uuid),
+      onDifference: (uuid) => void this.#forgetDirtyBitmaps(uuid),
     });
     this.#options = options;
     this.#worker = worker;
@@ -254,7 +254,7 @@ export class LocalVms {
         await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid));
         return this.disks.advanceStamp(request.uuid, "start");
       case "take-equal-mark":
-        return takeEqualMark(runs.of(request.uuid), request.since);
+        return takeEqualMarker(runs.of(request.uuid), request.since);
       case "find-volume":
         return hadVolume(runs.of(request.uuid));
       case "delete-copy":
@@ -316,9 +316,9 @@ export class LocalVms {
     }
   }
 
-  async #forgetBackupMarks(uuid: string): Promise<void> {
+  async #forgetDirtyBitmaps(uuid: string): Promise<void> {
     try {
-      await this.#handles.get(uuid)?.backupMarks?.forget();
+      await this.#handles.get(uuid)?.bitmapTracker?.forget();
     } catch (error) {
       this.#options.log.warn("the next backup of a damaged disk may not compare all", { uuid, error: String(error) });
     }

@@ -63,7 +63,7 @@ export class UsageKeeper {
     this.#whenDue("tidy", () => this.#tidy());
     this.#whenDue("save", () => this.#save());
     if (!machine().workers.has(self)) return;
-    this.#whenDue("news", () => Promise.all([this.sampler.sampleNew(), this.#markMoves()]));
+    this.#whenDue("news", () => Promise.all([this.sampler.sampleNew(), this.#annotateMoves()]));
     this.#whenDue("sample", () => this.sampler.sampleAll());
   }
 
@@ -93,7 +93,7 @@ export class UsageKeeper {
     if (failure !== null) throw failure;
   }
 
-  async #markMoves(): Promise<void> {
+  async #annotateMoves(): Promise<void> {
     const { machine, self } = this.#parts;
     // After a restart, skip the migrations that the former daemon has already marked in the worker's graphs.
     const sinceMs =
@@ -105,17 +105,17 @@ export class UsageKeeper {
       .find(events, (node) => state.leases.get(node))
       .filter(({ from, to, timeMs }) => (from === self || to === self) && timeMs >= sinceMs)
       .map((move) => ({ move, vm: move.nameNow === null ? undefined : getVm(state, move.nameNow) }));
-    for (const { move, vm } of moves) await this.#mark(move, vm);
+    for (const { move, vm } of moves) await this.#annotate(move, vm);
     if (moves.length > 0) this.#dueMs.tidy = 0;
   }
 
-  async #mark({ index, timeMs, kind, vm: name, from, to }: Move, vm: VmRecord | undefined): Promise<void> {
+  async #annotate({ index, timeMs, kind, vm: name, from, to }: Move, vm: VmRecord | undefined): Promise<void> {
     const { machine, self } = this.#parts;
     const nameOf = (node: string): string => machine().workers.get(node)?.name ?? node;
-    const mark = { index, timeMs, kind, vm: name, from: nameOf(from), to: nameOf(to), isComplete: true };
+    const annotation = { index, timeMs, kind, vm: name, from: nameOf(from), to: nameOf(to), isComplete: true };
     if (vm !== undefined)
-      await this.files.use(vm.uuid, (history) => history.addMark({ ...mark, isComplete: from === self }));
-    await this.files.use(workerId, (history) => history.addMark(mark));
+      await this.files.use(vm.uuid, (history) => history.addAnnotation({ ...annotation, isComplete: from === self }));
+    await this.files.use(workerId, (history) => history.addAnnotation(annotation));
   }
 
   /** Passes on the histories of VMs that have left, and deletes those of deleted VMs. */
@@ -127,7 +127,7 @@ export class UsageKeeper {
     // After a restart, the state of this node may lack a VM that exists.
     const isCurrent = await succeeds(requests.linearize(briefMs), "no-quorum");
     if (!isCurrent) return;
-    await this.#markMoves();
+    await this.#annotateMoves();
     await this.#passOn(foreign);
   }
 

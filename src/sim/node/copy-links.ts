@@ -43,7 +43,7 @@ export class CopyLinks {
       stamps.keepTicking();
       return this.#watch(request, waiting);
     }
-    if (request.kind === "take-equal-mark") return waiting.done(this.#takeMark(request.uuid) === request.since);
+    if (request.kind === "take-equal-mark") return waiting.done(this.#takeMarker(request.uuid) === request.since);
     stamps.beforeUnlink();
     this.unlink(request.uuid);
     waiting.done();
@@ -60,7 +60,7 @@ export class CopyLinks {
       volume.marked.after = volume.records;
   }
 
-  #takeMark(uuid: string): number | undefined {
+  #takeMarker(uuid: string): number | undefined {
     const volume = this.#node.host.volumes.fileOf(uuid);
     const since = volume?.equalSince;
     if (volume !== undefined) volume.equalSince = undefined;

@@ -11,10 +11,10 @@ function programOf({ id, world }: SimulatedNode): { readonly most: number; reado
 }
 
 /** Calls `run` while the state appears to be at `level`. */
-function withLevel<T>({ marks }: MachineState, level: number, run: () => T): T {
-  const table = marks as { peek: typeof marks.peek };
+function withLevel<T>({ scalars }: MachineState, level: number, run: () => T): T {
+  const table = scalars as { peek: typeof scalars.peek };
   const { peek } = table;
-  table.peek = (key) => (key === "level" ? level : peek.call(marks, key));
+  table.peek = (key) => (key === "level" ? level : peek.call(scalars, key));
   try {
     return run();
   } finally {

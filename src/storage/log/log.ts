@@ -15,7 +15,7 @@ import { InvariantViolation } from "../../base/assert.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { damaged } from "../disk/disk-error.ts";
-import { DurableMark } from "../disk/durable-mark.ts";
+import { HighWaterMark } from "../disk/high-water-mark.ts";
 import { GroupLog, type ReadRecord, type RecordPosition } from "./group-log.ts";
 import { findRecords, readRecord, segmentName, type PlacedRecord } from "./log-reader.ts";
 import type { LogPart, LogRecord } from "./log-record.ts";
@@ -40,7 +40,7 @@ export class Log {
   /** Number of the last record. */
   sequence = 0;
   readonly #directory: string;
-  readonly #mark: DurableMark;
+  readonly #highWaterMark: HighWaterMark;
   #sum = 0;
   /** The segment that is being written; undefined until the log is open. */
   #current: LogSegment | undefined;
@@ -53,19 +53,19 @@ export class Log {
   #preparing: Promise<void> | undefined;
   #failure: unknown;
 
-  private constructor(directory: string, mark: DurableMark) {
+  private constructor(directory: string, highWaterMark: HighWaterMark) {
     this.#directory = directory;
-    this.#mark = mark;
+    this.#highWaterMark = highWaterMark;
   }
 
   /** Reads the log in `directory`/log and begins a new segment. Throws `DATABASE_DAMAGED` if the log is not intact. */
   static async open(directory: string, isInstalled: IsInstalled): Promise<Log> {
-    const mark = await DurableMark.open(directory);
-    const log = new Log(join(directory, "log"), mark);
+    const highWaterMark = await HighWaterMark.open(directory);
+    const log = new Log(join(directory, "log"), highWaterMark);
     try {
       await mkdir(log.#directory, { recursive: true, mode: 0o700 });
       await log.#read(directory, isInstalled);
-      await mark.begin(log.sequence);
+      await highWaterMark.begin(log.sequence);
       await log.#enter(await log.#begin(log.#latest + 1), { parts: [] });
       return log;
     } catch (error) {
@@ -88,7 +88,7 @@ export class Log {
       }
     }
     const { sequence = 0, sum = 0, segment = 0 } = records.at(-1) ?? {};
-    const acknowledged = await this.#mark.read();
+    const acknowledged = await this.#highWaterMark.read();
     if (acknowledged === undefined && sequence > 0)
       throw damaged(directory, "the file mark", "it does not tell which write was acknowledged last");
     if ((acknowledged ?? 0) > sequence)
@@ -222,12 +222,12 @@ export class Log {
 
   /** Notes that the last record was acknowledged. The mark follows soon. */
   acknowledge(): void {
-    this.#mark.keepUpSoon(this.sequence, (error) => (this.#failure ??= error));
+    this.#highWaterMark.keepUpSoon(this.sequence, (error) => (this.#failure ??= error));
   }
 
   /** Writes the mark of the last acknowledged record at once. */
-  markNow(): void {
-    this.#mark.keepUp();
+  writeHighWaterMark(): void {
+    this.#highWaterMark.keepUp();
   }
 
   /** Size of all files of the log. */
@@ -240,7 +240,7 @@ export class Log {
   }
 
   async close(): Promise<void> {
-    await this.#mark.close();
+    await this.#highWaterMark.close();
     await this.#preparing;
     await this.#next?.close();
     await this.#current?.close();

@@ -6,7 +6,7 @@
 import { assert, present } from "../../base/assert.ts";
 import { rowChecksum, rowSumModulus } from "../disk/checksum.ts";
 import type { GroupId } from "../../raft/message.ts";
-import { goneMark, RowPage, rowsPerPage } from "./row-page.ts";
+import { tombstoneFlag, RowPage, rowsPerPage } from "./row-page.ts";
 import type { Row, RowWrite } from "../storage.ts";
 
 export interface PackedRows {
@@ -33,7 +33,7 @@ function assertWellFormed(json: string): void {
 
 /**
  * Packs changes. If a row changes twice, the later change counts. `hides`: the file of the group may contain the row,
- * so a deletion must be stored as a row with `goneMark`.
+ * so a deletion must be stored as a row with `tombstoneFlag`.
  */
 export function packRows(group: GroupId, changes: readonly RowWrite[], hides: boolean): PackedRows {
   if (changes.length === 0) return nothing;
@@ -47,7 +47,7 @@ export function packRows(group: GroupId, changes: readonly RowWrite[], hides: bo
       drops.push([table, key]);
       continue;
     }
-    const sum = rowChecksum(group, table, key, value ?? "") + (value === null ? goneMark : 0);
+    const sum = rowChecksum(group, table, key, value ?? "") + (value === null ? tombstoneFlag : 0);
     putSum = (putSum + sum) % rowSumModulus;
     puts.push([table, key, value ?? "", sum]);
   }

@@ -19,7 +19,7 @@ import type { PackedRows, Row } from "../storage.ts";
 /** Largest number of rows in a page. */
 export const rowsPerPage = 4096;
 /** Added to the checksum of a row that marks the deletion of a row in the file. Such a row has no value. */
-export const goneMark = 2 ** 32;
+export const tombstoneFlag = 2 ** 32;
 
 const newline = 0x0a;
 const blank = 0x20;
@@ -47,7 +47,7 @@ export class RowPage implements PackedRows {
   #order: boolean | undefined;
   /** Value of `checksum` when the rows were verified earlier, if known. */
   readonly #verified: number | undefined;
-  /** Indexes of the rows that have `goneMark`. */
+  /** Indexes of the rows that have `tombstoneFlag`. */
   readonly #gone: ReadonlySet<number>;
 
   private constructor(bytes: Buffer, count: number, verified?: number) {
@@ -60,7 +60,7 @@ export class RowPage implements PackedRows {
 
   /**
    * Parses a page. Returns undefined if the bytes are invalid, empty, or have more rows than a page may have.
-   * `mayBeGone`: rows may have `goneMark`. `verified`: CRC-32 of the bytes at the same position whose rows were
+   * `mayBeGone`: rows may have `tombstoneFlag`. `verified`: CRC-32 of the bytes at the same position whose rows were
    * verified earlier.
    */
   static of(bytes: Buffer, mayBeGone = false, verified?: number): RowPage | undefined {
@@ -100,7 +100,7 @@ export class RowPage implements PackedRows {
   addSums(sum: number): number {
     return this.#sums.reduce(
       (sums, one) => (sums + one) % rowSumModulus,
-      (sum + this.#gone.size * goneMark) % rowSumModulus,
+      (sum + this.#gone.size * tombstoneFlag) % rowSumModulus,
     );
   }
 
@@ -239,7 +239,7 @@ export function receivedPage(group: GroupId, bytes: Buffer, checksum?: number): 
  * valid page.
  */
 function findRows(bytes: Buffer, mayBeGone: boolean): number {
-  const highestSum = mayBeGone ? 2 * goneMark : goneMark;
+  const highestSum = mayBeGone ? 2 * tombstoneFlag : tombstoneFlag;
   let at = 0;
   let count = 0;
   foundGone.clear();
@@ -257,7 +257,7 @@ function findRows(bytes: Buffer, mayBeGone: boolean): number {
         end += number;
       } else if (number >= highestSum) return 0;
       else {
-        if (number >= goneMark) foundGone.add(count);
+        if (number >= tombstoneFlag) foundGone.add(count);
         foundSums[count] = number;
       }
     }

@@ -19,10 +19,10 @@ function text(value: Value): string {
 /** Puts the values in place of `%1$s`, `%2$s` and so on. A plain `%s` takes the next value. */
 function filled(template: string, values: Sequence): string {
   let next = 0;
-  return template.replace(/%(?:%|(?:(\d+)\$)?s)/g, (mark, number: string | undefined) => {
-    if (mark === "%%") return "%";
+  return template.replace(/%(?:%|(?:(\d+)\$)?s)/g, (specifier, number: string | undefined) => {
+    if (specifier === "%%") return "%";
     const value = values.get(number === undefined ? ++next : Number(number));
-    if (value === undefined) throw new Fault(`CSVWrite has no value for ${mark} among ${printShort(values)}`);
+    if (value === undefined) throw new Fault(`CSVWrite has no value for ${specifier} among ${printShort(values)}`);
     return printValue(value);
   });
 }

@@ -40,7 +40,7 @@ export type Local =
 /** What the parts of the generator need of each other. */
 export interface Generator {
   /** If given, the code sets the element for each variable that it reads. */
-  readonly marks: Uint8Array | undefined;
+  readonly readFlags: Uint8Array | undefined;
   value(node: Expression, context: Context): string;
   test(node: Expression, context: Context): string;
   /** Returns the function for an operator of a module. It is generated once. */

@@ -59,9 +59,9 @@ export function nameValue(node: Kind<"apply">, context: Context): string {
   }
 }
 
-function variableValue(index: number, { generator: { marks }, registers, source }: Context): string {
+function variableValue(index: number, { generator: { readFlags }, registers, source }: Context): string {
   const value = `${registers}.now[${index}]`;
-  return marks === undefined ? value : `(${source.constant(marks)}[${index}]=1,${value})`;
+  return readFlags === undefined ? value : `(${source.constant(readFlags)}[${index}]=1,${value})`;
 }
 
 function builtinValue({ name, parameters, apply }: Builtin, { args }: Kind<"apply">, context: Context): string {

@@ -26,14 +26,14 @@ const none: Values = [];
 export class Program implements Generator {
   readonly value = valueOf;
   readonly test = testOf;
-  readonly marks: Uint8Array | undefined;
+  readonly readFlags: Uint8Array | undefined;
   readonly #registers: Registers;
   readonly #noValues: readonly undefined[];
   readonly #functions = { value: new Map<Operator, Generated>(), action: new Map<Operator, Generated>() };
 
   /** `isMarking` is needed for `predicate`. */
   constructor(registers: Registers, variables: number, isMarking = false) {
-    this.marks = isMarking ? new Uint8Array(variables) : undefined;
+    this.readFlags = isMarking ? new Uint8Array(variables) : undefined;
     this.#registers = registers;
     this.#noValues = cells(variables);
   }
@@ -75,7 +75,7 @@ export class Program implements Generator {
    * depends only on those that it really reads, so it is not repeated as long as these have the same values.
    */
   predicate(generated: Generated, indexes: readonly number[]): (now: Values) => boolean {
-    const marks = this.marks!;
+    const readFlags = this.readFlags!;
     const registers = this.#registers;
     const read: number[] = [];
     const values: Value[] = [];
@@ -85,14 +85,14 @@ export class Program implements Generator {
       let same = 0;
       while (same < count && now[read[same]!] === values[same]) same++;
       if (same === count) return true;
-      for (const index of indexes) marks[index] = 0;
+      for (const index of indexes) readFlags[index] = 0;
       const { reads } = registers;
       if (this.evaluate(generated, none, now) !== true) return false;
       count = 0;
       for (const index of indexes) {
         // The interpreter and cached values only count their reads. If the count changed, assume all variables were
         // read.
-        if (marks[index] === 0 && registers.reads === reads) continue;
+        if (readFlags[index] === 0 && registers.reads === reads) continue;
         read[count] = index;
         values[count++] = now[index]!;
       }

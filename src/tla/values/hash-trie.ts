@@ -123,7 +123,7 @@ export function visitEntries(node: TrieNode | undefined, visit: (entry: Entry) =
 }
 
 /** Branches with the same mark have equal entries. A mark refers to no branch, so it keeps none alive. */
-const marks = new WeakMap<Branch, object>();
+const tokens = new WeakMap<Branch, object>();
 
 /**
  * Whether two maps have equal entries. Their shape depends only on the hashes of their keys. Later versions share most
@@ -137,11 +137,11 @@ export function sameEntries(a: TrieNode | undefined, b: TrieNode | undefined): b
     return b instanceof Clash && a.entries.length === b.entries.length && a.entries.every(isInOther);
   }
   if (a === undefined || !(b instanceof Branch) || a.bitmap !== b.bitmap) return false;
-  const mark = marks.get(a);
-  if (mark !== undefined && mark === marks.get(b)) return true;
+  const token = tokens.get(a);
+  if (token !== undefined && token === tokens.get(b)) return true;
   if (!a.slots.every((child, index) => sameEntries(child, b.slots[index]))) return false;
-  const common = mark ?? marks.get(b) ?? {};
-  marks.set(a, common).set(b, common);
+  const common = token ?? tokens.get(b) ?? {};
+  tokens.set(a, common).set(b, common);
   return true;
 }
 

@@ -18,7 +18,7 @@ import { writeWholeSync } from "../../system/whole-file.ts";
 import { checkpointOf } from "../checkpoint-files.ts";
 import { TraceFault } from "../fault.ts";
 import { unfinishedSuffix } from "../trace-file-name.ts";
-import { copiesMark } from "../reading/trace-files.ts";
+import { copiesMarker } from "../reading/trace-files.ts";
 import { archivedTraces, checkCopies, checkpointPath, tracePath } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 import { extentOf } from "./file-extent.ts";
@@ -40,7 +40,7 @@ export function receive(dataDir: string, data: Uint8Array, isFirst: boolean): vo
   if (bavail * bsize < Math.min(reserveBytes, (blocks * bsize) / 20)) throw new Error("the disk is too full");
   if (!isFirst) return appendFileSync(arrivingIn(dataDir), data);
   mkdirSync(join(dataDir, archiveDirectory), { recursive: true, mode: 0o700 });
-  writeFileSync(join(dataDir, archiveDirectory, copiesMark), "Copies of the traces of other members\n");
+  writeFileSync(join(dataDir, archiveDirectory, copiesMarker), "Copies of the traces of other members\n");
   writeFileSync(arrivingIn(dataDir), data, { mode: 0o600 });
 }
 

@@ -15,7 +15,7 @@ import {
   checkFollows,
   checkName,
   commonCluster,
-  copiesMark,
+  copiesMarker,
   damageOf,
   isTraceName,
   neededFiles,
@@ -205,7 +205,7 @@ function traceNames(path: string): readonly string[] {
     statSync(path).isDirectory() ? readdirSync(path, { recursive: true, encoding: "utf8" }) : undefined,
   );
   if (names === undefined) return isSystemFile(path) ? [] : [""];
-  const copies = names.filter((name) => name.endsWith(`/${copiesMark}`)).map((name) => `${dirname(name)}/`);
+  const copies = names.filter((name) => name.endsWith(`/${copiesMarker}`)).map((name) => `${dirname(name)}/`);
   return names
     .filter((name) => isTraceName(name) && !copies.some((copy) => name.startsWith(copy)))
     .filter((name) => !name.split("/").some(isSystemDirectory) && !isSystemFile(join(path, name)))

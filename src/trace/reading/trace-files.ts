@@ -63,7 +63,7 @@ const verdictFile = "verdict.json";
  * A directory with this file contains copies of traces. It is read only if the user names it, because it may lie in a
  * data directory, beside an original.
  */
-export const copiesMark = "copies.txt";
+export const copiesMarker = "copies.txt";
 
 /** Names of files that may contain traces in another form: archives, and traces that were renamed. */
 const unreadName = /\.jsonl\b|^trace-\d+-\d+\.|\.(tar(\.\w+)?|tgz|zip|7z)$/i;
@@ -130,12 +130,12 @@ interface FoundFile {
 function* walk(path: string, marked: string | undefined, isNamed: boolean): Generator<FoundFile> {
   if (!isDirectory(path)) {
     // Skip the files that lie beside traces, because a shell passes them for `verify run/*`.
-    const isCompanion = [verdictFile, periodFile, copiesMark, removedRecord].includes(basename(path));
+    const isCompanion = [verdictFile, periodFile, copiesMarker, removedRecord].includes(basename(path));
     if (!isCompanion && !isSystemFile(path)) yield { path, marked, isTrace: true };
     return;
   }
   const entries = readdirSync(path, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
-  if (!isNamed && entries.some((entry) => entry.name === copiesMark)) return;
+  if (!isNamed && entries.some((entry) => entry.name === copiesMarker)) return;
   const nearest = entries.some(({ name }) => name === verdictFile || name === periodFile) ? path : marked;
   for (const entry of entries) {
     const below = join(path, entry.name);

@@ -299,15 +299,15 @@ function toMembers(value: unknown): readonly Member[] {
     if (typeof id !== "string" || typeof name !== "string" || typeof address !== "string") {
       throw new WireError("a member has no id, name and address");
     }
-    return { id, name, address, ...toMark(member, "standby"), ...toMark(member, "preferred") };
+    return { id, name, address, ...toFlag(member, "standby"), ...toFlag(member, "preferred") };
   });
 }
 
-function toMark<Mark extends string>(member: Record<string, unknown>, mark: Mark): { [one in Mark]?: true } {
-  const value = member[mark];
+function toFlag<Flag extends string>(member: Record<string, unknown>, flag: Flag): { [one in Flag]?: true } {
+  const value = member[flag];
   if (value === undefined) return {};
-  if (value !== true) throw new WireError(`a member's mark ${mark} is not true`);
-  return { [mark]: true } as { [one in Mark]?: true };
+  if (value !== true) throw new WireError(`a member's mark ${flag} is not true`);
+  return { [flag]: true } as { [one in Flag]?: true };
 }
 
 function toConfiguration({ voters, learners, outgoing }: Record<string, unknown>): Configuration {

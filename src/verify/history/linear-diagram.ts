@@ -22,7 +22,7 @@ export function diagram(bars: readonly Bar[]): string[] {
   const scale = Math.min(4, columns / Math.max(1, times.length));
   const columnOf = (time: number): number => Math.round((ranks.get(time) ?? 0) * scale);
   const width = columnOf(times.at(-1) ?? 0) + 3;
-  const markWidth = Math.max(0, ...bars.map(({ mark }) => mark.length));
+  const markerWidth = Math.max(0, ...bars.map(({ mark }) => mark.length));
   const labelWidth = Math.max(0, ...bars.map(({ label }) => label.length));
   return bars.map(({ operation, mark, label }) => {
     const { invokedAt, returnedAt } = operation;
@@ -31,6 +31,6 @@ export function diagram(bars: readonly Bar[]): string[] {
       returnedAt === null
         ? `├${"─".repeat(Math.max(0, width - start - 2))}…`
         : `├${"─".repeat(Math.max(0, columnOf(returnedAt) - start - 1))}┤`;
-    return `${mark.padStart(markWidth)} ${label.padEnd(labelWidth)}  ${" ".repeat(start)}${bar}`;
+    return `${mark.padStart(markerWidth)} ${label.padEnd(labelWidth)}  ${" ".repeat(start)}${bar}`;
   });
 }

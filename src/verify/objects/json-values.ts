@@ -6,7 +6,7 @@ import { exact, mostDepth } from "./edn.ts";
 const piece = /"(?:[^"\\\n]|\\.)*"|[[\]{}"\n]|[^[\]{}"\n]+/g;
 /** Strings, and integers that a JavaScript number may not hold exactly. */
 const stringOrLongInteger = /"(?:[^"\\]|\\.)*"|-?\d{16,}(?![\d.eE])/g;
-const integerMark = "\u0000integer ";
+const integerMarker = "\u0000integer ";
 
 /** Returns the objects in `text`. Throws `SyntaxFault`. */
 export function* readJsonObjects(text: string): Generator<PlacedData, void> {
@@ -32,7 +32,7 @@ export function* readJsonObjects(text: string): Generator<PlacedData, void> {
 
 function parsed(text: string, line: number): Data {
   const marked = text.replaceAll(stringOrLongInteger, (found) =>
-    found.startsWith('"') ? found : JSON.stringify(integerMark + found),
+    found.startsWith('"') ? found : JSON.stringify(integerMarker + found),
   );
   try {
     return dataOf(JSON.parse(marked));
@@ -44,7 +44,8 @@ function parsed(text: string, line: number): Data {
 }
 
 function dataOf(value: unknown): Data {
-  if (typeof value === "string") return value.startsWith(integerMark) ? exact(value.slice(integerMark.length)) : value;
+  if (typeof value === "string")
+    return value.startsWith(integerMarker) ? exact(value.slice(integerMarker.length)) : value;
   if (typeof value !== "object" || value === null) return value as Data;
   if (Array.isArray(value)) return { kind: "list", items: value.map(dataOf) };
   return { kind: "map", entries: Object.entries(value).map(([key, inside]) => [key, dataOf(inside)]) };

@@ -57,8 +57,8 @@ function rowText(
   put(cells, at, row.failing ? `✗${label}` : `●${label}`);
   if (sender !== undefined && sender.column > row.column)
     arrow(cells, sender.column * width, at + label.length + 2, "┤", "◀");
-  const mark = row.failing ? ">>>" : "   ";
-  return `${mark} ${String(event.clock).padStart(7)}  ${cells.join("")}`.trimEnd();
+  const marker = row.failing ? ">>>" : "   ";
+  return `${marker} ${String(event.clock).padStart(7)}  ${cells.join("")}`.trimEnd();
 }
 
 /** Returns the name of the event. If the other line of a message is not in the diagram, adds the name of its node. */

@@ -9,7 +9,7 @@ import type { ImageName } from "./ceph-operations.ts";
 import type { CephRunner } from "./ceph-runner.ts";
 
 /** The entry of the metadata that shows who owns an image. */
-interface OwnerMark {
+interface OwnerMarker {
   readonly key: string;
   readonly value: string;
 }
@@ -26,12 +26,12 @@ export class ProtectedInTrash extends UserError {
 export async function removeFromTrash(
   ceph: CephRunner,
   { namespace, image }: ImageName,
-  mark: OwnerMark,
+  marker: OwnerMarker,
 ): Promise<void> {
   const location = ["--pool", ceph.access.cephPool, "--namespace", namespace];
   const entries = await ceph.rbdJson<readonly { id: string; name: string }[]>(["trash", "ls", "--all", ...location]);
   for (const { id } of entries.filter(({ name }) => name === image)) {
-    if (await isForeign(ceph, location, id, mark)) continue;
+    if (await isForeign(ceph, location, id, marker)) continue;
     const run = (...verb: readonly string[]) =>
       ceph.rbd([...verb, "--no-progress", ...location, "--image-id", id], { timeoutMs: Infinity });
     // Ceph checks the time first, so the snapshots stay as long as the image.
@@ -45,11 +45,16 @@ export async function removeFromTrash(
 }
 
 /** `rbd image-meta` opens no image in the trash, so this reads its header. An interrupted removal leaves none. */
-async function isForeign(ceph: CephRunner, location: readonly string[], id: string, mark: OwnerMark): Promise<boolean> {
+async function isForeign(
+  ceph: CephRunner,
+  location: readonly string[],
+  id: string,
+  marker: OwnerMarker,
+): Promise<boolean> {
   const header = `rbd_header.${id}`;
-  const key = `metadata_${mark.key}`;
+  const key = `metadata_${marker.key}`;
   const keys = await ceph.rados([...location, "listomapkeys", header]).catch(ifAbsent);
   if (keys === undefined) return false;
   if (!keys.split("\n").includes(key)) return true;
-  return (await ceph.rados([...location, "getomapval", header, key, "-"])) !== mark.value;
+  return (await ceph.rados([...location, "getomapval", header, key, "-"])) !== marker.value;
 }

@@ -8,7 +8,7 @@ import { SerialQueues } from "../../base/serial-queue.ts";
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import { imageOffsetMib, type Volume } from "../../machine/model/disks/volume-layout.ts";
-import { trackRestingVolume } from "../snapshots/backup-marks.ts";
+import { trackRestingVolume } from "../snapshots/dirty-bitmaps.ts";
 import { chunkBytes } from "../volumes/chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
 import {

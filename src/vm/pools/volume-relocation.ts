@@ -15,9 +15,9 @@ import { UserError } from "../../base/errors.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
 import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
-import { dropRestingMarks } from "../snapshots/backup-marks.ts";
+import { dropRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import type { RunDir } from "../driver.ts";
-import { removeEqualMark } from "../replicas/equal-mark.ts";
+import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import { copyViewToFile, type OnBytes } from "../snapshots/view-copy.ts";
 import { openOfflineView } from "../snapshots/point-in-time-view.ts";
 import { stampFile } from "../replicas/stamp-file.ts";
@@ -25,7 +25,7 @@ import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../
 import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
 
-const markFile = "relocating";
+const markerFile = "relocating";
 const { next: nextLink, former: formerLink } = otherLinks;
 
 export interface RelocationOptions {
@@ -44,7 +44,7 @@ interface MovedFile {
 
 /** Returns whether a relocation runs, or has left files. */
 export function isRelocating(dir: RunDir): boolean {
-  return existsSync(join(dir.path, markFile));
+  return existsSync(join(dir.path, markerFile));
 }
 
 /** `pool` is the directory of the other pool, or null for the data directory. If this fails, the files stay. */
@@ -54,7 +54,7 @@ export async function relocateVolume(dir: RunDir, pool: string | null, options: 
   if (pool !== null) await dir.pools?.confirm(pool);
   const neededBytes = files.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
   if ((await freeAt(pool ?? dir.path)) < neededBytes + sparedBytes) throw noRoom(pool ?? dir.path);
-  await writeFile(join(dir.path, markFile), "", { mode: 0o600 });
+  await writeFile(join(dir.path, markerFile), "", { mode: 0o600 });
   await syncDirectory(dir.path);
   try {
     const draft = await makeDraft(dir, pool);
@@ -81,7 +81,7 @@ export async function endRelocation(dir: RunDir): Promise<void> {
   for (const name of own.filter((it) => it.startsWith(volumeFile) || it === snapshotFolderName))
     await rm(join(dir.path, name), { recursive: true, force: true });
   await syncDirectory(dir.path);
-  await rm(join(dir.path, markFile));
+  await rm(join(dir.path, markerFile));
 }
 
 /** Returns the volume with its stamp, and the snapshots with their descriptions. All other files are drafts. */
@@ -146,8 +146,8 @@ async function switchLink(dir: RunDir, pool: string | null, copied: readonly Mov
   const present = linkTarget(dir);
   if (present !== null && pool !== null) await symlink(present, at(formerLink));
   // These marks name the inode of the volume, which the new file may have by chance.
-  await removeEqualMark(dir);
-  await dropRestingMarks(dir);
+  await removeEqualMarker(dir);
+  await dropRestingBitmaps(dir);
   await syncDirectory(dir.path);
   if (pool !== null) await dir.pools?.confirm(pool);
   const stamps = (files: readonly MovedFile[]): string =>

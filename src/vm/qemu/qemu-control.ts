@@ -10,7 +10,7 @@ import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import { fallBack, ignore, logUnexpected } from "../../system/expected-errors.ts";
 import type { GuestMachine } from "../../machine/model/vms/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
-import type { AnchoredMarks } from "../snapshots/backup-marks.ts";
+import type { AnchoredBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
 import type { PointInTimeView, WriteTracking } from "../snapshots/point-in-time-view.ts";
 import type { VmControl } from "../mechanism.ts";
@@ -74,7 +74,7 @@ export class QemuControl implements VmControl {
   /** Undefined if the volume is shared. */
   readonly #file: OpenedFile | undefined;
   readonly #disks: QemuDisks;
-  readonly backupMarks: BackupBitmaps;
+  readonly bitmapTracker: BackupBitmaps;
   readonly #tpm: TpmWriter;
   readonly #cds: CdPaths;
   readonly #userPorts: UserPorts;
@@ -87,13 +87,13 @@ export class QemuControl implements VmControl {
   #isDescribing = false;
   #isEnding = false;
 
-  /** `hint` is called when the connection breaks. `marks` are those that the volume had before this QEMU started. */
+  /** `hint` is called when the connection breaks. `bitmaps` are those that the volume had before this QEMU started. */
   constructor(
     dir: RunDir,
     hint: () => void,
     identity: Pick<VmIdentity, "pid" | "startTime">,
     cds: CdPaths = async () => null,
-    marks: AnchoredMarks | null = null,
+    bitmaps: AnchoredBitmaps | null = null,
   ) {
     const { pid } = identity;
     this.#cds = cds;
@@ -118,9 +118,9 @@ export class QemuControl implements VmControl {
     this.#userPorts = new UserPorts(qmp, pid);
     this.link = new QemuLink(dir, { pid, qmp, requireConnection: () => this.#requireConnection() }, pause);
     this.memory = new QemuMemory(dir, qmp, this.link, pause);
-    this.backupMarks = new BackupBitmaps(dir, qmp);
-    if (marks !== null) void this.backupMarks.inherit(marks);
-    this.#disks = new QemuDisks(dir, qmp, this.link, () => this.backupMarks.forget());
+    this.bitmapTracker = new BackupBitmaps(dir, qmp);
+    if (bitmaps !== null) void this.bitmapTracker.inherit(bitmaps);
+    this.#disks = new QemuDisks(dir, qmp, this.link, () => this.bitmapTracker.forget());
     this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
     this.#diskErrors = new DiskErrors(dir, qmp, pause);
     this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
@@ -154,7 +154,7 @@ export class QemuControl implements VmControl {
 
   /** Whether QEMU stays until `#endAfterShutdown`: for the bitmaps of a file, or for the TPM of a shared volume. */
   get #outlivesGuest(): boolean {
-    return this.admission === undefined ? this.backupMarks.areLasting : this.#tpm.exists;
+    return this.admission === undefined ? this.bitmapTracker.areLasting : this.#tpm.exists;
   }
 
   /** A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. */
@@ -172,8 +172,8 @@ export class QemuControl implements VmControl {
     if (!this.#outlivesGuest || (await this.#runState(hangMs)) !== "shutdown" || this.#isEnding) return;
     this.#isEnding = true;
     await this.#tpm.flush();
-    const keepsMarks = this.admission === undefined && this.diskFault === null;
-    if (keepsMarks) await this.backupMarks.save(() => this.#connection.isClosed);
+    const keepsBitmaps = this.admission === undefined && this.diskFault === null;
+    if (keepsBitmaps) await this.bitmapTracker.save(() => this.#connection.isClosed);
     await this.quit(hangMs);
     this.#isEnding = false;
   }
@@ -251,7 +251,7 @@ export class QemuControl implements VmControl {
   async openView(atPoint: (capture: () => Promise<void>) => Promise<void>): Promise<PointInTimeView> {
     await this.#released;
     await this.#file?.require();
-    await this.backupMarks.settled();
+    await this.bitmapTracker.settled();
     await this.#tpm.flush();
     return this.memory.openView(
       async () => (await volumeOf(this.#dir).openRunningView(atPoint)) ?? openQemuView(this.#dir, this.#qmp, atPoint),
@@ -260,7 +260,7 @@ export class QemuControl implements VmControl {
 
   async trackWrites(tracking: WriteTracking, openView: () => Promise<PointInTimeView>): Promise<PointInTimeView> {
     await this.#released;
-    return this.backupMarks.track(tracking, openView);
+    return this.bitmapTracker.track(tracking, openView);
   }
 
   async fitDisks(volume: GuestDisks): Promise<WaitingDisks | null> {

@@ -25,7 +25,7 @@ import {
   userAddress,
 } from "../../machine/model/networks/nic.ts";
 import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
-import { type AnchoredMarks, takeRestingMarks } from "../snapshots/backup-marks.ts";
+import { type AnchoredBitmaps, takeRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import { panicLine, readyLine } from "../guests/console-log.ts";
 import type { Probe, RunDir, VmDriver, Waits } from "../driver.ts";
 import { GuestAgent } from "../guests/guest-agent.ts";
@@ -101,16 +101,16 @@ export interface QemuDriverOptions {
 export function qemuDriver(options: QemuDriverOptions): VmDriver {
   const userNetwork = new UserNetwork();
   /** The dirty bitmaps for backups that starting VMs inherit, by run directory. */
-  const marks = new Map<string, AnchoredMarks>();
+  const bitmaps = new Map<string, AnchoredBitmaps>();
   return localDriver({
     name: "qemu",
     consoleSocket: "serial.sock",
     opensCephVolumes: true,
     probe: () => probe(options),
     async prepare(spec, uuid, dir, waits = false) {
-      const taken = await takeRestingMarks(dir);
+      const taken = await takeRestingBitmaps(dir);
       const { isInCeph } = volumeOf(dir);
-      if (taken !== null && waits === false && !isInCeph) marks.set(dir.path, taken);
+      if (taken !== null && waits === false && !isInCeph) bitmaps.set(dir.path, taken);
       const isConfining = options.confines?.() === true;
       const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, waits);
       if (isInCeph) await awaitAdmission(dir, connectionsIn(command.argv));
@@ -122,14 +122,14 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     },
     control(identity, dir, hint) {
       userNetwork.guard(dir.path, identity.pid);
-      const taken = marks.get(dir.path);
-      marks.delete(dir.path);
+      const taken = bitmaps.get(dir.path);
+      bitmaps.delete(dir.path);
       return new QemuControl(dir, hint, identity, (name) => cdPath(options, dir, name), taken);
     },
     exitRecord: (dir) => readExitRecord(dir),
     awaitingLink,
     async release(dir) {
-      marks.delete(dir.path);
+      bitmaps.delete(dir.path);
       await endConfined(dir);
       await endLink(dir).catch(ignore("POOL_UNAVAILABLE")); // the next start compares the copy
       await releaseDirectory(dir);

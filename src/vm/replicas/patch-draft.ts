@@ -136,9 +136,9 @@ export class PatchDraft {
   async commit(sentBytes: number): Promise<void> {
     const { bytes } = this;
     const formerBytes = Number(this.#former.size);
-    const mark = { formerBytes, bytes, chunks: this.#chunkCount, blocks: Math.ceil(sentBytes / clusterBytes) };
+    const marker = { formerBytes, bytes, chunks: this.#chunkCount, blocks: Math.ceil(sentBytes / clusterBytes) };
     await this.#sync();
-    await commitPatch(this.#volume, mark, () => this.#requireOwnFile());
+    await commitPatch(this.#volume, marker, () => this.#requireOwnFile());
   }
 
   async #requireOwnFile(): Promise<void> {

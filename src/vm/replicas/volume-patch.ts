@@ -29,12 +29,12 @@ import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } fr
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
 
 export const patchFiles = { chunks: "chunks", blocks: "blocks.qcow2" } as const;
-const markFile = "complete.json";
+const markerFile = "complete.json";
 const permitPrefix = "permit-";
 /** Amount of data after which the copy is synced, so that the log of the daemon never waits long for the disk. */
 const syncEveryBytes = 64 * chunkBytes;
 
-export interface PatchMark {
+export interface PatchMarker {
   /** The size of the copy before and after the patch. */
   readonly formerBytes: number;
   readonly bytes: number;
@@ -70,7 +70,7 @@ export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T
 export function replacingVolume<T>(volume: string, replace: () => Promise<T>): Promise<T> {
   return withLock(volume, async () => {
     await complete(volume).catch(async (error: unknown) => {
-      if (!(await hasMark(volume))) throw error;
+      if (!(await hasMarker(volume))) throw error;
       // Order matters in a crash: a half-patched file must keep its marker, and the next file must not inherit it.
       await rm(volume, { force: true });
       await syncDirectory(dirname(volume));
@@ -83,7 +83,7 @@ export function replacingVolume<T>(volume: string, replace: () => Promise<T>): P
 /** Deletes a patch that is not committed. */
 export function removeDraft(volume: string): Promise<void> {
   return withLock(volume, async () => {
-    if (!(await hasMark(volume))) await removePatch(volume);
+    if (!(await hasMarker(volume))) await removePatch(volume);
   });
 }
 
@@ -91,15 +91,15 @@ export function removeDraft(volume: string): Promise<void> {
  * Commits and applies the patch, whose files must be durable. `requireOwnFile` runs when no other user can give the
  * file a second name any more.
  */
-export function commitPatch(volume: string, mark: PatchMark, requireOwnFile: () => Promise<void>): Promise<void> {
+export function commitPatch(volume: string, marker: PatchMarker, requireOwnFile: () => Promise<void>): Promise<void> {
   return withLock(volume, async () => {
     await requireOwnFile();
-    const writtenBytes = await measure(volume, mark);
-    if (mark.chunks + mark.blocks === 0 && mark.formerBytes === mark.bytes) return;
+    const writtenBytes = await measure(volume, marker);
+    if (marker.chunks + marker.blocks === 0 && marker.formerBytes === marker.bytes) return;
     // Each write may need a new block, in a hole or on a file system that never overwrites.
     await requirePatchRoom(volume, writtenBytes);
-    await writeWhole(join(patchDirectory(volume), markFile), JSON.stringify(mark), "durable");
-    await apply(volume, mark);
+    await writeWhole(join(patchDirectory(volume), markerFile), JSON.stringify(marker), "durable");
+    await apply(volume, marker);
   });
 }
 
@@ -120,42 +120,43 @@ function withLock<T>(volume: string, work: () => Promise<T>): Promise<T> {
 }
 
 /** Syncs the directory before it returns: a daemon may have died right after writing or removing the marker. */
-async function hasMark(volume: string): Promise<boolean> {
+async function hasMarker(volume: string): Promise<boolean> {
   const names = await readdir(patchDirectory(volume)).catch(recover(null, "absent"));
   if (names === null) return false;
   await syncDirectory(patchDirectory(volume));
-  return names.includes(markFile);
+  return names.includes(markerFile);
 }
 
 async function complete(volume: string): Promise<void> {
-  if (!(await hasMark(volume))) return;
+  if (!(await hasMarker(volume))) return;
   await revokePermits(volume);
-  const mark = parseMark(await readFile(join(patchDirectory(volume), markFile), "utf8"));
+  const marker = parseMarker(await readFile(join(patchDirectory(volume), markerFile), "utf8"));
   const { size } = await stat(volume);
-  if (size !== mark.formerBytes && size !== mark.bytes) throw damagedPatch("they are for a file of another size");
-  await measure(volume, mark);
-  await apply(volume, mark);
+  if (size !== marker.formerBytes && size !== marker.bytes) throw damagedPatch("they are for a file of another size");
+  await measure(volume, marker);
+  await apply(volume, marker);
 }
 
-function parseMark(text: string): PatchMark {
-  const mark = parseJson<PatchMark>(text);
-  if (mark && [mark.formerBytes, mark.bytes, mark.chunks, mark.blocks].every(Number.isSafeInteger)) return mark;
-  throw damagedPatch(`${markFile} is malformed`);
+function parseMarker(text: string): PatchMarker {
+  const marker = parseJson<PatchMarker>(text);
+  if (marker && [marker.formerBytes, marker.bytes, marker.chunks, marker.blocks].every(Number.isSafeInteger))
+    return marker;
+  throw damagedPatch(`${markerFile} is malformed`);
 }
 
 type LayerWork = (file: FileHandle, extents: AsyncIterable<Extent>) => Promise<void>;
 
 /** Calls `work` for each file of the patch, the older one first. */
-async function forEachLayer(volume: string, mark: PatchMark, work: LayerWork): Promise<void> {
+async function forEachLayer(volume: string, marker: PatchMarker, work: LayerWork): Promise<void> {
   const layers = [
-    { name: patchFiles.chunks, extentsOf: chunkExtents, count: mark.chunks },
-    { name: patchFiles.blocks, extentsOf: blockExtents, count: mark.blocks },
+    { name: patchFiles.chunks, extentsOf: chunkExtents, count: marker.chunks },
+    { name: patchFiles.blocks, extentsOf: blockExtents, count: marker.blocks },
   ];
   for (const { name, extentsOf, count } of layers) {
     const file = await open(join(patchDirectory(volume), name), "r").catch((error: NodeJS.ErrnoException) => {
       throw error.code === "ENOENT" ? damagedPatch(`${name} is missing`) : error;
     });
-    await work(file, joined(volume, extentsOf(file, mark.bytes), count)).finally(() => file.close());
+    await work(file, joined(volume, extentsOf(file, marker.bytes), count)).finally(() => file.close());
   }
 }
 
@@ -189,19 +190,19 @@ function becomesHole({ offset, length }: Extent): boolean {
 }
 
 /** Returns how many bytes the patch writes. Throws unless it is whole. */
-async function measure(volume: string, mark: PatchMark): Promise<number> {
+async function measure(volume: string, marker: PatchMarker): Promise<number> {
   let bytes = 0;
-  await forEachLayer(volume, mark, async (_file, extents) => {
+  await forEachLayer(volume, marker, async (_file, extents) => {
     for await (const extent of extents) if (!becomesHole(extent)) bytes += extent.length;
   });
   return bytes;
 }
 
-async function apply(volume: string, mark: PatchMark): Promise<void> {
+async function apply(volume: string, marker: PatchMarker): Promise<void> {
   const copy = await open(volume, "r+");
   try {
-    if ((await copy.stat()).size < mark.bytes) await copy.truncate(mark.bytes);
-    await forEachLayer(volume, mark, (file, extents) => writeExtents(volume, copy, file, extents));
+    if ((await copy.stat()).size < marker.bytes) await copy.truncate(marker.bytes);
+    await forEachLayer(volume, marker, (file, extents) => writeExtents(volume, copy, file, extents));
     await copy.sync();
   } catch (error) {
     if (!isDiskFull(error)) throw error;
@@ -265,7 +266,7 @@ function whileLocked(volume: string, command: readonly string[]): Promise<unknow
 /** Durably removes the marker first, because applying a partly deleted patch would corrupt the replica. */
 async function removePatch(volume: string): Promise<void> {
   const directory = patchDirectory(volume);
-  const hadMark = await rm(join(directory, markFile)).then(() => true, recover(false, "absent"));
-  if (hadMark) await syncDirectory(directory);
+  const hadMarker = await rm(join(directory, markerFile)).then(() => true, recover(false, "absent"));
+  if (hadMarker) await syncDirectory(directory);
   await rm(directory, { recursive: true, force: true });
 }

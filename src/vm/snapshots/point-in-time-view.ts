@@ -26,13 +26,13 @@ export interface WriteTracking {
 }
 
 /** Dirty bitmaps of what the guest has written since its backups. A live migration transfers them. */
-export interface BackupMarks {
+export interface BitmapTracker {
   /** Drops all bitmaps, so that the next backups compare hashes. */
   forget(): Promise<void>;
   /** Call at the source before `send`, and call the result after it for the bitmaps (maybe empty). Neither rejects. */
   depart(): Promise<() => Promise<Uint8Array>>;
   /** At the target, after `receive`. The guest must not continue before this has resolved. */
-  arrive(marks: Uint8Array): Promise<void>;
+  arrive(bitmaps: Uint8Array): Promise<void>;
 }
 
 export interface PointInTimeView extends ChunkSource {

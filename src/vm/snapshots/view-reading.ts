@@ -40,10 +40,10 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
  * (`system/holes.ts`). A discard marks chunks, too, such as all free space after `fstrim`. So the search is used while
  * most of the chunks that were read are zeros.
  */
-export function guidedByMarks<View extends PointInTimeView>(view: View): View {
+export function guidedByBitmaps<View extends PointInTimeView>(view: View): View {
   const { changed, nextData } = view;
   if (changed === undefined || nextData === undefined) return view;
-  const isMarked = (chunkIndex: number): boolean => ((changed[chunkIndex >> 3] ?? 0) & (1 << (chunkIndex & 7))) !== 0;
+  const isDirty = (chunkIndex: number): boolean => ((changed[chunkIndex >> 3] ?? 0) & (1 << (chunkIndex & 7))) !== 0;
   let surplusOfZeros = 0;
   return {
     ...view,
@@ -53,6 +53,6 @@ export function guidedByMarks<View extends PointInTimeView>(view: View): View {
       return chunk;
     },
     nextData: async (chunkIndex) =>
-      isMarked(chunkIndex) && surplusOfZeros < toleratedZeroChunks ? chunkIndex : nextData(chunkIndex),
+      isDirty(chunkIndex) && surplusOfZeros < toleratedZeroChunks ? chunkIndex : nextData(chunkIndex),
   } satisfies PointInTimeView;
 }

@@ -3,9 +3,9 @@
 import { stat } from "node:fs/promises";
 
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
-import { dropRestingMarks } from "../snapshots/backup-marks.ts";
+import { dropRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import type { RunDir } from "../driver.ts";
-import { removeEqualMark } from "../replicas/equal-mark.ts";
+import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import { volumePath } from "../run-directory.ts";
 import { gapsWithData, punchGaps } from "./volume-fitting.ts";
 import { whileWhole } from "../replicas/volume-patch.ts";
@@ -25,8 +25,8 @@ export function freeDeletedRanges(dir: RunDir, layout: Volume, isRead: () => boo
     const gaps = await gapsWithData(path, layout);
     if (gaps.length === 0) return "freed";
     // These marks depend on the time of the file.
-    await removeEqualMark(dir);
-    await dropRestingMarks(dir);
+    await removeEqualMarker(dir);
+    await dropRestingBitmaps(dir);
     return (await punchGaps(path, gaps)) ? "freed" : "impossible";
   });
 }

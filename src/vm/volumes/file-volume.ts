@@ -8,11 +8,11 @@ import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import { gapsOf, imageOffsetMib, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
-import { dropRestingMarks, trackRestingVolume } from "../snapshots/backup-marks.ts";
+import { dropRestingBitmaps, trackRestingVolume } from "../snapshots/dirty-bitmaps.ts";
 import { type BlockDevice, fileDevice } from "./block-device.ts";
 import { grant } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
-import { removeEqualMark } from "../replicas/equal-mark.ts";
+import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import {
   type AtPoint,
   type PointInTimeView,
@@ -108,8 +108,8 @@ export class FileVolume implements VolumeStore {
     const dir = this.#dir;
     if (!(await runDirectoryExists(dir))) return;
     // These marks name the inode of the volume, which a later file may have by chance.
-    await removeEqualMark(dir);
-    await dropRestingMarks(dir);
+    await removeEqualMarker(dir);
+    await dropRestingBitmaps(dir);
     await removeSizeRecord(dir);
     if (linkTarget(dir) !== null) return deleteLinked(dir);
     await rm(snapshotFolder(dir), { recursive: true, force: true });

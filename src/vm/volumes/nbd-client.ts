@@ -37,7 +37,7 @@ interface Range {
 }
 
 export interface NbdOptions {
-  /** With a metadata context, the client serves only `markedRanges`. */
+  /** With a metadata context, the client serves only `flaggedRanges`. */
   readonly context?: string;
   /** The longest silence of the server. */
   readonly timeoutMs?: number;
@@ -90,7 +90,7 @@ export class NbdClient {
   }
 
   /** Returns the ranges of the whole device whose lowest flag is set in the context, in any order. */
-  async *markedRanges(): AsyncGenerator<Range> {
+  async *flaggedRanges(): AsyncGenerator<Range> {
     const rests: Range[] = [];
     for (let next = 0; next < this.#size || rests.length > 0;) {
       const asked = rests.splice(0);

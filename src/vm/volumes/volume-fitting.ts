@@ -71,7 +71,7 @@ export async function copyRange(
 
 /**
  * Frees the room of ranges that no disk uses any more. A range that is free is left alone, because the time of the file
- * would change (`equal-mark.ts`, `backup-marks.ts`).
+ * would change (`equal-marker.ts`, `dirty-bitmaps.ts`).
  */
 export async function freeGaps(path: string, volume: Volume): Promise<void> {
   await punchGaps(path, await gapsWithData(path, volume));

@@ -4,8 +4,8 @@ import uPlot from "uplot";
 import {
   type Graph,
   graphs,
-  type MarkGroup,
-  markGroups,
+  type AnnotationGroup,
+  annotationGroups,
   measured,
   type UsageData,
 } from "../../client/monitoring/usage-text.ts";
@@ -13,7 +13,7 @@ import type { SeriesName } from "../../usage/series.ts";
 
 const height = 138;
 const font = "11px Inter, system-ui, sans-serif";
-const shownMarks = 6;
+const shownAnnotations = 6;
 const hour = 60;
 const day = 1_440;
 const tickMinutes = [10, 15, 30, 3 * hour, 6 * hour, 12 * hour, day, 2 * day];
@@ -54,11 +54,12 @@ export class Charts {
   }
 
   show(usage: UsageData | null): void {
-    const marks = usage === null ? [] : markGroups(usage, this.#isWorker);
-    for (const chart of this.#charts) chart.show(usage, marks);
+    const annotations = usage === null ? [] : annotationGroups(usage, this.#isWorker);
+    for (const chart of this.#charts) chart.show(usage, annotations);
     this.#moves.replaceChildren();
-    if (marks.length > shownMarks) element(this.#moves, "li", "", `${marks.length - shownMarks} earlier`);
-    for (const { timeMs, kind, text } of marks.slice(-shownMarks)) {
+    if (annotations.length > shownAnnotations)
+      element(this.#moves, "li", "", `${annotations.length - shownAnnotations} earlier`);
+    for (const { timeMs, kind, text } of annotations.slice(-shownAnnotations)) {
       const item = element(this.#moves, "li", kind === "failover" ? "failover" : "move");
       element(item, "time", "", timeOf(timeMs));
       item.append(` ${text}`);
@@ -79,7 +80,7 @@ class Chart {
   readonly #empty: HTMLElement;
   readonly #plot: uPlot;
   #usage: UsageData | null = null;
-  #marks: readonly MarkGroup[] = [];
+  #annotations: readonly AnnotationGroup[] = [];
 
   constructor(figure: HTMLElement, graph: Graph) {
     this.#graph = graph;
@@ -92,9 +93,9 @@ class Chart {
     this.#empty = element(this.#area, "span", "empty");
   }
 
-  show(usage: UsageData | null, marks: readonly MarkGroup[]): void {
+  show(usage: UsageData | null, annotations: readonly AnnotationGroup[]): void {
     this.#usage = usage;
-    this.#marks = marks;
+    this.#annotations = annotations;
     const { title, series, format } = this.#graph;
     const peaks = series.flatMap(({ name, label }) => {
       const values = measured(usage?.points ?? [], name);
@@ -166,7 +167,7 @@ class Chart {
           return { stroke, width: 1.5, points, ...(index === 0 && { fill: colour("area") }) };
         }),
       ],
-      hooks: { draw: [(plot) => this.#drawMarks(plot)], setCursor: [() => this.#showFigures()] },
+      hooks: { draw: [(plot) => this.#drawAnnotations(plot)], setCursor: [() => this.#showFigures()] },
     };
   }
 
@@ -176,11 +177,11 @@ class Chart {
     return most <= least ? least : 2 ** Math.ceil(Math.log2(most));
   }
 
-  #drawMarks(plot: uPlot): void {
+  #drawAnnotations(plot: uPlot): void {
     const { ctx, bbox } = plot;
     ctx.save();
     ctx.lineWidth = Math.round(uPlot.pxRatio);
-    for (const { timeMs, kind } of this.#marks) {
+    for (const { timeMs, kind } of this.#annotations) {
       const x = Math.round(plot.valToPos(timeMs / 1000, "x", true)) - (ctx.lineWidth % 2) / 2;
       ctx.strokeStyle = colourOf(this.#area, kind === "failover" ? "bad" : "quiet");
       ctx.setLineDash(kind === "failover" ? [] : [3 * ctx.lineWidth, 3 * ctx.lineWidth]);

@@ -252,15 +252,15 @@ function describeSnapshots(subject: Subject): void {
     await subject.storage.write([{ group: "g", entries: entriesOf(1, 1), rows, applied: appliedAt(1) }]);
     const reader = await subject.storage.openSnapshot("g");
     if (reader === undefined) throw new Error("there is a group to read");
-    const marks = [reader.mark()];
+    const cursors = [reader.cursor()];
     const pages: (readonly Row[])[] = [];
     do {
       pages.push(await reader.next(4_000));
-      marks.push(reader.mark());
+      cursors.push(reader.cursor());
     } while (pages.at(-1)?.length !== 0);
     expect(pages.flat()).toEqual(rows);
     for (const from of [0, 1, 7, 8, pages.length - 2, pages.length - 1, 3]) {
-      reader.rewind(marks[from]!);
+      reader.rewind(cursors[from]!);
       const rest: Row[] = [];
       for (let page = await reader.next(4_000); page.length > 0; page = await reader.next(4_000)) rest.push(...page);
       expect(rest).toEqual(pages.slice(from).flat());

@@ -15,9 +15,9 @@ import { sectionOf } from "../../../src/vm/volumes/volume-transfer.ts";
 import {
   chunkOf,
   contentOf,
-  type Marks,
-  marksIn,
-  marksOf,
+  type Markers,
+  markersIn,
+  markersOf,
   mebibyte,
   quietly,
   rollbackTo,
@@ -51,18 +51,18 @@ export async function newFileVolume(scratch: string): Promise<VolumeStore> {
 export function volumeContract(subject: VolumeSubject): void {
   const failure = (code: string) => expect.objectContaining({ code });
 
-  function imageOf(diskMib: number, marks: Marks): ImageDisk {
-    const content = contentOf(diskMib, marks);
+  function imageOf(diskMib: number, markers: Markers): ImageDisk {
+    const content = contentOf(diskMib, markers);
     const path = join(subject.scratch(), randomUUID());
     writeFileSync(path, content);
     return { path, sha256: createHash("sha256").update(content).digest("hex") };
   }
 
-  async function filled(disks: number | Volume, marks: Marks, store?: VolumeStore): Promise<VolumeStore> {
+  async function filled(disks: number | Volume, markers: Markers, store?: VolumeStore): Promise<VolumeStore> {
     const layout = typeof disks === "number" ? sized(disks) : disks;
     const target = store ?? (await subject.forVm());
     await target.fit(layout);
-    await target.write(0, contentOf(layout.diskMib, marks));
+    await target.write(0, contentOf(layout.diskMib, markers));
     if (store === undefined) await subject.use(target);
     return target;
   }
@@ -85,8 +85,8 @@ export function volumeContract(subject: VolumeSubject): void {
     await store.write(4 * mebibyte, Buffer.from("mine"));
     await store.makeFromImage(spec, image);
     await store.fit(spec);
-    const marks = Object.entries(await marksOf(store)).filter(([chunkIndex]) => Number(chunkIndex) >= 4);
-    expect(Object.fromEntries(marks)).toEqual({ 4: "mine", 6: "end" });
+    const markers = Object.entries(await markersOf(store)).filter(([chunkIndex]) => Number(chunkIndex) >= 4);
+    expect(Object.fromEntries(markers)).toEqual({ 4: "mine", 6: "end" });
     expect([await store.size(), await store.inspect()]).toEqual([10 * mebibyte, null]);
 
     await takeSnapshot(store, "one", spec);
@@ -99,7 +99,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const store = await filled(first, { 0: "root", 1: "root end", 2: "data", 4: "data end", 5: "logs" });
     const later = withLarger(withLarger(withoutDisk(first, "logs"), "root", 4), "data", 5);
     await store.fit(later);
-    expect(await marksOf(store)).toEqual({ 6: "root", 7: "root end", 10: "data", 12: "data end" });
+    expect(await markersOf(store)).toEqual({ 6: "root", 7: "root end", 10: "data", 12: "data end" });
     await store.grow(mebibyte);
     expect(await store.size()).toBe(15 * mebibyte);
     expect(await store.read(15 * mebibyte - 2, 4)).toEqual(Buffer.alloc(4));
@@ -115,7 +115,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const bytes = 3 * mebibyte;
     expect([a, b]).toMatchObject(["a", "b"].map((name) => ({ name, bytes, description: { layout: sized(3), bytes } })));
     expect(b!.usedBytes).toBeGreaterThanOrEqual(mebibyte);
-    expect(await marksIn(store.openSnapshotView("b"))).toEqual({ 1: "old" });
+    expect(await markersIn(store.openSnapshotView("b"))).toEqual({ 1: "old" });
 
     await expect(store.removeSnapshot("b", b!.createdMs + 1)).rejects.toEqual(failure("NOT_FOUND"));
     await store.removeSnapshot("b", b!.createdMs);
@@ -128,7 +128,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const view = await store.openView(() => false);
     await store.grow(3 * mebibyte);
     await store.write(0, Buffer.from("new"));
-    const outcome = await marksIn(view).catch((error: unknown) => error);
+    const outcome = await markersIn(view).catch((error: unknown) => error);
     expect(outcome).toEqual(store.isInCeph ? { 0: "old" } : failure("CONFLICT"));
   });
 
@@ -146,17 +146,17 @@ export function volumeContract(subject: VolumeSubject): void {
     const rollback = rollbackTo("early", changed, { saved, former, present: () => present });
     expect(await store.rollBack(rollback)).toEqual([]);
     await store.fit(present);
-    expect(await marksOf(store)).toEqual({ 3: "data", 5: "root", 10: "new", 11: "logs" });
+    expect(await markersOf(store)).toEqual({ 3: "data", 5: "root", 10: "new", 11: "logs" });
     expect(await store.size()).toBe(12 * mebibyte);
-    expect(await marksIn(store.openSnapshotView(former))).toEqual(later);
+    expect(await markersIn(store.openSnapshotView(former))).toEqual(later);
   });
 
   test("a rollback that is refused or cancelled changes nothing", async () => {
     const layout = sized(12);
     const store = await filled(12, { 0: "old", 11: "old" });
     await takeSnapshot(store, "early", layout);
-    const marks = { 0: "new", 5: "new", 11: "new" };
-    await store.write(0, contentOf(12, marks));
+    const markers = { 0: "new", 5: "new", 11: "new" };
+    await store.write(0, contentOf(12, markers));
     const refuse = (): never => {
       throw new Error("refused");
     };
@@ -166,7 +166,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const client = new AbortController();
     const cancelled = { signal: client.signal, onBytes: () => client.abort(new Error("cancelled")) };
     await expect(store.rollBack(rollbackTo("early", layout, cancelled))).rejects.toThrow("cancelled");
-    expect(await marksOf(store)).toEqual(marks);
+    expect(await markersOf(store)).toEqual(markers);
   });
 
   test("a draft becomes a volume only with all its chunks, and can replace the content of another", async () => {
@@ -180,7 +180,7 @@ export function volumeContract(subject: VolumeSubject): void {
     await draft.complete(2);
     await draft.close();
     await subject.use(store);
-    expect(await marksOf(store)).toEqual({ 1: "sent", 5: "sent" });
+    expect(await markersOf(store)).toEqual({ 1: "sent", 5: "sent" });
 
     const layout = sized(6);
     const backup = await (await subject.forDraft()).receive({ bytes: 6 * mebibyte, dataBytes: 0 });
@@ -188,8 +188,8 @@ export function volumeContract(subject: VolumeSubject): void {
     const replacement = { former: "before-restore", layout, present: () => layout, announce() {} };
     await backup.handOver(1, (arrived) => store.replace(arrived, replacement, quietly.onBytes));
     await backup.close();
-    expect(await marksOf(store)).toEqual({ 2: "backup" });
-    expect(await marksIn(store.openSnapshotView("before-restore"))).toEqual({ 1: "sent", 5: "sent" });
+    expect(await markersOf(store)).toEqual({ 2: "backup" });
+    expect(await markersIn(store.openSnapshotView("before-restore"))).toEqual({ 1: "sent", 5: "sent" });
   });
 
   test.for(["copying", "fetching"] as const)("a clone gets the content of a hold by %s", async (how) => {
@@ -203,7 +203,7 @@ export function volumeContract(subject: VolumeSubject): void {
     expect(draft.isFilled).toBe(true);
     await draft.complete(0);
     await draft.close();
-    expect(await marksOf(store)).toEqual({ 0: "first", 4: "last" });
+    expect(await markersOf(store)).toEqual({ 0: "first", 4: "last" });
   });
 
   test("a copy from files and back has all snapshots, with their sizes and times", async () => {
@@ -222,10 +222,10 @@ export function volumeContract(subject: VolumeSubject): void {
     const back = await newFileVolume(subject.scratch());
     await back.copyFrom(store, large, quietly);
     await back.fit(large);
-    expect(await marksOf(back)).toEqual({ 2: "data", 3: "root" });
+    expect(await markersOf(back)).toEqual({ 2: "data", 3: "root" });
     const listed = async (one: VolumeStore) => (await one.listSnapshots()).map((it) => ({ ...it, usedBytes: 0 }));
     expect(await listed(back)).toEqual(await listed(source));
     for (const name of await snapshotNames(source))
-      expect(await marksIn(back.openSnapshotView(name))).toEqual(await marksIn(source.openSnapshotView(name)));
+      expect(await markersIn(back.openSnapshotView(name))).toEqual(await markersIn(source.openSnapshotView(name)));
   });
 }

@@ -13,7 +13,7 @@ export const mebibyte = 1024 * 1024;
 export const quietly = { onBytes: (): void => undefined };
 
 /** Texts by the number of their MiB. All other chunks have only zeros. */
-export type Marks = Readonly<Record<number, string>>;
+export type Markers = Readonly<Record<number, string>>;
 
 export const sized = (diskMib: number): VmSpec => ({ diskMib }) as VmSpec;
 
@@ -29,29 +29,29 @@ export function withoutDisk(spec: VmSpec, name: string): VmSpec {
 }
 
 /** Returns `diskMib` with these marks. */
-export function contentOf(diskMib: number, marks: Marks): Buffer {
+export function contentOf(diskMib: number, markers: Markers): Buffer {
   const content = Buffer.alloc(diskMib * mebibyte);
-  for (const [chunkIndex, text] of Object.entries(marks)) content.write(text, Number(chunkIndex) * mebibyte);
+  for (const [chunkIndex, text] of Object.entries(markers)) content.write(text, Number(chunkIndex) * mebibyte);
   return content;
 }
 
 /** Reads the whole hold, checks it, and releases it. */
-export async function marksIn(opening: PointInTimeView | Promise<PointInTimeView>): Promise<Marks> {
+export async function markersIn(opening: PointInTimeView | Promise<PointInTimeView>): Promise<Markers> {
   const view = await opening;
   try {
-    const marks: Record<number, string> = {};
+    const markers: Record<number, string> = {};
     for (let chunkIndex = 0; chunkIndex * mebibyte < view.bytes; chunkIndex += 1) {
       const chunk = await view.read(chunkIndex, view.bytes);
-      if (!isZero(chunk)) marks[chunkIndex] = chunk.toString("latin1", 0, chunk.indexOf(0));
+      if (!isZero(chunk)) markers[chunkIndex] = chunk.toString("latin1", 0, chunk.indexOf(0));
     }
     await view.check();
-    return marks;
+    return markers;
   } finally {
     await view.release();
   }
 }
 
-export const marksOf = (store: VolumeStore): Promise<Marks> => marksIn(store.openView(() => false));
+export const markersOf = (store: VolumeStore): Promise<Markers> => markersIn(store.openView(() => false));
 
 export async function takeSnapshot(store: VolumeStore, name: string, layout: Volume): Promise<void> {
   const view = await store.openView(() => false);

@@ -214,7 +214,7 @@ it("a snapshot needs memory only for a few pages while it is sent, and its rows 
   ];
   await storage.write([{ group: "g", rows: model.put(changes), applied: appliedAt(2) }]);
   const reader = await storage.openSnapshot("g");
-  const begin = reader.mark();
+  const begin = reader.cursor();
   const rows = new Array<Row>();
   const memory = new Set<unknown>();
   let pages = 0;

@@ -1,6 +1,6 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { expect, test } from "vitest";
-import { History, type Mark, mostMarks } from "../../../src/usage/history.ts";
+import { History, type Annotation, mostAnnotations } from "../../../src/usage/history.ts";
 import { rangeNames, ranges, type Sample, valuesOf } from "../../../src/usage/series.ts";
 
 const second = 1_000;
@@ -12,7 +12,7 @@ const sample = (fromMs: number, lengthMs: number, value: number | null): Sample 
   untilMs: start + fromMs + lengthMs,
   values: valuesOf((name) => (name === "sent" ? value : 1)),
 });
-const markAt = (index: number, isComplete = false): Mark => ({
+const annotationAt = (index: number, isComplete = false): Annotation => ({
   index,
   timeMs: start + index,
   kind: "move",
@@ -69,8 +69,9 @@ test("after a month, each range is full with its latest steps, and the file has 
   }
   expect(history.encode()).toHaveLength(size);
   expect(sent(history, "hour", monthMs + hour)).toEqual([]);
-  for (let index = 0; index < 2 * mostMarks; index++) history.addMark({ ...markAt(index), vm: "x".repeat(63) });
-  expect(history.marks.map(({ index }) => index).at(0)).toBe(mostMarks);
+  for (let index = 0; index < 2 * mostAnnotations; index++)
+    history.addAnnotation({ ...annotationAt(index), vm: "x".repeat(63) });
+  expect(history.marks.map(({ index }) => index).at(0)).toBe(mostAnnotations);
   expect(history.encode().length).toBeLessThan(100 * 1024);
 });
 
@@ -109,11 +110,11 @@ property.prop([lives, fc.nat(60)], { seed: 1 })(
 test("a mark becomes complete with the samples of the former worker, and keeps its kind", () => {
   const former = new History();
   const present = new History();
-  former.addMark(markAt(7, true));
-  present.addMark({ ...markAt(7), kind: "failover" });
+  former.addAnnotation(annotationAt(7, true));
+  present.addAnnotation({ ...annotationAt(7), kind: "failover" });
   present.merge(former);
-  present.addMark(markAt(7));
-  expect(present.marks).toEqual([{ ...markAt(7, true), kind: "failover" }]);
+  present.addAnnotation(annotationAt(7));
+  expect(present.marks).toEqual([{ ...annotationAt(7, true), kind: "failover" }]);
 });
 
 const damages = fc.array(fc.tuple(fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 8 })), {
@@ -121,7 +122,7 @@ const damages = fc.array(fc.tuple(fc.nat(), fc.uint8Array({ minLength: 1, maxLen
   maxLength: 200,
 });
 const whole = historyOf(...Array.from({ length: 200 }, (_, at) => sample(at * 20 * second, 20 * second, at)));
-whole.addMark(markAt(1));
+whole.addAnnotation(annotationAt(1));
 
 property.prop([damages, fc.nat(60)], { seed: 1 })(
   "a damaged file gives no history, or one with valid values",

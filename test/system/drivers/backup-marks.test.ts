@@ -4,22 +4,22 @@ import { describe, expect, test } from "vitest";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import { missingProgram } from "../../optional-programs.ts";
 import { bundled } from "../../proofs/simulation/planted-sources.ts";
-import { doubtfulEvents, harmlessEvents, type MarkEvent, play } from "./marked-volume.ts";
+import { doubtfulEvents, harmlessEvents, type BitmapEvent, play } from "./tracked-volume.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const bitmaps = "vm/qemu/disks/backup-bitmaps.ts";
-const marks = "vm/snapshots/backup-marks.ts";
+const storedBitmaps = "vm/snapshots/dirty-bitmaps.ts";
 
-type Mistake = readonly [name: string, file: string, right: string, wrong: string, ...events: MarkEvent[]];
+type Mistake = readonly [name: string, file: string, right: string, wrong: string, ...events: BitmapEvent[]];
 
 // prettier-ignore
 const mistakes: readonly Mistake[] = [
   ["a start does not compare the stamp", bitmaps,
-    "(await presentStamp(this.#dir)) !== marks.anchor", "false", "write before the daemon connects"],
-  ["the stamp lacks the time", marks, "`${ino} ${size} ${mtimeNs}`", "`${ino} ${size}`", "write at rest"],
-  ["the stamp lacks the inode", marks, "`${ino} ${size} ${mtimeNs}`", "`${size} ${mtimeNs}`", "replaced file"],
-  ["the marks stay while the guest runs", marks, "await unlink(join(dir.path, restingFile));", "", "power cut"],
-  ["a backup at rest does not compare the stamp", marks,
+    "(await presentStamp(this.#dir)) !== bitmaps.anchor", "false", "write before the daemon connects"],
+  ["the stamp lacks the time", storedBitmaps, "`${ino} ${size} ${mtimeNs}`", "`${ino} ${size}`", "write at rest"],
+  ["the stamp lacks the inode", storedBitmaps, "`${ino} ${size} ${mtimeNs}`", "`${size} ${mtimeNs}`", "replaced file"],
+  ["the marks stay while the guest runs", storedBitmaps, "await unlink(join(dir.path, restingFile));", "", "power cut"],
+  ["a backup at rest does not compare the stamp", storedBitmaps,
     "stored?.anchor === anchor &&", "stored !== null &&", "write and backup at rest"],
   ["inherited marks lack the later writes", bitmaps,
     "withWrites(inherited, await this.#export.read(inherited.anchor, bytes)).holds", "inherited.holds", "restart"],
@@ -41,7 +41,7 @@ describe.skipIf(missingProgram("qemu-system-x86_64") !== null)(`with real QEMUs 
   test("the same holds in random order", async () => {
     const chance = new Chance(seed);
     const events = Array.from({ length: Number(process.env["BLIXARD_EVENTS"] ?? 20) }, () =>
-      chance.pick<MarkEvent>(chance.below(4) === 0 ? doubtfulEvents : harmlessEvents),
+      chance.pick<BitmapEvent>(chance.below(4) === 0 ? doubtfulEvents : harmlessEvents),
     );
     await play(seed, events, 256);
   });
@@ -56,7 +56,7 @@ describe.skipIf(missingProgram("qemu-system-x86_64") !== null)(`with real QEMUs 
 
   test.for(mistakes)("a planted mistake is found: %s", async ([, file, right, wrong, ...events]) => {
     const mistake = { file, right, wrong, caughtBy: [] };
-    const planted = await bundled<{ play: typeof play }>("test/system/drivers/marked-volume.ts", mistake);
+    const planted = await bundled<{ play: typeof play }>("test/system/drivers/tracked-volume.ts", mistake);
     await expect(planted.play(seed, events)).rejects.toThrow("wrong marks");
   });
 });

@@ -15,7 +15,7 @@ import type { VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
 import { newFileVolume, volumeContract } from "../../conformance/vm/volume-contract.ts";
 import {
   contentOf,
-  marksOf,
+  markersOf,
   mebibyte,
   sized,
   takeSnapshot,
@@ -116,7 +116,7 @@ describe.skipIf(missingForCeph() !== null)("a volume in Ceph", () => {
     const later = withLarger(first, "root", 8);
     await expect(store.fit(later)).rejects.toThrow(/root has its data only at its former place/);
     await expect(takeSnapshot(store, "one", first)).rejects.toThrow(/has other disks/);
-    expect(await marksOf(store)).toEqual({ 0: "root", 4: "data" });
+    expect(await markersOf(store)).toEqual({ 0: "root", 4: "data" });
   });
 
   test("other work of the daemon goes on while the holes of a large disk move into Ceph and back", async () => {

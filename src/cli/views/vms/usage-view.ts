@@ -6,7 +6,7 @@ import type { Answer } from "../../terminal/answer.ts";
 import type { Paint } from "../../terminal/paint.ts";
 import { printable } from "../../../client/values/printable.ts";
 import { type Column, renderTable } from "../table.ts";
-import { type Graph, graphs, markGroups, measured } from "../../../client/monitoring/usage-text.ts";
+import { type Graph, graphs, annotationGroups, measured } from "../../../client/monitoring/usage-text.ts";
 
 interface Row {
   readonly title: string;
@@ -18,7 +18,7 @@ const bars = "▁▂▃▄▅▆▇█";
 /** Possible widths of a graph. Each divides an hour, a day and a week evenly. Other columns need `figuresWidth`. */
 const widths = [60, 48, 24, 12] as const;
 const figuresWidth = 56;
-const shownMarks = 8;
+const shownAnnotations = 8;
 
 export function usageView(usage: UsageResponse, isWorker: boolean): Answer {
   return { json: usage, notes: usage.missing, text: (paint) => usageText(usage, isWorker, paint) };
@@ -26,15 +26,15 @@ export function usageView(usage: UsageResponse, isWorker: boolean): Answer {
 
 function usageText(usage: UsageResponse, isWorker: boolean, paint: Paint): string {
   const width = widths.find((one) => one + figuresWidth <= (paint.columns ?? Infinity)) ?? 12;
-  const marks = markGroups(usage, isWorker);
+  const annotations = annotationGroups(usage, isWorker);
   const signs = Array.from({ length: width }, () => " ");
-  for (const { timeMs, kind } of marks) {
+  for (const { timeMs, kind } of annotations) {
     const at = columnOf(usage, timeMs, width);
     if (signs[at] !== "F") signs[at] = kind === "failover" ? "F" : "M";
   }
   const rows = [
     ...graphs.flatMap((graph) => rowsOf(graph, usage, width)),
-    ...(marks.length === 0 ? [] : [{ title: "moves", figures: [" ", " ", " "], curve: signs.join("") }]),
+    ...(annotations.length === 0 ? [] : [{ title: "moves", figures: [" ", " ", " "], curve: signs.join("") }]),
   ];
   const columns: readonly Column<Row>[] = [
     { heading: "", cell: ({ title }) => title, isWhole: true },
@@ -47,8 +47,8 @@ function usageText(usage: UsageResponse, isWorker: boolean, paint: Paint): strin
   ];
   const sizes = graphs.flatMap(({ limit }) => limit?.(usage)[1] || []);
   const title = [isWorker ? `worker ${usage.name}` : `${usage.name} on ${usage.worker}`, ...sizes].join(", ");
-  const lines = marks
-    .slice(-shownMarks)
+  const lines = annotations
+    .slice(-shownAnnotations)
     .map(({ timeMs, text }) => `${paint("quiet", timeOf(timeMs))}  ${printable(text)}`);
   return [printable(title), "", renderTable(columns, rows, paint), ...(lines.length > 0 ? ["", ...lines] : [])].join(
     "\n",

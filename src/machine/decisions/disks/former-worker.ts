@@ -47,7 +47,7 @@ function diskRows(state: MachineState, command: Of<"former-disks">, report: Disk
   if (record === undefined) return [];
   // Ignore the view of a node from the present epoch: the cluster's log has everything that it knows.
   const view = epoch === undefined || record.isRecovered !== true ? undefined : report.view;
-  const isComparable = epoch === state.marks.peek("lostEpoch");
+  const isComparable = epoch === state.scalars.peek("lostEpoch");
   const views = view === undefined ? record.views : withView(record.views, isComparable ? view : ofOtherEpoch(view));
   const brought = report.isBrought === true ? [...new Set([...record.brought, former])] : record.brought;
   return [{ table: "former-disk", key: vm.uuid, record: { ...record, views, brought } }];

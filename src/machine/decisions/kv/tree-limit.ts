@@ -14,7 +14,7 @@ const defaultLimitMib = 2_048;
 
 /** Returns the limit in bytes; 0 if there is none. */
 export function treeLimitOf(state: MachineState): number {
-  return (state.marks.get("treeLimitMib") ?? (levelOf(state) < treeLimitLevel ? 0 : defaultLimitMib)) * mebibyte;
+  return (state.scalars.get("treeLimitMib") ?? (levelOf(state) < treeLimitLevel ? 0 : defaultLimitMib)) * mebibyte;
 }
 
 export function decideTreeLimit(state: MachineState, { limitMib }: TreeLimitCommand): Decision {

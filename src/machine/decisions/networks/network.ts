@@ -27,7 +27,7 @@ function decideCreate(state: MachineState, command: Create): Decision {
   const { name, project } = command;
   if (state.networks.has(name)) return refuse("ALREADY_EXISTS", "network-exists", name);
   if (name === "user") return refuse("INVALID_ARGUMENT", "network-name-reserved");
-  const number = (state.marks.get("network") ?? 0) + 1;
+  const number = (state.scalars.get("network") ?? 0) + 1;
   if (state.networks.size >= networkLimit || number > lastNumber)
     return refuse("OVERLOADED", "too-many-networks", networkLimit, lastNumber);
   const misfit = kindProblem(command);
@@ -41,10 +41,10 @@ function decideCreate(state: MachineState, command: Create): Decision {
   const other = others.find((one) => overlap(range, one.range));
   if (other !== undefined) return refuse("CONFLICT", "range-overlaps", range, other.name, other.range);
   if (project !== undefined && !state.projects.has(project)) return refuse("NOT_FOUND", "project-missing", project);
-  return written(record, "created", { table: "network", key: name, record }, { ...mark, record: number });
+  return written(record, "created", { table: "network", key: name, record }, { ...scalar, record: number });
 }
 
-const mark = { table: "mark", key: "network" } as const;
+const scalar = { table: "mark", key: "network" } as const;
 
 function decideDelete(state: MachineState, name: string): Decision {
   const network = state.networks.get(name);

@@ -1,6 +1,6 @@
 /** Affinity and anti-affinity of a VM to the VMs on a worker, by their labels (row W2). */
 
-import { markInProject, marksOf } from "../../model/placement/labels.ts";
+import { affinityKeyInProject, affinityKeysOf } from "../../model/placement/labels.ts";
 import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { webSettingsOf } from "../../state/logins.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -73,22 +73,23 @@ export class Affinity {
     return (this.#state.usage.get(node) ?? noUsage).vms - (this.#self?.owner === node ? 1 : 0);
   }
 
-  /** Counts the other VMs on `node` that have `mark`, in the projects whose labels can match this VM. */
-  count(node: NodeId, mark: string): number {
-    const all = this.#countOthers(node, mark);
+  /** Counts the other VMs on `node` that have `affinityKey`, in the projects whose labels can match this VM. */
+  count(node: NodeId, affinityKey: string): number {
+    const all = this.#countOthers(node, affinityKey);
     if (all === 0) return 0;
     const { project } = this.#spec;
     this.#teams ??= teamProjects(this.#state);
-    if (project !== undefined && this.#teams.has(project)) return this.#countOthers(node, mark, project);
-    return [...this.#teams].reduce((left, team) => left - this.#countOthers(node, mark, team), all);
+    if (project !== undefined && this.#teams.has(project)) return this.#countOthers(node, affinityKey, project);
+    return [...this.#teams].reduce((left, team) => left - this.#countOthers(node, affinityKey, team), all);
   }
 
   /** Without `project`, the VMs of all projects are counted. */
-  #countOthers(node: NodeId, mark: string, project?: string): number {
+  #countOthers(node: NodeId, affinityKey: string, project?: string): number {
     const self = this.#self?.owner === node ? this.#self.spec : undefined;
-    const isCounted = self !== undefined && marksOf(self).includes(mark) && self.project === (project ?? self.project);
-    const key = project === undefined ? mark : markInProject(mark, project);
-    return (this.#state.vmsByMark.get(node)?.get(key) ?? 0) - Number(isCounted);
+    const isCounted =
+      self !== undefined && affinityKeysOf(self).includes(affinityKey) && self.project === (project ?? self.project);
+    const key = project === undefined ? affinityKey : affinityKeyInProject(affinityKey, project);
+    return (this.#state.vmsByAffinityKey.get(node)?.get(key) ?? 0) - Number(isCounted);
   }
 }
 

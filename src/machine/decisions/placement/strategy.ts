@@ -111,7 +111,7 @@ export function compareAble(one: Able, other: Able): number {
 function roundRobinRanks(state: MachineState): ReadonlyMap<NodeId, number> {
   const workers = state.workers.keys().map((node) => state.workers.get(node) as WorkerRecord);
   workers.sort((one, other) => (one.name < other.name ? -1 : 1));
-  const next = (state.marks.get("turn") ?? 0) % Math.max(1, workers.length);
+  const next = (state.scalars.get("turn") ?? 0) % Math.max(1, workers.length);
   return new Map(workers.map(({ node }, index) => [node, (index - next + workers.length) % workers.length]));
 }
 

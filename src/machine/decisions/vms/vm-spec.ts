@@ -41,7 +41,7 @@ import {
 } from "../../model/networks/vm-network.ts";
 import { areDevices, areFolders, resourcesProblem } from "../../model/vms/worker-resources.ts";
 import { collidesWithin } from "../../state/ports.ts";
-import { isTestGuestMark } from "../../model/cluster/validation-record.ts";
+import { isTestGuestMarker } from "../../model/cluster/validation-record.ts";
 
 export const cpuLimit = 4_096;
 export const mibLimit = 2 ** 40;
@@ -139,7 +139,7 @@ const optionalChecks = inOrder(checkOrder, {
   boot: isDiskBoot,
   folders: areFolders,
   devices: areDevices,
-  validation: isTestGuestMark,
+  validation: isTestGuestMarker,
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);

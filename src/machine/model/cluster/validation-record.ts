@@ -33,7 +33,7 @@ export interface ValidationRecord {
 }
 
 /** The field of a specification that makes its VM a test guest. No later command can add or remove it. */
-export interface TestGuestMark {
+export interface TestGuestMarker {
   readonly run: string;
   /** The only worker that may get its replica. */
   readonly replica?: NodeId;
@@ -73,7 +73,7 @@ export type ValidationCommand = { readonly run: string } & (
   | { readonly kind: "validation-clear" }
 );
 
-export const isTestGuestMark = isShape(shape({ run: isIdentifier }, { replica: isIdentifier }));
+export const isTestGuestMarker = isShape(shape({ run: isIdentifier }, { replica: isIdentifier }));
 
 const isFence = isShape(
   shape({ outcome: isOneOf("killed", "survived", "disturbed"), lateMs: isCount(0), killBudgetMs: isCount(0) }),
@@ -95,6 +95,6 @@ export function isValidationCommand(command: { readonly kind: string }): command
   return validationShapes.has(command.kind);
 }
 
-export function isTestGuest({ spec }: { readonly spec: { readonly validation?: TestGuestMark } }): boolean {
+export function isTestGuest({ spec }: { readonly spec: { readonly validation?: TestGuestMarker } }): boolean {
   return spec.validation !== undefined;
 }

@@ -50,11 +50,11 @@ function keyOf(label: string): string {
  * Returns the marks by which affinity counts VMs on a worker: `app=db` for a VM with this label, `!app=db` for a VM
  * that must be kept apart from it.
  */
-export function marksOf({ labels = [], place }: VmSpec): readonly string[] {
+export function affinityKeysOf({ labels = [], place }: VmSpec): readonly string[] {
   return [...labels, ...(place?.apart ?? []).map((label) => `!${label}`)];
 }
 
 /** Returns the mark by which only the VMs of one project are counted. */
-export function markInProject(mark: string, project: string): string {
-  return `${mark} ${project}`;
+export function affinityKeyInProject(affinityKey: string, project: string): string {
+  return `${affinityKey} ${project}`;
 }

@@ -11,7 +11,7 @@ export interface Guesser {
   /** IP address. */
   readonly source: string;
   readonly name: string;
-  /** The verified `deviceMark` of a browser that has logged in before, or null. */
+  /** The verified `deviceToken` of a browser that has logged in before, or null. */
   readonly device: string | null;
 }
 

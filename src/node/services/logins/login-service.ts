@@ -32,7 +32,7 @@ import { LoginQueue } from "./login-queue.ts";
 import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
 import { noRoleRefusal } from "./oidc-groups.ts";
 import { OidcProvider } from "./oidc-provider.ts";
-import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
+import { deviceToken, hashPassword, isDeviceToken, isPassword, requireGoodPassword } from "./passwords.ts";
 import type { Refusal } from "../refusals/refusal-counts.ts";
 import { forbiddenCall } from "../refusals/refused-call.ts";
 import { memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
@@ -122,7 +122,7 @@ class Logins {
     await this.#parts.requests.linearize(timeoutOf(context));
     const user = getUser(this.#parts.replica.machine, name)?.user;
     const hash = user?.password;
-    const guesser = { source, name, device: isDeviceMark(device, hash) ? device : null };
+    const guesser = { source, name, device: isDeviceToken(device, hash) ? device : null };
     this.#begin(guesser);
     const isRight = await this.#queue.run(guesser.device !== null, () => isPassword(password, hash));
     if (!isRight || user === undefined || hash === undefined) {
@@ -135,7 +135,7 @@ class Logins {
     this.#limit.succeed(guesser);
     const command = { kind: "web-login", name: name as Name, password: hash } as const;
     const opened = await this.#open((login) => ({ ...command, login }), user.number, source, context);
-    return { ...opened, device: guesser.device ?? deviceMark(hash) };
+    return { ...opened, device: guesser.device ?? deviceToken(hash) };
   }
 
   /** The secret of a link cannot be guessed. It is checked first, so that strangers cause no hash and no entry. */
@@ -157,7 +157,7 @@ class Logins {
     const hash = await this.#queue.run(true, () => hashPassword(password));
     const number = getUser(replica.machine, name)?.user.number;
     const opened = await this.#open((login) => commandWith(hash, login), number, source, context);
-    return { ...opened, device: deviceMark(hash) };
+    return { ...opened, device: deviceToken(hash) };
   }
 
   async byTicket({ ticket, source }: LoginTicket, context: CallContext): Promise<Init<WebLogin>> {

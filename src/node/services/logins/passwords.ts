@@ -38,12 +38,12 @@ function hashLike(model: string, password: string): Promise<string> {
 }
 
 /** Returns a token which proves that a browser has logged in with the password that has this hash. */
-export function deviceMark(hash: string, id = randomBytes(16).toString("base64url")): string {
+export function deviceToken(hash: string, id = randomBytes(16).toString("base64url")): string {
   return `${id}.${createHmac("sha256", hash).update(id).digest("base64url")}`;
 }
 
-export function isDeviceMark(mark: string, hash: string | undefined): boolean {
-  return isSame(deviceMark(hash ?? nobodys, mark.split(".")[0]), mark) && hash !== undefined;
+export function isDeviceToken(token: string, hash: string | undefined): boolean {
+  return isSame(deviceToken(hash ?? nobodys, token.split(".")[0]), token) && hash !== undefined;
 }
 
 /** Compares in constant time. */

@@ -7,7 +7,7 @@ import { getVm, getVmByUuid } from "../../../machine/state/query.ts";
 import type { UsageRequest, UsageResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { History, type Mark } from "../../../usage/history.ts";
+import { History, type Annotation } from "../../../usage/history.ts";
 import { type RangeName, rangeNames, ranges } from "../../../usage/series.ts";
 import type { DialNode } from "../../host/connections.ts";
 import type { UsageKeeper } from "../../worker/usage-keeper.ts";
@@ -137,9 +137,9 @@ async function localUsage(parts: UsageParts, { vm }: Subject, worker: string, ra
 
 const natNote = "traffic through NAT is not counted, because no guest agent (qemu-guest-agent) reports it";
 
-function absentWorkers({ replica: { machine } }: UsageParts, marks: readonly Mark[]): readonly string[] {
+function absentWorkers({ replica: { machine } }: UsageParts, annotations: readonly Annotation[]): readonly string[] {
   const workers = new Set<string | undefined>(machine.workers.keys().map((node) => machine.workers.get(node)?.name));
-  return [...new Set(marks.flatMap(({ from, isComplete }) => (isComplete ? [] : from)))].map((name) =>
+  return [...new Set(annotations.flatMap(({ from, isComplete }) => (isComplete ? [] : from)))].map((name) =>
     workers.has(name)
       ? `earlier samples are still on ${name}, which sends them when it can`
       : `earlier samples were on ${name}, which has left the cluster`,

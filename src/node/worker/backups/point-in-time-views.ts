@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { atNode, UserError } from "../../../base/errors.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
-import { lastingMarksLevel } from "../../../machine/model/level.ts";
+import { persistentBitmapsLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
 import { hasVolume, isVolumeMade } from "../../../machine/model/disks/volume-record.ts";
@@ -18,7 +18,7 @@ import type { Grant } from "../../../shell/job-grants.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
-import { guidedByMarks, withoutDeletedDisks } from "../../../vm/snapshots/view-reading.ts";
+import { guidedByBitmaps, withoutDeletedDisks } from "../../../vm/snapshots/view-reading.ts";
 import type { PointInTimeView, WriteTracking } from "../../../vm/snapshots/point-in-time-view.ts";
 import { canReflink } from "../../../vm/snapshots/reflink.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
@@ -66,7 +66,7 @@ export class PointInTimeViews {
   ): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
-    const lasts = level >= lastingMarksLevel;
+    const lasts = level >= persistentBitmapsLevel;
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec), isSparse: lasts };
     if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
     if (!/^[\w-]{0,64}$/.test(series))
@@ -184,7 +184,7 @@ export class PointInTimeViews {
   ): Promise<PointInTimeView & Partial<Freeze>> {
     const { disks } = this.#vms;
     await disks.requireIntact(vm.uuid);
-    const volume = withoutDeletedDisks(guidedByMarks(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
+    const volume = withoutDeletedDisks(guidedByBitmaps(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
     try {
       // After a recovery, the VM may have got the newer disks of its image since the caller has read it.
       await volumeOf(this.#options.runs.of(vm.uuid)).requireLayout?.(vm.spec);

@@ -21,7 +21,7 @@ import { textOf } from "../../../machine/texts/wording.ts";
 import type { FencingEpoch } from "../../../shell/volume-writers.ts";
 import { ignore, logUnexpected } from "../../../system/expected-errors.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
-import { hasDraftMark, removeDraftMark, setDraftMark } from "../../../vm/pools/draft-mark.ts";
+import { hasDraftMarker, removeDraftMarker, setDraftMarker } from "../../../vm/pools/draft-marker.ts";
 import type { CopyOptions } from "../../../vm/snapshots/volume-snapshots.ts";
 import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -73,7 +73,7 @@ export class CephMove {
     const dir = this.#options.runs.of(vm.uuid, pool);
     const target = new FileVolume(dir);
     await this.#requireNoFiles(vm, target);
-    await setDraftMark(dir);
+    await setDraftMarker(dir);
     try {
       await this.#copy(vm, source, target, copying);
     } catch (error) {
@@ -81,7 +81,7 @@ export class CephMove {
       throw error;
     }
     await fencingEpoch.commit({ kind: "shared-leave", pool });
-    await removeDraftMark(dir);
+    await removeDraftMarker(dir);
   }
 
   async #requireNoFiles(vm: VmRecord, files: VolumeStore): Promise<void> {
@@ -105,7 +105,7 @@ export class CephMove {
 
   /** Returns whether a move out of a shared pool runs, or has left its mark. */
   isUnsettled(uuid: string): boolean {
-    return hasDraftMark(this.#options.runs.of(uuid));
+    return hasDraftMarker(this.#options.runs.of(uuid));
   }
 
   /** Deletes the files of an interrupted move, unless they have become the volume. No move may run meanwhile. */
@@ -117,7 +117,7 @@ export class CephMove {
     const volume = cephVolumeOf(machine(), vm);
     // Files kept by a former owner are a recorded copy, which may be deleted only after a log entry.
     if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
-      return removeDraftMark(runs.of(uuid));
+      return removeDraftMarker(runs.of(uuid));
     // The new fencing epoch makes the log refuse a late entry of the interrupted move.
     await cephVolumes.inFencingEpoch(volume, async (image) => {
       if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
@@ -128,7 +128,7 @@ export class CephMove {
   async #deleteDraft(uuid: string): Promise<void> {
     const dir = this.#options.runs.of(uuid);
     await new FileVolume(dir).remove();
-    await removeDraftMark(dir);
+    await removeDraftMarker(dir);
   }
 }
 

@@ -20,7 +20,7 @@ import type { StampOccasion } from "../../../shell/own-stamps.ts";
 import { Stamps } from "../../../shell/stamps.ts";
 import { type Task, wait } from "../../../shell/task.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
-import { isWrittenSinceMark, removeEqualMark } from "../../../vm/replicas/equal-mark.ts";
+import { isWrittenSinceMarker, removeEqualMarker } from "../../../vm/replicas/equal-marker.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { giveUpVolume, keepVolume, separateVolume } from "../../../vm/snapshots/kept-volume.ts";
 import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
@@ -152,7 +152,7 @@ export class DiskChecks {
     await separateVolume(dir);
     await requireVolume(dir, spec);
     // What this worker has just written must not look like the work of another program.
-    if (await this.#isWrittenAtRest(uuid)) await removeEqualMark(dir);
+    if (await this.#isWrittenAtRest(uuid)) await removeEqualMarker(dir);
     return stamps;
   }
 
@@ -172,7 +172,7 @@ export class DiskChecks {
     if (!(await this.#isWrittenAtRest(uuid))) return null;
     const detail = `another program has changed the disk ${volumePath(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
     await this.report(uuid, { kind: "changed", detail }, { keepsCopies: true });
-    await removeEqualMark(runs.of(uuid));
+    await removeEqualMarker(runs.of(uuid));
     return null;
   }
 
@@ -183,7 +183,7 @@ export class DiskChecks {
   async #isWrittenAtRest(uuid: string): Promise<boolean> {
     const { runs, machine, self } = this.#options;
     const { sinceIndex: since, node } = copyInSync(machine(), { uuid }) ?? {};
-    return since !== undefined && node !== self && isWrittenSinceMark(runs.of(uuid), since);
+    return since !== undefined && node !== self && isWrittenSinceMarker(runs.of(uuid), since);
   }
 
   /** Without a size record, a short file may just not be enlarged yet. It is truncated if its replica is larger. */

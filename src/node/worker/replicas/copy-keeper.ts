@@ -14,7 +14,7 @@ import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messa
 import type { Init } from "../../../transport/wire.ts";
 import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
-import { dropRestingMarks } from "../../../vm/snapshots/backup-marks.ts";
+import { dropRestingBitmaps } from "../../../vm/snapshots/dirty-bitmaps.ts";
 import { scrubChunks } from "../../../vm/replicas/volume-scrub.ts";
 import {
   isFileError,
@@ -85,7 +85,7 @@ export class CopyKeeper {
     }
     if (step === "hash" && request.places.length <= scrubChunks.running)
       return { hashes: Buffer.from(await this.#hashes(request)) };
-    await dropRestingMarks(runs.of(uuid)); // the other steps may write the file
+    await dropRestingBitmaps(runs.of(uuid)); // the other steps may write the file
     // A late request for an earlier attempt must not be taken for one of this attempt.
     const link = `${since}-${randomUUID()}`;
     if (step === "join") return this.#join(request, link, signal);

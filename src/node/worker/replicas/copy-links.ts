@@ -22,7 +22,7 @@ import { knock } from "../../../transport/knock.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../../vm/driver.ts";
-import { markEqual } from "../../../vm/replicas/equal-mark.ts";
+import { markEqual } from "../../../vm/replicas/equal-marker.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
 import type { CopyFilled, Request, VmEvent } from "../../../worker/vms/event.ts";

@@ -14,7 +14,7 @@ import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../.
 import type { Connection } from "../../../transport/client.ts";
 import type { RunDir } from "../../../vm/driver.ts";
 import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
-import { renewEqualMark } from "../../../vm/replicas/equal-mark.ts";
+import { renewEqualMarker } from "../../../vm/replicas/equal-marker.ts";
 import { readStamped, writeStampNote } from "../../../vm/replicas/stamp-file.ts";
 import { digestOfData } from "../../../vm/replicas/volume-digest.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
@@ -138,7 +138,7 @@ function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord):
       if (!own.equals(hashes)) return false;
       first = until;
     }
-    await renewEqualMark(runs.of(uuid), sinceIndex);
+    await renewEqualMarker(runs.of(uuid), sinceIndex);
     return true;
   });
 }

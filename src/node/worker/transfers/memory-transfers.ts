@@ -92,7 +92,7 @@ export class MemoryTransfers {
     signal.addEventListener("abort", () => source.close(), { once: true });
     let bytes = 0;
     let stillSinceMs: number | null = null;
-    let marks: Uint8Array = new Uint8Array();
+    let bitmaps: Uint8Array = new Uint8Array();
     const pieces = async function* (): AsyncIterable<Uint8Array> {
       for await (const chunk of source.vm.carry({ ...question, clock: trace.clock })) {
         bytes += chunk.memory.length;
@@ -100,7 +100,7 @@ export class MemoryTransfers {
         if (!chunk.sent) continue;
         stillSinceMs = monotonicClock() - chunk.stillMs;
         trace.observe(chunk.clock);
-        marks = chunk.backupMarks;
+        bitmaps = chunk.backupMarks;
         if (chunk.comparedMs > 0) void handle?.link?.noteCompared(chunk.comparedMs);
       }
     };
@@ -110,7 +110,7 @@ export class MemoryTransfers {
       if (diskMib > 0) arrival = await VolumeArrival.begin(runs.of(question.uuid), memory, openDisk);
       await memory.receive(pieces());
       if (stillSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
-      if (marks.length > 0) await handle?.backupMarks?.arrive(marks);
+      if (bitmaps.length > 0) await handle?.bitmapTracker?.arrive(bitmaps);
       await arrival?.complete(signal);
       return { stillMs: monotonicClock() - stillSinceMs, bytes };
     } catch (error) {
@@ -133,19 +133,19 @@ export class MemoryTransfers {
     this.#report({ kind: "memory-asked", question: { id, name, uuid, move } });
     try {
       const options = await transfer.allowed.promise;
-      const { memory, link, backupMarks } = this.#vms.handleOf(uuid) ?? {};
+      const { memory, link, bitmapTracker } = this.#vms.handleOf(uuid) ?? {};
       if (memory === undefined) throw new UserError("CONFLICT", "this VM cannot be moved with its memory");
       const comparedMs = options.linkedSince === undefined ? 0 : Math.round((await link?.comparedMs()) ?? 0);
-      const lastMarks = await backupMarks?.depart();
+      const lastBitmaps = await bitmapTracker?.depart();
       for await (const piece of memory.send({ ...options, signal: AbortSignal.any([signal, options.signal]) }))
         yield { memory: piece };
       transfer.sent.resolve();
       const sentMs = monotonicClock();
-      const marks = (await lastMarks?.()) ?? new Uint8Array();
-      const marksMs = Math.round(monotonicClock() - sentMs);
+      const bitmaps = (await lastBitmaps?.()) ?? new Uint8Array();
+      const bitmapsMs = Math.round(monotonicClock() - sentMs);
       await transfer.confirmed.promise;
-      const stillMs = ((await memory.sent())?.stillMs ?? 0) + marksMs;
-      yield { sent: true, clock: trace.clock, stillMs, comparedMs, backupMarks: marks };
+      const stillMs = ((await memory.sent())?.stillMs ?? 0) + bitmapsMs;
+      yield { sent: true, clock: trace.clock, stillMs, comparedMs, backupMarks: bitmaps };
     } catch (error) {
       transfer.sent.reject(error);
       throw error;

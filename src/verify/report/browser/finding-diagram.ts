@@ -1,6 +1,6 @@
 /** The space-time diagram of a finding: a lane for each node, and a row for each line of the trace. */
 
-import { LaneDrawing, type Mark, type Shape } from "../../../trace/lane-drawing.ts";
+import { LaneDrawing, type Glyph, type Shape } from "../../../trace/lane-drawing.ts";
 import type { FindingData, ShownLine } from "../report-data.ts";
 import { type Diagram, drawing, extent, plane } from "./controls.ts";
 import { append, classNames, elementById, setAttributes } from "./elements.ts";
@@ -32,7 +32,7 @@ export class FindingDiagram implements Diagram {
     ["k", -1],
   ]);
   readonly #data: FindingData;
-  readonly #marks: readonly Mark[];
+  readonly #glyphs: readonly Glyph[];
   readonly #laneWidth: number;
   readonly #textLeft: number;
   #rowHeight = 24;
@@ -41,7 +41,7 @@ export class FindingDiagram implements Diagram {
 
   constructor(data: FindingData) {
     this.#data = data;
-    this.#marks = data.lines.map(({ column, sender, early }, index) => ({
+    this.#glyphs = data.lines.map(({ column, sender, early }, index) => ({
       lane: column,
       sender,
       isSentEarlier: early,
@@ -114,7 +114,7 @@ export class FindingDiagram implements Diagram {
     setAttributes(drawing, { width: this.#width, height, viewBox: `0 ${top} ${this.#width} ${height}` });
     for (const [offset, line] of this.#data.lines.slice(first, last).entries()) this.#drawRow(line, first + offset);
     const lanes = new LaneDrawing(
-      { lanes: this.#data.nodes, rows: this.#marks, stretches: [] },
+      { lanes: this.#data.nodes, rows: this.#glyphs, stretches: [] },
       { lane: this.#laneWidth, row: this.#rowHeight, first, last },
     );
     const group = append(drawing, "g", { id: "lanes", transform: `translate(${lanesLeft})` });

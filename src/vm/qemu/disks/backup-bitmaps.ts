@@ -24,23 +24,23 @@ import { SerialQueue } from "../../../base/serial-queue.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { within } from "../../../base/time-limits.ts";
 import {
-  type AnchoredMarks,
-  decodeMarks,
-  encodeMarks,
+  type AnchoredBitmaps,
+  decodeBitmaps,
+  encodeBitmaps,
   viewName,
   isOutdatedBy,
-  type Marks,
+  type DirtyBitmaps,
   mostViews,
   presentStamp,
-  readMarks,
-  saveRestingMarks,
+  readBitmaps,
+  saveRestingBitmaps,
   settledStamp,
   withWrites,
-  writeMarks,
-} from "../../snapshots/backup-marks.ts";
+  writeBitmaps,
+} from "../../snapshots/dirty-bitmaps.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
 import type { RunDir } from "../../driver.ts";
-import type { PointInTimeView, BackupMarks, WriteTracking } from "../../snapshots/point-in-time-view.ts";
+import type { PointInTimeView, BitmapTracker, WriteTracking } from "../../snapshots/point-in-time-view.ts";
 import { BitmapExport } from "./bitmap-export.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { bitmapsOf } from "../replicas/changed-blocks.ts";
@@ -55,13 +55,13 @@ const startPrefix = `${prefix}.start-`;
 const movePrefix = `${prefix}.move-`;
 /** This file exists, possibly without any bitmap, if the dirty bitmaps must outlive this QEMU. */
 const inheritedFile = "inherited-marks.json";
-const noMarks: AnchoredMarks = { anchor: "", bytes: 0, holds: new Map() };
+const noBitmaps: AnchoredBitmaps = { anchor: "", bytes: 0, holds: new Map() };
 /** How long a live migration waits for the bitmaps: before the memory is sent, and while the guest is suspended. */
 const moveMs = { running: 30_000, suspended: 2_000 } as const;
 /** More would not fit into a message. */
 const mostMovedBytes = 3 * 1024 * 1024;
 
-export class BackupBitmaps implements BackupMarks {
+export class BackupBitmaps implements BitmapTracker {
   readonly #dir: RunDir;
   readonly #qmp: Qmp;
   readonly #export: BitmapExport;
@@ -109,11 +109,11 @@ export class BackupBitmaps implements BackupMarks {
    * Inherits the dirty bitmaps that were saved while the VM was stopped. The guest need not wait: if the stamp is
    * unchanged after the new bitmap was added, nothing was written before. Never rejects.
    */
-  inherit(marks: AnchoredMarks): Promise<void> {
+  inherit(bitmaps: AnchoredBitmaps): Promise<void> {
     const work = async (): Promise<void> => {
       const anchor = await this.#add(startPrefix + randomUUID());
-      if ((await presentStamp(this.#dir)) !== marks.anchor) await this.#remove(anchor);
-      else await writeMarks(this.#dir, inheritedFile, { ...marks, anchor });
+      if ((await presentStamp(this.#dir)) !== bitmaps.anchor) await this.#remove(anchor);
+      else await writeBitmaps(this.#dir, inheritedFile, { ...bitmaps, anchor });
     };
     return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
@@ -123,7 +123,7 @@ export class BackupBitmaps implements BackupMarks {
     const work = async (): Promise<void> => {
       // The stamp is first, so that each write is in a bitmap or changes the stamp.
       const anchor = await settledStamp(this.#dir);
-      await saveRestingMarks(this.#dir, { ...(await this.#collect()), anchor }, hasEnded);
+      await saveRestingBitmaps(this.#dir, { ...(await this.#collect()), anchor }, hasEnded);
     };
     return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
@@ -132,7 +132,7 @@ export class BackupBitmaps implements BackupMarks {
   async depart(): Promise<() => Promise<Uint8Array>> {
     const none = new Uint8Array();
     const name = movePrefix + randomUUID();
-    const readAll = async (): Promise<Marks> => {
+    const readAll = async (): Promise<DirtyBitmaps> => {
       for (const former of await this.#names()) if (former.startsWith(movePrefix)) await this.#remove(former);
       await this.#add(name);
       return this.#collect();
@@ -140,7 +140,7 @@ export class BackupBitmaps implements BackupMarks {
     const earlier = this.areLasting ? await this.#attempt(moveMs.running, readAll) : null;
     if (earlier === null) return async () => none;
     const complete = async (): Promise<Buffer> =>
-      encodeMarks({ ...withWrites(earlier, await this.#export.read(name, earlier.bytes)), anchor: "" });
+      encodeBitmaps({ ...withWrites(earlier, await this.#export.read(name, earlier.bytes)), anchor: "" });
     return async () => {
       const encoded = await this.#attempt(moveMs.suspended, complete);
       return encoded !== null && encoded.length <= mostMovedBytes ? encoded : none;
@@ -149,9 +149,9 @@ export class BackupBitmaps implements BackupMarks {
 
   arrive(encoded: Uint8Array): Promise<void> {
     const work = async (): Promise<void> => {
-      const marks = await decodeMarks(encoded);
-      if (marks === null) return;
-      await writeMarks(this.#dir, inheritedFile, { ...marks, anchor: await this.#add(startPrefix + randomUUID()) });
+      const bitmaps = await decodeBitmaps(encoded);
+      if (bitmaps === null) return;
+      await writeBitmaps(this.#dir, inheritedFile, { ...bitmaps, anchor: await this.#add(startPrefix + randomUUID()) });
     };
     return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
@@ -177,8 +177,8 @@ export class BackupBitmaps implements BackupMarks {
   async #prune(tracking: WriteTracking): Promise<void> {
     const inherited = await this.#inherited();
     const holds = new Map([...inherited.holds].filter(([name]) => !isOutdatedBy(tracking, name)));
-    if (holds.size === 0 && inherited !== noMarks) await this.#remove(inherited.anchor);
-    await writeMarks(this.#dir, inheritedFile, { ...inherited, holds }).catch(ignore("disk-full"));
+    if (holds.size === 0 && inherited !== noBitmaps) await this.#remove(inherited.anchor);
+    await writeBitmaps(this.#dir, inheritedFile, { ...inherited, holds }).catch(ignore("disk-full"));
   }
 
   async #changesSince(view: string, bytes: number): Promise<Uint8Array | undefined> {
@@ -187,22 +187,22 @@ export class BackupBitmaps implements BackupMarks {
   }
 
   /** Returns the dirty bitmaps of all backups, including the inherited ones. */
-  async #collect(): Promise<Marks> {
+  async #collect(): Promise<DirtyBitmaps> {
     const bytes = (await blockNodes(this.#qmp)).get(volumeNode) ?? 0;
     const holds = new Map(await this.#inheritedUntilNow(bytes));
     for (const view of await this.#ownViews()) holds.set(view, await this.#export.read(prefix + view, bytes));
     return { bytes, holds };
   }
 
-  async #inheritedUntilNow(bytes: number): Promise<Marks["holds"]> {
+  async #inheritedUntilNow(bytes: number): Promise<DirtyBitmaps["holds"]> {
     const inherited = await this.#inherited();
-    if (inherited.holds.size === 0 || inherited.bytes !== bytes) return noMarks.holds;
+    if (inherited.holds.size === 0 || inherited.bytes !== bytes) return noBitmaps.holds;
     return withWrites(inherited, await this.#export.read(inherited.anchor, bytes)).holds;
   }
 
-  async #inherited(): Promise<AnchoredMarks> {
-    const marks = await readMarks(this.#dir, inheritedFile);
-    return marks !== null && (await this.#names()).includes(marks.anchor) ? marks : noMarks;
+  async #inherited(): Promise<AnchoredBitmaps> {
+    const bitmaps = await readBitmaps(this.#dir, inheritedFile);
+    return bitmaps !== null && (await this.#names()).includes(bitmaps.anchor) ? bitmaps : noBitmaps;
   }
 
   /** Returns the holds that have a bitmap in this QEMU. */

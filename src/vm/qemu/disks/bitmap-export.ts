@@ -3,7 +3,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
-import { emptyBits } from "../../snapshots/backup-marks.ts";
+import { emptyBits } from "../../snapshots/dirty-bitmaps.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
 import { ownPath } from "../../confinement/confined-directory.ts";
 import type { RunDir } from "../../driver.ts";
@@ -63,11 +63,11 @@ export class BitmapExport {
   async #fetch(bytes: number): Promise<Buffer> {
     const socket = connectIn(this.#dir, viewSocket);
     const bits = emptyBits(bytes);
-    let markedBytes = 0;
+    let dirtyBytes = 0;
     try {
       const reader = await NbdClient.open(socket, shown, { context: `qemu:dirty-bitmap:${shown}` });
-      for await (const { position, length } of reader.markedRanges()) {
-        markedBytes += length;
+      for await (const { position, length } of reader.flaggedRanges()) {
+        dirtyBytes += length;
         for (let index = Math.floor(position / chunkBytes); index * chunkBytes < position + length; index += 1)
           bits[index >> 3] = (bits[index >> 3] ?? 0) | (1 << (index & 7));
       }
@@ -76,7 +76,7 @@ export class BitmapExport {
     }
     // Compare with QEMU's own count of dirty bytes, so that the transfer cannot lose a bit unnoticed.
     const [bitmap] = await bitmapsOf(this.#qmp, shown);
-    if (bitmap?.count !== markedBytes) throw new Error("QEMU has sent other marks than it has counted");
+    if (bitmap?.count !== dirtyBytes) throw new Error("QEMU has sent other marks than it has counted");
     return bits;
   }
 

@@ -73,7 +73,7 @@ export class ChangedBlocks {
   }
 
   /** Returns how much the copy may lack. */
-  async markedBytes(): Promise<number> {
+  async dirtyBytes(): Promise<number> {
     const [oldest] = await this.#all();
     return (await bitmapsOf(this.#qmp, volumeNode)).find(({ name }) => name === oldest?.name)?.count ?? 0;
   }

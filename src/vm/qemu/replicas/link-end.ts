@@ -3,7 +3,7 @@
 import { rm } from "node:fs/promises";
 
 import type { RunDir } from "../../driver.ts";
-import { markEqual, markResting } from "../../replicas/equal-mark.ts";
+import { markEqual, markResting } from "../../replicas/equal-marker.ts";
 import { presentBoot } from "../../present-boot.ts";
 import { readExit, readIdentity, readJson } from "../../run-directory.ts";
 import { mayDiffer } from "./link-events.ts";

@@ -34,7 +34,7 @@ const eventThrottleMs = 2_000;
 const failures = /"(QUORUM_\w+|BLOCK_IO_ERROR)"/;
 
 /** Returns the content of `linked.json` for a link that begins now, with a copy that is equal to the volume. */
-export async function linkedMark(dir: RunDir, { since, forgetsFormerLinks }: CopyTarget): Promise<object> {
+export async function linkedMarker(dir: RunDir, { since, forgetsFormerLinks }: CopyTarget): Promise<object> {
   if (forgetsFormerLinks !== true) return { since };
   const { text } = await readTail(dir, "events.out");
   return { since, formerLines: text.split("\n").length - 1, linkedMs: Date.now() };

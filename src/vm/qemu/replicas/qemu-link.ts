@@ -27,7 +27,7 @@ import { readJson, writeJson, volumePath } from "../../run-directory.ts";
 import type { Job } from "../disks/disk-mirror.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { type GuestPause, hasMarker, pauseMarkers, removeMarker, writeMarker } from "../guest-pause.ts";
-import { hasCopyFailed, hasLostWrites, linkedMark } from "./link-events.ts";
+import { hasCopyFailed, hasLostWrites, linkedMarker } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
 import { PacedJobs } from "./paced-jobs.ts";
@@ -287,7 +287,7 @@ export class QemuLink implements VmLink {
   }
 
   changedBytes(): Promise<number> {
-    return this.#changes.markedBytes();
+    return this.#changes.dirtyBytes();
   }
 
   async sendPatch(target: CopyTarget, receiver: PatchReceiver<unknown>, onProgress: OnProgress): Promise<void> {
@@ -296,7 +296,7 @@ export class QemuLink implements VmLink {
     const file = await this.#nodes.belowTop();
     const round = async (): Promise<void> => {
       const paced = async (send: RunJob): Promise<void> => jobs.round(await this.#unsent(file), send);
-      const sentBytes = await this.#sendMarked(target, receiver, paced, onProgress);
+      const sentBytes = await this.#sendDirty(target, receiver, paced, onProgress);
       await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
       await receiver.apply(sentBytes);
     };
@@ -308,7 +308,7 @@ export class QemuLink implements VmLink {
     const jobs = this.#jobsOf(target);
     const file = await this.#nodes.belowTop();
     const round = async (): Promise<void> => {
-      const next = await receiver.apply(await this.#sendMarked(target, receiver, (send) => jobs.lastRound(send)));
+      const next = await receiver.apply(await this.#sendDirty(target, receiver, (send) => jobs.lastRound(send)));
       await writeKey(this.#own.path, next.key);
       await writeJson(this.#own, "link.json", { link: next.link });
       await receiver.watched(next, async () => {
@@ -334,7 +334,7 @@ export class QemuLink implements VmLink {
    * Sends the marked blocks to a patch, and disconnects from its server. A backup job sends them as they are at its
    * start, so the patch makes the copy the volume of that moment. Returns the number of sent bytes.
    */
-  async #sendMarked(
+  async #sendDirty(
     target: CopyTarget,
     receiver: PatchReceiver<unknown>,
     paced: (send: RunJob) => Promise<void>,
@@ -366,9 +366,9 @@ export class QemuLink implements VmLink {
   /** Links the stopped guest with a copy that is equal to its volume. */
   async #enterQuorum(target: CopyTarget): Promise<void> {
     assert(this.#pause.has("link-work"), "no guest writes between the last round and the link");
-    const mark = await linkedMark(this.#dir, target);
+    const marker = await linkedMarker(this.#dir, target);
     await this.#nodes.enterQuorum();
-    await writeJson(this.#own, "linked.json", mark).catch(ignore("disk-full")); // for `endLink`
+    await writeJson(this.#own, "linked.json", marker).catch(ignore("disk-full")); // for `endLink`
   }
 
   async join(target: CopyTarget): Promise<void> {

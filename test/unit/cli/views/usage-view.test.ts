@@ -13,7 +13,7 @@ const pointAt = (step: number) => ({
   received: null,
   sent: null,
 });
-const markAt = (minutes: number, kind: string, vm: string) => ({
+const annotationAt = (minutes: number, kind: string, vm: string) => ({
   timeMs: minutes * minute,
   kind,
   vm,
@@ -32,7 +32,7 @@ const usage: UsageResponse = {
   latest: pointAt(119),
   missing: ["n1 is away"],
   points: Array.from({ length: 120 }, (_, step) => pointAt(step)).filter((_, step) => step < 80 || step >= 90),
-  marks: [markAt(10, "move", "web"), markAt(44, "failover", "web")],
+  marks: [annotationAt(10, "move", "web"), annotationAt(44, "failover", "web")],
 };
 
 test("a terminal of 80 columns has a curve for each series, with gaps and marks at their times", () => {
@@ -57,8 +57,8 @@ test("a terminal of 80 columns has a curve for each series, with gaps and marks 
 });
 
 test("the moves of a drain are one mark of the worker", () => {
-  const marks = ["a", "b", "c", "d"].map((vm, at) => markAt(10 + at / 10, "move", vm));
-  const lines = usageView({ ...usage, marks: [...marks, markAt(30, "move", "e")] }, true)
+  const annotations = ["a", "b", "c", "d"].map((vm, at) => annotationAt(10 + at / 10, "move", vm));
+  const lines = usageView({ ...usage, marks: [...annotations, annotationAt(30, "move", "e")] }, true)
     .text(plain)
     ?.split("\n");
   expect(lines?.slice(-2)).toEqual([

@@ -101,7 +101,7 @@ test("the first entry of a leader's term, which has no time, has that of the ent
   applyLeader(log.state, { index: ++log.index, timeMs: 0 }, 2, "n1");
   expect(lastDate(log)).toBe(log.timeMs);
   log.accept(createToken("later"));
-  expect([lastDate(log), log.state.marks.get("aheadMs")]).toEqual([log.timeMs, 10 * day]);
+  expect([lastDate(log), log.state.scalars.get("aheadMs")]).toEqual([log.timeMs, 10 * day]);
 });
 
 test("before level 3 time stands still until the clocks catch up", () => {

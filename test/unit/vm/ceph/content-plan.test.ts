@@ -51,14 +51,14 @@ test.for([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
     await use(store, present, "new");
 
     const [{ bytes } = { bytes: 0 }] = await store.listSnapshots();
-    const snapshot = await steps.marksIn(store.openSnapshotView("early"));
-    const planned: Record<number, string | undefined> = { ...(await steps.marksOf(store)) };
+    const snapshot = await steps.markersIn(store.openSnapshotView("early"));
+    const planned: Record<number, string | undefined> = { ...(await steps.markersOf(store)) };
     for (const { offsetMib, diskMib, fromMib } of segmentsOf(present, saved, bytes / steps.mebibyte))
       for (let mib = 0; mib < diskMib; mib += 1)
         planned[offsetMib + mib] = fromMib === null ? undefined : snapshot[fromMib + mib];
 
     await store.rollBack(steps.rollbackTo("early", present, { saved }));
     await store.fit(present);
-    expect(planned).toEqual(await steps.marksOf(store));
+    expect(planned).toEqual(await steps.markersOf(store));
   },
 );

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { latestTpmRecord, tpmBytes } from "../../../../src/base/nvram-format.ts";
-import { takeEqualMark } from "../../../../src/vm/replicas/equal-mark.ts";
+import { takeEqualMarker } from "../../../../src/vm/replicas/equal-marker.ts";
 import { presentBoot } from "../../../../src/vm/present-boot.ts";
 import { endLink } from "../../../../src/vm/qemu/replicas/link-end.ts";
 
@@ -36,7 +36,7 @@ function ended(reason: string, hasTpm = true) {
   }
   const outcome = async () => ({
     state: latestTpmRecord(readFileSync(join(path, "disk.raw")))?.state.toString(),
-    isEqual: await takeEqualMark({ path }, 7),
+    isEqual: await takeEqualMarker({ path }, 7),
     hasDirectory: existsSync(join(path, "tpm")),
   });
   return endLink({ path }).then(outcome);

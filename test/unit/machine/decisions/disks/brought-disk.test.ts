@@ -176,7 +176,7 @@ describe("after a recovery", () => {
 
   test("below level 7, nothing is recorded", () => {
     const { state } = new Recovered(undefined, 6).log;
-    expect([state.formerWorkers.size, state.formerDisks.size, state.marks.has("lostEpoch")]).toEqual([0, 0, false]);
+    expect([state.formerWorkers.size, state.formerDisks.size, state.scalars.has("lostEpoch")]).toEqual([0, 0, false]);
   });
 
   test("a member has no successor, a former one only one, and the successor can take its name", () => {

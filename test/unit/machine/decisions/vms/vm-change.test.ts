@@ -68,7 +68,7 @@ test("all settings are changed, or none", () => {
   expect(vm().spec.labels).toBeUndefined();
   log.accept(set({ labels, cpus: 2, diskMib: 200, restart: { when: "always", limit: 0, backoffMs: 1_000 } }));
   expect(vm().spec).toMatchObject({ labels: ["a=1", "b=1"], diskMib: 200, restart: { when: "always" } });
-  expect(log.state.vmsByMark.get("n1")?.get("a=1")).toBe(1);
+  expect(log.state.vmsByAffinityKey.get("n1")?.get("a=1")).toBe(1);
   log.accept(set({ labels: [] }));
   expect(vm().spec.labels).toBeUndefined();
 });

@@ -5,9 +5,9 @@ import { GuessLimit } from "../../../../../src/node/services/logins/guess-limit.
 import { LoginQueue } from "../../../../../src/node/services/logins/login-queue.ts";
 import { identityOf } from "../../../../../src/node/services/logins/oidc-provider.ts";
 import {
-  deviceMark,
+  deviceToken,
   hashPassword,
-  isDeviceMark,
+  isDeviceToken,
   isPassword,
 } from "../../../../../src/node/services/logins/passwords.ts";
 import { changedSettings } from "../../../../../src/node/services/logins/web-service.ts";
@@ -73,9 +73,9 @@ test("a hash has a salt, fits only its password, and signs the marks of browsers
     false,
   ]);
   expect(await isPassword("", undefined)).toBe(false);
-  const mark = deviceMark(one);
-  expect([one, other, undefined].map((hash) => isDeviceMark(mark, hash))).toEqual([true, false, false]);
-  expect(["", ".", `x${mark}`].map((wrong) => isDeviceMark(wrong, one))).toEqual([false, false, false]);
+  const token = deviceToken(one);
+  expect([one, other, undefined].map((hash) => isDeviceToken(token, hash))).toEqual([true, false, false]);
+  expect(["", ".", `x${token}`].map((wrong) => isDeviceToken(wrong, one))).toEqual([false, false, false]);
 }, 60_000);
 
 const roles = [{ group: "ops", role: "operator" } as const];

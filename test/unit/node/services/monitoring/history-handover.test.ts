@@ -12,7 +12,7 @@ const full = async () => ({ isDone: false, isCopying: false });
 
 /** Node `a` removes itself, and the others give these answers. */
 function remove(answers: Record<string, () => Promise<object>>) {
-  const machine = { marks: new Map([["eventFloor", 10]]) };
+  const machine = { scalars: new Map([["eventFloor", 10]]) };
   const parts = {
     replica: { machine, raft: { self: "a", configurations: [{ index: 1, configuration: { voters, learners: [] } }] } },
     requests: { clock: () => 0 },

@@ -22,6 +22,6 @@ test.for([
   ["the last flush failed", failure(10) + end + failure(100), linked, true],
   ["the own file failed before the resync", failure(10, "mine") + end, linked, true],
   ["QEMU may have held an event back", failure(98) + end, { ...linked, linkedMs: 98_500 }, true],
-] as const)("%s", ([, events, mark, differs]) => {
-  expect(mayDiffer(events, mark)).toBe(differs);
+] as const)("%s", ([, events, marker, differs]) => {
+  expect(mayDiffer(events, marker)).toBe(differs);
 });

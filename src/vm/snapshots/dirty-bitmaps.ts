@@ -22,14 +22,14 @@ import type { RunDir } from "../driver.ts";
 import type { PointInTimeView, WriteTracking } from "./point-in-time-view.ts";
 import { readJson, volumePath, writeJson } from "../run-directory.ts";
 
-export interface Marks {
+export interface DirtyBitmaps {
   /** Size of the volume. */
   readonly bytes: number;
   /** By `viewName`, the oldest first: a bit for each chunk that may have been written since this hold. */
   readonly holds: ReadonlyMap<string, Uint8Array>;
 }
 
-export interface AnchoredMarks extends Marks {
+export interface AnchoredBitmaps extends DirtyBitmaps {
   readonly anchor: string;
 }
 
@@ -56,20 +56,20 @@ export function emptyBits(bytes: number): Buffer {
 }
 
 /** Returns the marks of each hold together with later writes. */
-export function withWrites({ bytes, holds }: Marks, written: Uint8Array): Marks {
+export function withWrites({ bytes, holds }: DirtyBitmaps, written: Uint8Array): DirtyBitmaps {
   const joined = [...holds].map(([name, bits]) => [name, bits.map((byte, at) => byte | (written[at] ?? 0))] as const);
   return { bytes, holds: new Map(joined) };
 }
 
 /** The checksum of gzip protects the result. */
-export function encodeMarks({ anchor, bytes, holds }: AnchoredMarks): Promise<Buffer> {
+export function encodeBitmaps({ anchor, bytes, holds }: AnchoredBitmaps): Promise<Buffer> {
   const texts = [...holds].slice(-mostViews).map(([name, bits]) => [name, Buffer.from(bits).toString("base64")]);
   return promisify(gzip)(JSON.stringify({ anchor, bytes, holds: texts }), { level: 1 });
 }
 
 /** Returns null if the marks are damaged. */
-export async function decodeMarks(encoded: Uint8Array): Promise<AnchoredMarks | null> {
-  type Stored = Omit<AnchoredMarks, "holds"> & { readonly holds: readonly (readonly [string, string])[] };
+export async function decodeBitmaps(encoded: Uint8Array): Promise<AnchoredBitmaps | null> {
+  type Stored = Omit<AnchoredBitmaps, "holds"> & { readonly holds: readonly (readonly [string, string])[] };
   try {
     const { anchor, bytes, holds: texts } = JSON.parse(String(await promisify(gunzip)(encoded))) as Stored;
     const holds = new Map(texts.map(([name, text]) => [name, Buffer.from(text, "base64")]));
@@ -81,13 +81,13 @@ export async function decodeMarks(encoded: Uint8Array): Promise<AnchoredMarks | 
   }
 }
 
-export async function readMarks(dir: RunDir, file: string): Promise<AnchoredMarks | null> {
+export async function readBitmaps(dir: RunDir, file: string): Promise<AnchoredBitmaps | null> {
   const { marks } = (await readJson(dir, file)) ?? {};
-  return typeof marks === "string" ? decodeMarks(Buffer.from(marks, "base64")) : null;
+  return typeof marks === "string" ? decodeBitmaps(Buffer.from(marks, "base64")) : null;
 }
 
-export async function writeMarks(dir: RunDir, file: string, marks: AnchoredMarks): Promise<void> {
-  await writeJson(dir, file, { marks: (await encodeMarks(marks)).toString("base64") });
+export async function writeBitmaps(dir: RunDir, file: string, bitmaps: AnchoredBitmaps): Promise<void> {
+  await writeJson(dir, file, { marks: (await encodeBitmaps(bitmaps)).toString("base64") });
 }
 
 /** Makes the volume durable, and returns its stamp. Each write after the end of this call changes the stamp. */
@@ -110,16 +110,16 @@ function stampText({ ino, size, mtimeNs }: BigIntStats): string {
 }
 
 /** Stores marks whose anchor is a stamp, unless the volume may have got another writer meanwhile. */
-export function saveRestingMarks(dir: RunDir, marks: AnchoredMarks, isInUse: () => boolean): Promise<void> {
+export function saveRestingBitmaps(dir: RunDir, bitmaps: AnchoredBitmaps, isInUse: () => boolean): Promise<void> {
   return queues.run(dir.path, async () => {
-    if (!isInUse()) await writeMarks(dir, restingFile, marks);
+    if (!isInUse()) await writeBitmaps(dir, restingFile, bitmaps);
   });
 }
 
 /** Removes the marks durably, and returns them. The caller must compare their anchor. */
-export function takeRestingMarks(dir: RunDir): Promise<AnchoredMarks | null> {
+export function takeRestingBitmaps(dir: RunDir): Promise<AnchoredBitmaps | null> {
   return queues.run(dir.path, async () => {
-    const marks = await readMarks(dir, restingFile);
+    const bitmaps = await readBitmaps(dir, restingFile);
     try {
       await unlink(join(dir.path, restingFile));
     } catch (error) {
@@ -127,13 +127,13 @@ export function takeRestingMarks(dir: RunDir): Promise<AnchoredMarks | null> {
       throw error;
     }
     await syncDirectory(dir.path);
-    return marks;
+    return bitmaps;
   });
 }
 
 /** Must precede writes to the volume by anything but its guest. */
-export async function dropRestingMarks(dir: RunDir): Promise<void> {
-  await takeRestingMarks(dir);
+export async function dropRestingBitmaps(dir: RunDir): Promise<void> {
+  await takeRestingBitmaps(dir);
 }
 
 /** Adds to the view of a stopped VM's volume the chunks changed since an earlier view, if known. Never rejects. */
@@ -149,11 +149,11 @@ export async function trackRestingVolume(
   const track = async (): Promise<Uint8Array | undefined> => {
     const anchor = await anchorOf();
     await view.check(); // so the stamp is that of the held content
-    const stored = await readMarks(dir, restingFile);
+    const stored = await readBitmaps(dir, restingFile);
     const known = stored?.anchor === anchor && stored.bytes === bytes ? [...stored.holds] : [];
     const holds = new Map(known.filter(([name]) => !isOutdatedBy(tracking, name)));
     holds.set(viewName(series, id), emptyBits(bytes));
-    if (!isInUse()) await writeMarks(dir, restingFile, { anchor, bytes, holds }).catch(ignore("disk-full"));
+    if (!isInUse()) await writeBitmaps(dir, restingFile, { anchor, bytes, holds }).catch(ignore("disk-full"));
     return holds.get(viewName(series, since));
   };
   const changed = await queues.run(dir.path, track).catch(logUnexpected);

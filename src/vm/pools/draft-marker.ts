@@ -10,21 +10,21 @@ import { dirname, join } from "node:path";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 
-const markPath = (dir: RunDir): string => join(dir.path, "draft");
+const markerPath = (dir: RunDir): string => join(dir.path, "draft");
 
-export function hasDraftMark(dir: RunDir): boolean {
-  return existsSync(markPath(dir));
+export function hasDraftMarker(dir: RunDir): boolean {
+  return existsSync(markerPath(dir));
 }
 
 /** Must precede the first file of the draft. */
-export async function setDraftMark(dir: RunDir): Promise<void> {
+export async function setDraftMarker(dir: RunDir): Promise<void> {
   await mkdir(dir.path, { recursive: true, mode: 0o700 });
-  await writeFile(markPath(dir), "", { mode: 0o600 });
+  await writeFile(markerPath(dir), "", { mode: 0o600 });
   for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
 }
 
-export async function removeDraftMark(dir: RunDir): Promise<void> {
-  if (!hasDraftMark(dir)) return;
-  await rm(markPath(dir), { force: true });
+export async function removeDraftMarker(dir: RunDir): Promise<void> {
+  if (!hasDraftMarker(dir)) return;
+  await rm(markerPath(dir), { force: true });
   await syncDirectory(dir.path);
 }

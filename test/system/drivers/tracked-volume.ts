@@ -10,7 +10,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Chance } from "../../../src/sim/world/chance.ts";
-import { takeRestingMarks, trackRestingVolume } from "../../../src/vm/snapshots/backup-marks.ts";
+import { takeRestingBitmaps, trackRestingVolume } from "../../../src/vm/snapshots/dirty-bitmaps.ts";
 import { type PointInTimeView, openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { volumeBlockdev, volumeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuControl } from "../../../src/vm/qemu/qemu-control.ts";
@@ -34,7 +34,7 @@ export const doubtfulEvents = [
   ...(["kill", "power cut", "write at rest", "write and backup at rest", "replaced file", "damaged marks"] as const),
   ...(["write before the daemon connects", "former release", "bypass", "resize", "resize at rest"] as const),
 ];
-export type MarkEvent = (typeof harmlessEvents)[number] | (typeof doubtfulEvents)[number];
+export type BitmapEvent = (typeof harmlessEvents)[number] | (typeof doubtfulEvents)[number];
 
 interface Base {
   readonly id: string;
@@ -49,8 +49,8 @@ interface Qemu {
 }
 
 /** Plays each event with writes around it. Throws if a backup gets a wrong list of changed blocks. */
-export async function play(seed: number, events: readonly MarkEvent[], diskMib = 64, lasts = true): Promise<void> {
-  const volume = new MarkedVolume(seed, diskMib, lasts);
+export async function play(seed: number, events: readonly BitmapEvent[], diskMib = 64, lasts = true): Promise<void> {
+  const volume = new TrackedVolume(seed, diskMib, lasts);
   try {
     await volume.begin();
     for (const [at, event] of events.entries())
@@ -62,7 +62,7 @@ export async function play(seed: number, events: readonly MarkEvent[], diskMib =
   }
 }
 
-class MarkedVolume {
+class TrackedVolume {
   readonly #root = fs.mkdtempSync(join(tmpdir(), "blixard-marks-"));
   readonly #chance: Chance;
   readonly #lasts: boolean;
@@ -102,7 +102,7 @@ class MarkedVolume {
   }
 
   /** The second series often misses a backup, so that its marks pass through several events. */
-  async step(event: MarkEvent): Promise<void> {
+  async step(event: BitmapEvent): Promise<void> {
     await this.#write();
     await this.#inject(event);
     await this.#write();
@@ -110,7 +110,7 @@ class MarkedVolume {
     if (this.#chance.below(3) === 0) await this.#backUp(allSeries[1]);
   }
 
-  async #inject(event: MarkEvent): Promise<void> {
+  async #inject(event: BitmapEvent): Promise<void> {
     switch (event) {
       case "nothing":
         return;
@@ -133,7 +133,7 @@ class MarkedVolume {
       case "live move":
         return this.#move();
       case "cancelled move":
-        return void (await this.#control.backupMarks.depart());
+        return void (await this.#control.bitmapTracker.depart());
       case "kill":
         await this.#kill();
         return this.#start();
@@ -153,14 +153,14 @@ class MarkedVolume {
           this.#doubt();
         });
       case "damaged marks":
-        return this.#atRest(() => this.#damageMarks());
+        return this.#atRest(() => this.#damageBitmaps());
       case "write before the daemon connects":
         await this.#stop();
         return this.#start(() => this.#write().then(() => this.#doubt()));
       case "former release":
         return this.#runFormerRelease();
       case "bypass":
-        await this.#control.backupMarks.forget();
+        await this.#control.bitmapTracker.forget();
         return this.#writeOutside();
       case "resize":
         await this.#guest.must("block_resize", { "node-name": volumeNode, size: (this.#diskMib += 1) * mib });
@@ -240,20 +240,20 @@ class MarkedVolume {
     this.#guest = new Qmp((...command) => client.ask(...command));
   }
 
-  #connect(marks: Awaited<ReturnType<typeof takeRestingMarks>> = null): void {
+  #connect(bitmaps: Awaited<ReturnType<typeof takeRestingBitmaps>> = null): void {
     const pid = this.#qemu.child.pid!;
     const identity = { pid, startTime: processState(pid)?.startTime ?? "" };
-    this.#control = new QemuControl(this.#dir, () => undefined, identity, undefined, marks);
+    this.#control = new QemuControl(this.#dir, () => undefined, identity, undefined, bitmaps);
   }
 
   /** Takes the steps of the driver. */
   async #start(beforeConnection?: () => Promise<void>): Promise<void> {
     await clearRunDirectory(this.#dir);
-    const marks = await takeRestingMarks(this.#dir);
+    const bitmaps = await takeRestingBitmaps(this.#dir);
     await this.#launch();
     await beforeConnection?.();
-    this.#connect(marks);
-    await this.#control.backupMarks.settled();
+    this.#connect(bitmaps);
+    await this.#control.bitmapTracker.settled();
   }
 
   /** After `askToStop`, a reset is a shutdown. */
@@ -297,12 +297,12 @@ class MarkedVolume {
     await this.#start();
   }
 
-  #damageMarks(): void {
+  #damageBitmaps(): void {
     const path = join(this.#dir.path, "resting-marks.json");
-    const marks = Buffer.from(JSON.parse(fs.readFileSync(path, "utf8")).marks, "base64");
+    const bitmaps = Buffer.from(JSON.parse(fs.readFileSync(path, "utf8")).marks, "base64");
     // This is the checksum of gzip. Other changes may leave the content as it is.
-    marks[marks.length - 8]! ^= 1;
-    fs.writeFileSync(path, JSON.stringify({ marks: marks.toString("base64") }));
+    bitmaps[bitmaps.length - 8]! ^= 1;
+    fs.writeFileSync(path, JSON.stringify({ marks: bitmaps.toString("base64") }));
     this.#doubt();
   }
 
@@ -317,16 +317,16 @@ class MarkedVolume {
   }
 
   async #move(): Promise<void> {
-    const lastMarks = await this.#control.backupMarks.depart();
+    const lastBitmaps = await this.#control.bitmapTracker.depart();
     await this.#write();
     await this.#guest.must("stop");
-    const marks = await lastMarks();
+    const bitmaps = await lastBitmaps();
     this.#qemu.child.kill("SIGKILL");
     await this.#ended();
     this.#dir = { path: join(this.#root, randomUUID()) };
     await this.#makeVolume();
     await this.#start();
-    await this.#control.backupMarks.arrive(marks);
+    await this.#control.bitmapTracker.arrive(bitmaps);
     if (!this.#lasts) this.#doubt();
   }
 }

@@ -23,18 +23,18 @@ export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Pr
 }
 
 /** Renews the marker of a volume that was copied to a new file, after a comparison found it equal to the replica. */
-export async function renewEqualMark(dir: RunDir, since: number): Promise<void> {
+export async function renewEqualMarker(dir: RunDir, since: number): Promise<void> {
   if ((await readJson(dir, file))?.["since"] === since) await markEqual(dir, since);
 }
 
 /** Returns whether the marker is valid for the replica `since`. Removes it durably, because a guest will write. */
-export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean> {
+export async function takeEqualMarker(dir: RunDir, since: number): Promise<boolean> {
   try {
-    const mark = await readJson(dir, file);
-    if (mark === null) return false;
+    const marker = await readJson(dir, file);
+    if (marker === null) return false;
     await rm(join(dir.path, file));
     await syncDirectory(dir.path);
-    return mark["since"] === since && mark["stamp"] === (await stampOf(dir));
+    return marker["since"] === since && marker["stamp"] === (await stampOf(dir));
   } catch (error) {
     if (!isError(error, "absent")) logUnexpected(error);
     return false;
@@ -48,15 +48,15 @@ export async function markResting(dir: RunDir, since: number): Promise<void> {
 }
 
 /** Returns whether the file that was marked for the replica `since` has been modified in place afterwards. */
-export async function isWrittenSinceMark(dir: RunDir, since: number): Promise<boolean> {
-  const mark = await readJson(dir, file);
-  if (mark === null || (mark["since"] ?? mark["restingSince"]) !== since) return false;
-  const [markedIno, markedSize, markedMtime] = String(mark["stamp"]).split(" ");
+export async function isWrittenSinceMarker(dir: RunDir, since: number): Promise<boolean> {
+  const marker = await readJson(dir, file);
+  if (marker === null || (marker["since"] ?? marker["restingSince"]) !== since) return false;
+  const [markedIno, markedSize, markedMtime] = String(marker["stamp"]).split(" ");
   const { ino, size, mtimeNs } = await stat(volumePath(dir), { bigint: true });
   return markedIno === String(ino) && markedSize === String(size) && markedMtime !== String(mtimeNs);
 }
 
-export async function removeEqualMark(dir: RunDir): Promise<void> {
+export async function removeEqualMarker(dir: RunDir): Promise<void> {
   await rm(join(dir.path, file), { force: true });
 }
 

@@ -18,11 +18,11 @@ const replyOf = (cookie: number, blocks: readonly boolean[]): Buffer =>
   Buffer.concat([
     words(0x668e33ef, 0x10005),
     long(cookie),
-    words(4 + 8 * blocks.length, 0, ...blocks.flatMap((isMarked) => [blockBytes, Number(isMarked)])),
+    words(4 + 8 * blocks.length, 0, ...blocks.flatMap((isDirty) => [blockBytes, Number(isDirty)])),
   ]);
 
 /** Reads all marks from a server that answers the requests of each round trip in reverse order. */
-async function readMarks(blocks: number, answer: (cookie: number, first: number, count: number) => Buffer) {
+async function readBitmaps(blocks: number, answer: (cookie: number, first: number, count: number) => Buffer) {
   let roundTrips = 0;
   const socket = new Duplex({
     read: () => undefined,
@@ -42,7 +42,7 @@ async function readMarks(blocks: number, answer: (cookie: number, first: number,
   );
   const client = await NbdClient.open(socket as Socket, "disk", { context: "marks" });
   const marked: number[] = [];
-  for await (const { position, length } of client.markedRanges()) {
+  for await (const { position, length } of client.flaggedRanges()) {
     expect(length).toBe(blockBytes);
     marked.push(position / blockBytes);
   }
@@ -51,7 +51,7 @@ async function readMarks(blocks: number, answer: (cookie: number, first: number,
 
 test("2 TiB take few round trips, because the guest of a live migration waits for them", async () => {
   const blocks = Array.from({ length: 2 ** 41 / blockBytes }, (_, at) => at % 4_000 === 1);
-  const read = await readMarks(blocks.length, (cookie, at, count) => replyOf(cookie, blocks.slice(at, at + count)));
+  const read = await readBitmaps(blocks.length, (cookie, at, count) => replyOf(cookie, blocks.slice(at, at + count)));
   expect(read.marked).toEqual([1, 4_001, 8_001]);
   expect(read.roundTrips).toBeLessThanOrEqual(4);
 });
@@ -60,13 +60,13 @@ test(`each mark is read once if replies cover less or more than was asked (seed 
   const chance = new Chance(seed);
   for (let round = 0; round < 10; round += 1) {
     const blocks = Array.from({ length: 1 + chance.below(3_000) }, () => chance.below(5) === 0);
-    const { marked } = await readMarks(blocks.length, (cookie, at, count) =>
+    const { marked } = await readBitmaps(blocks.length, (cookie, at, count) =>
       replyOf(cookie, blocks.slice(at, at + 1 + chance.below(count + 1))),
     );
-    expect(marked).toEqual(blocks.flatMap((isMarked, at) => (isMarked ? [at] : [])));
+    expect(marked).toEqual(blocks.flatMap((isDirty, at) => (isDirty ? [at] : [])));
   }
 });
 
 test("a reply to another request is refused", async () => {
-  await expect(readMarks(1, (cookie) => replyOf(cookie + 1, [true]))).rejects.toThrow("malformed");
+  await expect(readBitmaps(1, (cookie) => replyOf(cookie + 1, [true]))).rejects.toThrow("malformed");
 });

@@ -43,7 +43,7 @@ function sequenceIn(slot: Buffer): number | undefined {
     : undefined;
 }
 
-export class DurableMark {
+export class HighWaterMark {
   readonly #file: FileHandle;
   readonly #directory: string;
   #written = 0;
@@ -56,10 +56,10 @@ export class DurableMark {
     this.#directory = directory;
   }
 
-  static async open(directory: string): Promise<DurableMark> {
+  static async open(directory: string): Promise<HighWaterMark> {
     const path = join(directory, "mark");
     await touchPrivate(directory, path);
-    return new DurableMark(await open(path, "r+"), directory);
+    return new HighWaterMark(await open(path, "r+"), directory);
   }
 
   /** Returns the highest valid sequence number in the slots, or undefined if there is none. */
