@@ -11,9 +11,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { HistoryDirectory } from "../src/history/history-directory.ts";
-import { encodeSegment } from "../src/history/segment-format.ts";
-import { segmentOf } from "../src/history/segment.ts";
+import { EventLogDirectory } from "../src/event-log/event-log-directory.ts";
+import { encodeSegment } from "../src/event-log/segment-format.ts";
+import { segmentOf } from "../src/event-log/segment.ts";
 import type { ShownEvent } from "../src/machine/state/events.ts";
 import { connectClient } from "../src/transport/client.ts";
 
@@ -73,11 +73,11 @@ const first = await startDaemon("127.0.0.1:0");
 first.run("cluster", "init");
 await growLog(first.address);
 await first.stop();
-const history = new HistoryDirectory(join(directory, "history", first.nodeId));
+const eventLog = new EventLogDirectory(join(directory, "history", first.nodeId));
 let bytes = 0;
 for (let index = 1; index <= files; index++) {
   const segment = segmentOf({ after: index - 1, upTo: index, events: eventsOf(index) });
-  bytes += (await history.write(segment, 1, await encodeSegment(segment))).bytes;
+  bytes += (await eventLog.write(segment, 1, await encodeSegment(segment))).bytes;
 }
 console.log(`${files * vms.length} events in ${files} files: ${(bytes / 2 ** 20).toFixed(1)} MiB`);
 

@@ -18,7 +18,7 @@ import type { Name } from "../src/machine/model/records.ts";
 import type { MachineState } from "../src/machine/state/state.ts";
 import { usageEveryMs } from "../src/node/worker/usage-keeper.ts";
 import { guestsInRound, UsageSampler } from "../src/node/worker/usage-sampler.ts";
-import { HistoryFiles } from "../src/usage/history-files.ts";
+import { TimeSeriesFiles } from "../src/usage/time-series-files.ts";
 import type { VmHandle } from "../src/vm/driver.ts";
 import { bootMs, Fixture, start } from "../test/conformance/vm/fixture.ts";
 
@@ -88,7 +88,7 @@ async function costOfSampling() {
     vmUuids: new Map(vms.map(({ uuid, spec }) => [uuid, spec.name])),
     vms: new Map(vms.map((vm) => [vm.spec.name, vm])),
   } as unknown as MachineState;
-  const files = new HistoryFiles(directory);
+  const files = new TimeSeriesFiles(directory);
   const parts = { self: "self", machine: () => machine, executor: { handles: () => handles } };
   const sampler = new UsageSampler({ ...parts, networks: { pids: () => [] } }, files);
   const { sample, save, news, tidy } = usageEveryMs;

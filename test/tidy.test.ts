@@ -40,7 +40,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   tla: { uses: [], types: [] },
   schedule: { uses: [], types: ["machine"] },
   usage: { uses: [], types: ["machine"] },
-  history: { uses: ["machine"], types: [] },
+  "event-log": { uses: ["machine"], types: [] },
   notify: { uses: [], types: ["machine"] },
   worker: { uses: ["machine"], types: ["raft", "trace"] },
   replica: { uses: ["raft", "machine"], types: ["storage", "trace"] },
@@ -70,7 +70,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
       "schedule",
       "notify",
       "usage",
-      "history",
+      "event-log",
     ],
     types: [],
   },
@@ -84,7 +84,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     uses: ["client", "backup", "forms", "importers", "apply", "transport", "metrics", "schedule", "usage"],
     types: ["machine", "node"],
   },
-  audit: { uses: ["trace", "transport", "verify", "tla", "history"], types: [] },
+  audit: { uses: ["trace", "transport", "verify", "tla", "event-log"], types: [] },
   checks: {
     uses: ["cli", "client", "backup", "verify", "sim", "trace", "audit", "tla", "web"],
     types: ["machine", "transport"],
@@ -176,7 +176,7 @@ describe("folders", () => {
 
   test("the diagram has every folder before those that it may import, so folders form no cycle", () => {
     const [, diagram] = /```text\n([^`]*)/.exec(readFileSync(join(root, "docs/internals/architecture.md"), "utf8"))!;
-    const order: string[] = diagram!.replaceAll(/^.*? {2}/gm, "").match(/[a-z]+/g)!;
+    const order: string[] = diagram!.replaceAll(/^.*? {2}/gm, "").match(/[a-z-]+/g)!;
     expect(order.toSorted()).toEqual(Object.keys(folderRules).sort());
     const upwards = Object.entries(folderRules).flatMap(([folder, { uses, types }]) =>
       [...uses, ...types].filter((to) => order.indexOf(to) < order.indexOf(folder)).map((to) => `${folder} → ${to}`),

@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportMember } from "./records.ts";
-import type { PresentUser } from "./role-history.ts";
+import type { PresentUser } from "./role-timeline.ts";
 
 /** The first line on the stdin of the process. */
 export interface ExportJob extends Pick<ClusterHead, "cluster" | "created" | "group" | "signed"> {

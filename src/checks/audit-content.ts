@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import type { ExportJob } from "../audit/export-job.ts";
 import type { ExportContent } from "../audit/export-writer.ts";
 import { clusterForm, type ClusterHead, type ExportGap, type ExportMember, type ExportRole } from "../audit/records.ts";
-import { RoleHistory } from "../audit/role-history.ts";
+import { RoleTimeline } from "../audit/role-timeline.ts";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
@@ -45,7 +45,7 @@ export async function withExportContent(
 ): Promise<void> {
   // Fetch the events before the traces, so that the traces contain the steps of every event.
   const session = connect();
-  const { events, roles, hasAllRoles, foundedMs } = await fetchHistory(session, job).finally(() => session.close());
+  const { events, roles, hasAllRoles, foundedMs } = await fetchEventLog(session, job).finally(() => session.close());
   // Omit the checkpoint of a redacted or single-group export: it contains names, and hashes of all groups' lines.
   const withoutCheckpoint = job.redact || job.group !== null;
   const period = { fromMs: job.fromMs ?? 0, toMs: job.toMs ?? 0 };
@@ -60,7 +60,7 @@ export async function withExportContent(
   });
 }
 
-async function fetchHistory(
+async function fetchEventLog(
   session: DaemonSession,
   job: ExportJob,
 ): Promise<FetchedRoles & { readonly events: FetchedEvents }> {
@@ -152,14 +152,14 @@ function gapText(gap: ExportGap, members: readonly ExportMember[]): string {
 
 /** Reads from the whole history what an export says about the time before its period. */
 async function fetchRoles(session: DaemonSession, job: ExportJob): Promise<FetchedRoles> {
-  const history = new RoleHistory(job);
+  const timeline = new RoleTimeline(job);
   let foundedMs: number | null = null;
   const request = { kinds: ["user", "cluster"] };
   for await (const { events, gap } of session.stream((daemon, call) => daemon.cluster.history(request, call))) {
-    if (gap !== null && !harmlessGaps.includes(gap.reason)) history.addGap(gap);
+    if (gap !== null && !harmlessGaps.includes(gap.reason)) timeline.addGap(gap);
     for (const event of events)
-      if (event.kind === "user") history.addEvent(event);
+      if (event.kind === "user") timeline.addEvent(event);
       else if (event.what === "initialized") foundedMs = event.timeMs;
   }
-  return { roles: history.finish(job.users), hasAllRoles: history.hasAllRoles, foundedMs };
+  return { roles: timeline.finish(job.users), hasAllRoles: timeline.hasAllRoles, foundedMs };
 }

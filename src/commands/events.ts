@@ -4,7 +4,7 @@ import { periodFlags } from "../cli/flags/period-flags.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { parseName } from "../client/values/name.ts";
 import { writeEvents } from "../cli/views/follow-view.ts";
-import { writePeriod } from "../cli/views/history-view.ts";
+import { writePeriod } from "../cli/views/event-log-view.ts";
 import { parsePeriod } from "../client/values/period.ts";
 import { UserError } from "../base/errors.ts";
 

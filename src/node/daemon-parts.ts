@@ -22,7 +22,7 @@ import type { Maintenance } from "./maintenance.ts";
 import type { Monitoring } from "./monitoring.ts";
 import type { Network } from "./network.ts";
 import type { Notifier } from "./notifier.ts";
-import type { HistoryKeeper } from "./services/monitoring/history-keeper.ts";
+import type { EventLogKeeper } from "./services/monitoring/event-log-keeper.ts";
 import type { TraceReading } from "./services/traces/trace-reading.ts";
 import type { BackupDuty } from "./worker/backups/backup-duty.ts";
 import type { BroughtDisks } from "./worker/disks/brought-disks.ts";
@@ -58,7 +58,7 @@ export interface RunningParts {
   readonly leases: Leases;
   readonly network: Network;
   readonly traceReading: TraceReading;
-  readonly historyKeeper: HistoryKeeper;
+  readonly eventLogKeeper: EventLogKeeper;
   readonly checkDuty: CheckDuty;
   readonly webDuty: WebDuty;
   readonly backupDuty: BackupDuty;
@@ -87,7 +87,7 @@ const openCallsMs = 300;
  */
 export function orderedParts(parts: RunningParts, runner: Runner): readonly Part[] {
   const { storage, trace, identity, loop, shards, leases, network, monitoring } = parts;
-  const { executor, images, networks, usage, brought, historyKeeper, backupDuty } = parts;
+  const { executor, images, networks, usage, brought, eventLogKeeper, backupDuty } = parts;
   const clients = clientParts(parts);
   const lastWrites = (): Promise<void> => new Promise((idle) => loop.stop(idle));
   return [
@@ -99,7 +99,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     { name: "the trace file", close: unlessFailed(() => trace.close()) },
     checkPart(parts),
     clients.afterTrace,
-    { ...polled("the history of events", historyKeeper), close: () => historyKeeper.stop() },
+    { ...polled("the history of events", eventLogKeeper), close: () => eventLogKeeper.stop() },
     { ...polled("the samples for graphs", usage), close: unlessFailed(() => usage.stop()) },
     { ...polled("the networks of VMs", networks), close: unlessFailed(() => networks.stop()) },
     // Starts early, to protect the adopted image files before the image cleanup begins.

@@ -49,7 +49,7 @@ import { Monitoring } from "./monitoring.ts";
 import type { Requests } from "./requests/requests.ts";
 import { startRetired } from "./retired-daemon.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
-import { HistoryKeeper } from "./services/monitoring/history-keeper.ts";
+import { EventLogKeeper } from "./services/monitoring/event-log-keeper.ts";
 import { TraceReading } from "./services/traces/trace-reading.ts";
 import { BackupDuty } from "./worker/backups/backup-duty.ts";
 import { BroughtDisks } from "./worker/disks/brought-disks.ts";
@@ -203,14 +203,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const reload = new Reload({ ...node, inForce, readOptions, log });
   const usage = new UsageKeeper({ ...node, ...networking, executor, requests, log: log.for("samples") });
   const brought = new BroughtDisks({ ...node, requests, runs, images, log: log.for("disks") }, node.broughtFile);
-  const historyKeeper: HistoryKeeper = await HistoryKeeper.open({
+  const eventLogKeeper: EventLogKeeper = await EventLogKeeper.open({
     ...node,
     inForce,
     epoch: () => node.identity.epoch,
     isConnected: (member) => network.transport.connected(member),
     log: log.for("history"),
   });
-  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage, brought, historyKeeper };
+  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage, brought, eventLogKeeper };
   const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const maintenance = new Maintenance({ ...parts, inForce, transport: () => network.transport });
   const network: Network = await openNetwork({ ...parts, maintenance, fail, ...endingsOf(() => daemon) });

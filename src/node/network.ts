@@ -93,7 +93,7 @@ export interface NetworkParts extends Ports<"replica" | "requests" | "dialNode" 
   readonly usage: DaemonParts["usage"];
   readonly leases: Leases;
   readonly traceReading: TraceReading;
-  readonly historyKeeper: DaemonParts["historyKeeper"];
+  readonly eventLogKeeper: DaemonParts["eventLogKeeper"];
   readonly checkpointStore: CheckpointStore;
   readonly checkDuty: CheckDuty;
   readonly webDuty: WebDuty;

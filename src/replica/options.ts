@@ -1,7 +1,7 @@
 /** Options of a replica. */
 
 import type { apply } from "../machine/apply.ts";
-import type { HistoryLimits } from "../machine/state/history.ts";
+import type { WatchCacheLimits } from "../machine/state/watch-cache.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { Snapshot } from "../raft/event.ts";
 import type { NodeId } from "../raft/message.ts";
@@ -28,7 +28,7 @@ export interface ReplicaOptions {
    */
   readonly looseRows?: number;
   /** Limits of the history that is kept for watchers of keys. */
-  readonly history?: HistoryLimits;
+  readonly watchCache?: WatchCacheLimits;
   /** Replaces `apply`. The simulator uses it to plant mistakes, and a daemon to pass its newest level. */
   readonly apply?: typeof apply | undefined;
 }

@@ -9,8 +9,8 @@ import type { Entry } from "../base/entry.ts";
 import { apply } from "../machine/apply.ts";
 import type { Reply } from "../machine/model/commands.ts";
 import { applyLeader, applyMembers, type PlacedMember } from "../machine/state/group-events.ts";
-import { KeyHistory, defaultHistoryLimits } from "../machine/state/history.ts";
-import { historyLevel, levelOf, relayLevel } from "../machine/model/level.ts";
+import { WatchCache, defaultWatchCacheLimits } from "../machine/state/watch-cache.ts";
+import { eventLogLevel, levelOf, relayLevel } from "../machine/model/level.ts";
 import { Packing } from "../machine/tables/packing.ts";
 import type { RowChange } from "../machine/tables/row-change.ts";
 import { digest, emptyState, type MachineState, stateFromRows } from "../machine/state/state.ts";
@@ -79,7 +79,7 @@ const nothing: readonly Output[] = Object.freeze([]);
 export class Replica {
   readonly raft: RaftState;
   /** Recent changes of keys, for watchers. */
-  readonly history: KeyHistory;
+  readonly watchCache: WatchCache;
   readonly #trace: TraceWriter;
   readonly #write: PendingWrite;
   readonly #packing: Packing;
@@ -117,7 +117,7 @@ export class Replica {
     this.#quotaLines.restart(this.#machine);
     this.#imageLines.restart(this.#machine);
     this.#members = placedMembers(restored.applied.configuration);
-    this.history = new KeyHistory(options.history ?? defaultHistoryLimits, this.#applied.index);
+    this.watchCache = new WatchCache(options.watchCache ?? defaultWatchCacheLimits, this.#applied.index);
     this.raft = restoreRaft(group, self, options.raft, options.random, restored, nowMs);
     this.raft.formerMembers = this.#machine.former;
     this.#carryOut(this.raft.effects.splice(0), nowMs);
@@ -155,7 +155,7 @@ export class Replica {
 
   /** Dates the entries that a leader appends by itself: at its election, and at the end of a joint change. */
   dateOwnEntries(wallClock: () => number): void {
-    this.raft.ownEntryTimeMs = () => (this.#reachesLevel(historyLevel) ? wallClock() : 0);
+    this.raft.ownEntryTimeMs = () => (this.#reachesLevel(eventLogLevel) ? wallClock() : 0);
   }
 
   /** Entries that are not applied count, too: after a restart, the rows may be older than the raise of the level. */
@@ -329,7 +329,7 @@ export class Replica {
     this.raft.formerMembers = this.#machine.former;
     Object.assign(this.#applied, { index, term });
     this.#members = placedMembers(effect.snapshot.configuration);
-    this.history.restart(index);
+    this.watchCache.restart(index);
     this.#shardLines.restart();
     this.#quotaLines.restart(this.#machine);
     this.#imageLines.restart(this.#machine);
@@ -393,7 +393,7 @@ export class Replica {
     if (id !== undefined && !mine) this.#outputs.push({ kind: "lost", id, replaced: true });
     if (entry.kind === "noop" || entry.kind === "configuration") {
       rows.push(...this.#applyGroupEntry(entry));
-      this.history.append(index, []);
+      this.watchCache.append(index, []);
       if (id !== undefined && mine) this.#outputs.push({ kind: "changed", id, index });
       return false;
     }
@@ -403,7 +403,7 @@ export class Replica {
       "only an entry of kind vm changes a VM",
     );
     for (const change of applied.changes) rows.push(change);
-    this.history.append(index, applied.writes);
+    this.watchCache.append(index, applied.writes);
     const shardLine = this.#shardLines.lineOf(this.#machine, entry, applied);
     if (shardLine !== undefined) this.#append(shardLine);
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
 import { exitStatus } from "../../src/base/errors.ts";
-import { History } from "../../src/usage/history.ts";
+import { TimeSeries } from "../../src/usage/time-series.ts";
 import { launchBrowser, patienceMs, startWebCommand, Tab } from "./browser.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { ConsoleSite } from "./console-cluster.ts";
@@ -145,14 +145,14 @@ step("a failover is marked, and the failed worker fills the gap when it returns"
 });
 
 /** Six days that a worker could have recorded: busy by day, and with a backup each night. */
-function pastDays(untilMs: number): History {
-  const history = new History();
+function pastDays(untilMs: number): TimeSeries {
+  const timeSeries = new TimeSeries();
   for (let fromMs = untilMs - 6 * 24 * hourMs; fromMs < untilMs; fromMs += 30_000) {
     const hour = (fromMs / hourMs) % 24;
     const load = 0.4 - 0.25 * Math.cos((hour * Math.PI) / 12) + 0.08 * Math.sin(fromMs / 1e5) * Math.sin(fromMs / 1e6);
     const disk = { diskRead: hour < 1 ? 30 * mib : load * mib, diskWritten: load * 2 * mib };
     const values = { cpuPercent: 100 * load, memoryBytes: (80 + 30 * load) * mib, ...disk };
-    history.add({
+    timeSeries.add({
       fromMs,
       untilMs: fromMs + 30_000,
       values: { ...values, received: load * mib, sent: 3 * load * mib },
@@ -165,8 +165,8 @@ function pastDays(untilMs: number): History {
     vm: "shop",
     isComplete: true,
   } as const;
-  history.addAnnotation({ ...annotation, from: "<img src=x onerror=alert(1)>", to: "n1" });
-  return history;
+  timeSeries.addAnnotation({ ...annotation, from: "<img src=x onerror=alert(1)>", to: "n1" });
+  return timeSeries;
 }
 
 step("the samples of past days on another worker become a part of the day and the week", async () => {

@@ -1,7 +1,7 @@
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { periodFlags } from "../../cli/flags/period-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmHistory } from "../../cli/views/history-view.ts";
+import { vmHistory } from "../../cli/views/event-log-view.ts";
 import { parsePeriod } from "../../client/values/period.ts";
 import type { HistoryResponse } from "../../transport/messages.generated.ts";
 

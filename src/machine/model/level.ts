@@ -530,7 +530,7 @@ export const shutdownLevel = 7;
 export const causeTraceLevel = 7;
 
 /** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
-export const historyLevel = 7;
+export const eventLogLevel = 7;
 
 /** From this level on, all workers skip holes when they send a disk (`system/disk-section.ts`). */
 export const sparseSectionLevel = 8;

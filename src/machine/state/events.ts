@@ -1,7 +1,7 @@
 /**
  * Events of the cluster. They are rows like all others: `apply` derives them from entries, so they are equal on all
  * nodes, and snapshots contain them. Only the latest are kept. The mark `eventFloor` stores which ones were deleted, so
- * that a reader who asks for them gets an error. Voters keep older events in files (`src/history`).
+ * that a reader who asks for them gets an error. Voters keep older events in files (`src/event-log`).
  */
 
 import { present } from "../../base/assert.ts";
@@ -10,7 +10,7 @@ import { rightsInWords } from "../texts/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
-import { eventCauseLevel, historyLevel, levelOf } from "../model/level.ts";
+import { eventCauseLevel, eventLogLevel, levelOf } from "../model/level.ts";
 import { type CredentialRecord, userSubject } from "../model/access/credential-record.ts";
 import type { ImageRecord } from "../model/vms/image-record.ts";
 import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from "../model/records.ts";
@@ -113,8 +113,8 @@ export function keepEvents(
         by,
         request,
         ...origin,
-        ...(level >= historyLevel && vmUuid !== undefined && { vmUuid }),
-        ...(level >= historyLevel && project !== undefined && { project }),
+        ...(level >= eventLogLevel && vmUuid !== undefined && { vmUuid }),
+        ...(level >= eventLogLevel && project !== undefined && { project }),
       }),
     );
     store.eventKeys.add(key);

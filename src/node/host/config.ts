@@ -5,7 +5,7 @@ import { UserError } from "../../base/errors.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
 import type { PortRange } from "../../machine/model/networks/port-ranges.ts";
 import { defaultStopTimeoutMs } from "../../machine/model/vms/stop-timeout.ts";
-import { defaultHistoryLimits, type HistoryLimits } from "../../machine/state/history.ts";
+import { defaultWatchCacheLimits, type WatchCacheLimits } from "../../machine/state/watch-cache.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
 import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import { newestLevel } from "../../machine/model/level.ts";
@@ -167,7 +167,7 @@ export interface DaemonConfig {
   readonly eventBudgetBytes: number;
   /** Null: the budget of the traces. */
   readonly archiveBudgetBytes: number | null;
-  readonly history: HistoryLimits;
+  readonly watchCache: WatchCacheLimits;
   readonly readerTimeoutMs: number;
   readonly newestLevel: number;
   readonly raiseLevelAfterMs: number;
@@ -222,7 +222,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     auditRetentionMs: options.auditRetentionMs ?? 400 * 86_400_000,
     eventBudgetBytes: (options.eventBudgetMib ?? 1024) * 2 ** 20,
     archiveBudgetBytes: options.archiveBudgetMib === undefined ? null : options.archiveBudgetMib * 2 ** 20,
-    history: historyLimits(options),
+    watchCache: watchCacheLimits(options),
     readerTimeoutMs: options.readerTimeoutMs ?? 10_000,
     newestLevel: options.newestLevel ?? newestLevel,
     raiseLevelAfterMs: options.raiseLevelAfterMs ?? 86_400_000,
@@ -263,8 +263,11 @@ function checkListen({ listen, advertise }: DaemonOptions): void {
     );
 }
 
-function historyLimits({ historyEntries = defaultHistoryLimits.entries, historyMib }: DaemonOptions): HistoryLimits {
-  const bytes = historyMib === undefined ? defaultHistoryLimits.bytes : historyMib * 2 ** 20;
+function watchCacheLimits({
+  historyEntries = defaultWatchCacheLimits.entries,
+  historyMib,
+}: DaemonOptions): WatchCacheLimits {
+  const bytes = historyMib === undefined ? defaultWatchCacheLimits.bytes : historyMib * 2 ** 20;
   if (Number.isInteger(historyEntries) && historyEntries >= 1 && Number.isSafeInteger(bytes) && bytes >= 2 ** 20)
     return { entries: historyEntries, bytes };
   throw new UserError("INVALID_CONFIG", `a history of ${historyEntries} entries and ${historyMib} MiB cannot be kept`, {

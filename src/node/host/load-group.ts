@@ -23,7 +23,7 @@ export async function loadGroup(storage: Storage, group: GroupId): Promise<Loade
 export function openReplica(
   group: GroupId,
   loaded: LoadedGroup,
-  { raft, history, newestLevel }: DaemonConfig,
+  { raft, watchCache, newestLevel }: DaemonConfig,
   self: NodeId,
   trace: TraceWriter,
 ): Replica {
@@ -31,7 +31,7 @@ export function openReplica(
     group,
     self,
     raft,
-    history,
+    watchCache,
     trace,
     ...loaded,
     rows: { maxRows: 65_536, maxDelayMs: 500 },

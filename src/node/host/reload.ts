@@ -63,7 +63,7 @@ export class Reload {
     // This is the last step that can fail, and then it changes nothing.
     const certificatesChanged = await keys.reload((hash) => known.includes(hash));
     inForce.config = config;
-    replica.history.limitTo(config.history);
+    replica.watchCache.limitTo(config.watchCache);
     trace.useFileSize(rotateBytes);
     notices.limitTo(mostBytes, config.traceFull);
     notices.keeping = keeping;

@@ -58,8 +58,8 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   "failover-after": ({ failover }) => duration(failover.failoverAfterMs),
   "degraded-after": ({ failover }) => duration(failover.degradedAfterMs),
   "failed-after": ({ failover }) => duration(failover.failedAfterMs),
-  "history-entries": ({ history }) => String(history.entries),
-  "history-memory": ({ history }) => String(history.bytes / 2 ** 20),
+  "history-entries": ({ watchCache }) => String(watchCache.entries),
+  "history-memory": ({ watchCache }) => String(watchCache.bytes / 2 ** 20),
   "trace-file-size": ({ traceRotateBytes }) => mebibytes(traceRotateBytes),
   "trace-budget": ({ traceBudgetBytes }) => (traceBudgetBytes === null ? "" : mebibytes(traceBudgetBytes)),
   "trace-full": ({ traceFull }) => traceFull,
@@ -111,14 +111,14 @@ export function changesBetween(former: DaemonConfig, next: DaemonConfig): readon
 
 /** Returns the configuration of a running daemon that takes over from `next` what can change. */
 export function takenOver(former: DaemonConfig, next: DaemonConfig): DaemonConfig {
-  const { logLevel, history, traceRotateBytes, traceBudgetBytes, traceFull } = next;
+  const { logLevel, watchCache, traceRotateBytes, traceBudgetBytes, traceFull } = next;
   const { maintenanceRun, rebootCommand, drainOnShutdown, shutdownTimeoutMs } = next;
   const waiting = changesBetween(former, next).filter(({ needsRestart }) => needsRestart);
   const sources = Object.fromEntries(waiting.map(({ name }) => [name, former.sources[name] ?? "default"]));
   return {
     ...former,
     logLevel,
-    history,
+    watchCache,
     traceRotateBytes,
     traceBudgetBytes,
     traceFull,

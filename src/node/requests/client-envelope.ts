@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { historyLevel, levelOf } from "../../machine/model/level.ts";
+import { eventLogLevel, levelOf } from "../../machine/model/level.ts";
 import { requestOrigin } from "../../machine/model/access/request-origin.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Caller } from "../../transport/access/caller.ts";
@@ -18,7 +18,7 @@ interface Sender {
 
 /** Adds the origin and the projects of the sender, if the level of the cluster allows it. Nodes have neither. */
 export function withOrigin(state: MachineState, envelope: Envelope, sender: Sender | Caller): Envelope {
-  if (levelOf(state) < historyLevel || envelope.command.kind.startsWith("kv-")) return envelope;
+  if (levelOf(state) < eventLogLevel || envelope.command.kind.startsWith("kv-")) return envelope;
   const { credential, source, projects } = sender as Sender;
   const origin = requestOrigin(credential, source);
   return { ...envelope, ...(Object.keys(origin).length > 0 && { origin }), ...projectsField(projects) };

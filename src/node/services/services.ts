@@ -49,8 +49,8 @@ import { restoreHandlers } from "./backups/restore-service.ts";
 import type { TargetReadings } from "../worker/backups/target-readings.ts";
 import { scheduleHandlers } from "./backups/schedule-service.ts";
 import { type UsageParts, usageHandlers } from "./monitoring/usage-service.ts";
-import { withHandover } from "./monitoring/history-handover.ts";
-import { copyHistory, type HistoryParts, readHistory, sendHistory } from "./monitoring/history-service.ts";
+import { withHandover } from "./monitoring/event-log-handover.ts";
+import { copyEventLog, type EventLogParts, readEventLog, sendEventLog } from "./monitoring/event-log-service.ts";
 import { userHandlers } from "./logins/user-service.ts";
 import { type LoginParts, loginHandlers } from "./logins/login-service.ts";
 import { type WebParts, webHandlers } from "./logins/web-service.ts";
@@ -71,7 +71,7 @@ import { limitToProjects } from "./projects/project-wall.ts";
 import type { ProbeParts } from "./cluster/node-probe.ts";
 import { validationHandlers } from "./cluster/validation-service.ts";
 
-export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, HistoryParts {
+export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, EventLogParts {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: ClaimParts["config"] & NotifyParts["config"] & ProbeParts["config"];
   readonly dataDir: string;
@@ -154,9 +154,9 @@ function unlimitedHandlers(parts: DaemonParts): ServiceHandlers {
       ...loginHandlers({ ...parts, log: parts.log.for("web") }),
       ...projectHandlers(parts),
       ...networkHandlers(parts),
-      history: (asked, context) => readHistory(parts, asked, context),
-      readHistory: (asked) => sendHistory(parts, asked),
-      copyHistory: (_asked, context) => copyHistory(parts, context),
+      history: (asked, context) => readEventLog(parts, asked, context),
+      readHistory: (asked) => sendEventLog(parts, asked),
+      copyHistory: (_asked, context) => copyEventLog(parts, context),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),
       exportAudit: (asked, context) => exportAudit(parts, asked, context),
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),

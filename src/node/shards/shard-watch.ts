@@ -5,7 +5,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { isInOneDirectory, parentOf, shardsUnder } from "../../machine/model/kv/shard-layout.ts";
-import type { KeyChange } from "../../machine/state/history.ts";
+import type { KeyChange } from "../../machine/state/watch-cache.ts";
 import { getShard, layoutOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Clock } from "../../shell/ports.ts";

@@ -10,7 +10,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { eventsAfter } from "../../machine/state/events.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";
 import { succeeds } from "../../system/expected-errors.ts";
-import { HistoryFiles } from "../../usage/history-files.ts";
+import { TimeSeriesFiles } from "../../usage/time-series-files.ts";
 import { type Move, MoveFinder } from "../../usage/moves.ts";
 import { isUuid } from "../../vm/vm-name.ts";
 import type { DaemonConfig } from "../host/config.ts";
@@ -33,7 +33,7 @@ type Duty = keyof typeof usageEveryMs;
 
 export class UsageKeeper {
   readonly #parts: KeeperParts;
-  readonly files: HistoryFiles;
+  readonly files: TimeSeriesFiles;
   readonly sampler: UsageSampler;
   readonly #moves = new MoveFinder();
   readonly #dueMs: Record<Duty, number> = { news: 0, sample: 0, save: performance.now() + usageEveryMs.save, tidy: 0 };
@@ -46,7 +46,7 @@ export class UsageKeeper {
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
-    this.files = new HistoryFiles(join(parts.config.dataDir, "samples"));
+    this.files = new TimeSeriesFiles(join(parts.config.dataDir, "samples"));
     this.sampler = new UsageSampler(parts, this.files);
   }
 
@@ -114,8 +114,10 @@ export class UsageKeeper {
     const nameOf = (node: string): string => machine().workers.get(node)?.name ?? node;
     const annotation = { index, timeMs, kind, vm: name, from: nameOf(from), to: nameOf(to), isComplete: true };
     if (vm !== undefined)
-      await this.files.use(vm.uuid, (history) => history.addAnnotation({ ...annotation, isComplete: from === self }));
-    await this.files.use(workerId, (history) => history.addAnnotation(annotation));
+      await this.files.use(vm.uuid, (timeSeries) =>
+        timeSeries.addAnnotation({ ...annotation, isComplete: from === self }),
+      );
+    await this.files.use(workerId, (timeSeries) => timeSeries.addAnnotation(annotation));
   }
 
   /** Passes on the histories of VMs that have left, and deletes those of deleted VMs. */

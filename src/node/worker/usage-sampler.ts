@@ -8,7 +8,7 @@ import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { reportedElsewhere } from "../../system/expected-errors.ts";
-import type { HistoryFiles } from "../../usage/history-files.ts";
+import type { TimeSeriesFiles } from "../../usage/time-series-files.ts";
 import { readInterfaces, readMachine } from "../../usage/machine-counters.ts";
 import { type DeviceCount, Meter, type Reading } from "../../usage/meter.ts";
 import type { WatchedVm } from "./local-vms.ts";
@@ -43,12 +43,12 @@ export const guestsInRound = 10;
 
 export class UsageSampler {
   readonly #parts: SamplerParts;
-  readonly #files: HistoryFiles;
+  readonly #files: TimeSeriesFiles;
   readonly #vms = new WeakMap<WatchedVm, Measured>();
   readonly worker = newMeasured();
   size = { cpus: 0, memoryBytes: 0 };
 
-  constructor(parts: SamplerParts, files: HistoryFiles) {
+  constructor(parts: SamplerParts, files: TimeSeriesFiles) {
     this.#parts = parts;
     this.#files = files;
   }
@@ -145,7 +145,7 @@ export class UsageSampler {
 
   async #record(id: string, meter: Meter, reading: Reading): Promise<void> {
     const sample = meter.take(reading, Date.now());
-    if (sample !== null) await this.#files.use(id, (history) => history.add(sample));
+    if (sample !== null) await this.#files.use(id, (timeSeries) => timeSeries.add(sample));
   }
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { continuesLayout, fitsSize, lacksDisk } from "../../machine/model/disks/layout-history.ts";
+import { continuesLayout, fitsSize, lacksDisk } from "../../machine/model/disks/layout-lineage.ts";
 import { layoutOf } from "../../machine/model/disks/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 import { type Task, wait } from "../task.ts";

@@ -7,7 +7,7 @@ import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { KvRecord, NodeId } from "../../machine/model/records.ts";
 import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/kv/shard-layout.ts";
 import type { ShareRecord } from "../../machine/model/kv/shard-record.ts";
-import type { HistoryPage } from "../../machine/state/history.ts";
+import type { WatchCachePage } from "../../machine/state/watch-cache.ts";
 import { kvGet, kvList, type KvPage } from "../../machine/state/query.ts";
 import { findReply } from "../../machine/state/session.ts";
 import { ownsKey, shareOf, type FinishedBatches } from "../../machine/state/shards.ts";
@@ -47,7 +47,7 @@ interface Questions {
   /** Waits up to `waitMs` for a change. `after` null: from the applied index on. */
   changes: [
     { readonly prefix: string; readonly after: number | null; readonly waitMs: number; readonly isFirst: boolean },
-    HistoryPage & { readonly gave: ShareRecord["gave"] },
+    WatchCachePage & { readonly gave: ShareRecord["gave"] },
   ];
   /** The next page of requests about keys. `mayOmit`: otherwise it throws `COMPACTED` if the log lacks some. */
   requests: [{ readonly after: number; readonly mayOmit: boolean }, RequestPage & { readonly more: boolean }];
@@ -211,8 +211,8 @@ function* changes(group: Group, asked: Asked<"changes">, atLeast: number, deadli
   for (const began = after; ; yield* wait(requests.nextChange(untilMs - group.clock()))) {
     const gave = shareOf(replica.machine)?.gave ?? [];
     if (hasLeft()) return { entries: [], reached: after, more: false, gave };
-    if (after < replica.history.floor) throw compactedChanges(replica, after);
-    const { entries, reached, more } = replica.history.after(after, prefix, pageEntries, pageBytes);
+    if (after < replica.watchCache.floor) throw compactedChanges(replica, after);
+    const { entries, reached, more } = replica.watchCache.after(after, prefix, pageEntries, pageBytes);
     const hasNews = entries.length > 0 || more || gave.some(({ index }) => began < index && index <= reached);
     if (hasNews || reached - began >= pageEntries || group.clock() >= untilMs) {
       const shown = entries.map(({ index, changes: all }) => ({
@@ -278,5 +278,5 @@ export function compacted(replica: Replica, what: string, after: number, floor: 
 
 export function compactedChanges(replica: Replica, after: number): UserError {
   const instead = "Read the present keys and their index with `blixard kv ls --json`, then watch from that index.";
-  return compacted(replica, "changes", after, replica.history.floor, instead);
+  return compacted(replica, "changes", after, replica.watchCache.floor, instead);
 }

@@ -230,7 +230,7 @@ function checkState(world: World, history: History): void {
   const { replica } = first;
   for (const node of others) {
     if (node.replica === null) continue;
-    const difference = firstDifference(replica.history, node.replica.history);
+    const difference = firstDifference(replica.watchCache, node.replica.watchCache);
     if (difference !== undefined)
       recordProblem(
         world,

@@ -3,10 +3,10 @@
  * keep (row S3).
  */
 
-import type { EntryChanges, KeyHistory } from "../../machine/state/history.ts";
+import type { EntryChanges, WatchCache } from "../../machine/state/watch-cache.ts";
 
 /** Returns the index of the first entry for which two nodes report different changes, or undefined. */
-export function firstDifference(one: KeyHistory, other: KeyHistory): number | undefined {
+export function firstDifference(one: WatchCache, other: WatchCache): number | undefined {
   const since = Math.max(one.floor, other.floor);
   const until = Math.min(one.reached, other.reached);
   if (since >= until) return undefined;
@@ -18,6 +18,6 @@ export function firstDifference(one: KeyHistory, other: KeyHistory): number | un
   return theirs[ours.length]?.index;
 }
 
-function changesBetween(history: KeyHistory, since: number, until: number): readonly EntryChanges[] {
-  return history.after(since, "", Number.MAX_SAFE_INTEGER, Infinity).entries.filter(({ index }) => index <= until);
+function changesBetween(watchCache: WatchCache, since: number, until: number): readonly EntryChanges[] {
+  return watchCache.after(since, "", Number.MAX_SAFE_INTEGER, Infinity).entries.filter(({ index }) => index <= until);
 }

@@ -122,9 +122,9 @@ const plantedParts: readonly (() => PlantedBug)[] = [
     caughtBy: ["watchers"],
     ...afterStart((node) => {
       if (node.replica === null) return;
-      const { history } = node.replica;
-      const append = history.append.bind(history);
-      history.append = (index, writes) => append(index, node.chance.happens(0.02) ? [] : writes);
+      const { watchCache } = node.replica;
+      const append = watchCache.append.bind(watchCache);
+      watchCache.append = (index, writes) => append(index, node.chance.happens(0.02) ? [] : writes);
     }),
   }),
   () => ({
@@ -132,10 +132,10 @@ const plantedParts: readonly (() => PlantedBug)[] = [
     caughtBy: ["watchers"],
     ...afterStart((node) => {
       if (node.replica === null) return;
-      const { history } = node.replica;
-      const append = history.append.bind(history);
+      const { watchCache } = node.replica;
+      const append = watchCache.append.bind(watchCache);
       let late: Parameters<typeof append>[1] = [];
-      history.append = (index, writes) => {
+      watchCache.append = (index, writes) => {
         const all = [...late, ...writes];
         late = node.chance.happens(0.02) ? all : [];
         append(index, late.length > 0 ? [] : all);

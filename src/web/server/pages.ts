@@ -17,12 +17,12 @@ import {
   eventsWanted,
   levelOf,
   messagesPage,
-  needsHistory,
+  needsEventLog,
   type Reading,
 } from "../views/timeline-page.ts";
 import { eventsAbout, noSnapshots, workloadPage } from "../views/workload-page.ts";
 import type { ClusterMirror } from "./cluster-mirror.ts";
-import type { HistoryReadings } from "./history-readings.ts";
+import type { EventLogReadings } from "./event-log-readings.ts";
 import type { TraceReadings } from "./trace-readings.ts";
 
 /** Maximum number of rows of a page for which progress and advice are fetched. */
@@ -32,13 +32,13 @@ const readingTraces: PageData = { is: "loading", text: "Reading the traces of th
 export class Pages {
   readonly #mirror: ClusterMirror;
   readonly #traces: TraceReadings;
-  readonly #history: HistoryReadings;
+  readonly #eventLog: EventLogReadings;
   readonly #settings: WebSettings;
 
-  constructor(mirror: ClusterMirror, traces: TraceReadings, history: HistoryReadings, settings: WebSettings) {
+  constructor(mirror: ClusterMirror, traces: TraceReadings, eventLog: EventLogReadings, settings: WebSettings) {
     this.#mirror = mirror;
     this.#traces = traces;
-    this.#history = history;
+    this.#eventLog = eventLog;
     this.#settings = settings;
   }
 
@@ -97,7 +97,7 @@ export class Pages {
     const level = levelOf(mirror, query);
     if (level === "events") {
       const wanted = eventsWanted(query);
-      return eventsPage(mirror, check, query, needsHistory(mirror, wanted) ? this.#history.past(wanted) : null);
+      return eventsPage(mirror, check, query, needsEventLog(mirror, wanted) ? this.#eventLog.past(wanted) : null);
     }
     if (level === "decisions") {
       const read = this.#story(about);

@@ -5,7 +5,7 @@ import type { WebSettings } from "../views/cluster-state.ts";
 import { Actions, type OnRefusal } from "./actions.ts";
 import { ClusterMirror } from "./cluster-mirror.ts";
 import type { DaemonLink } from "./daemon-link.ts";
-import { HistoryReadings } from "./history-readings.ts";
+import { EventLogReadings } from "./event-log-readings.ts";
 import { Pages } from "./pages.ts";
 import { TraceReadings } from "./trace-readings.ts";
 
@@ -48,7 +48,7 @@ export class Visitor {
     return (this.#pages ??= new Pages(
       mirror,
       new TraceReadings(link, mirror.changed, signal),
-      new HistoryReadings(link, mirror.changed),
+      new EventLogReadings(link, mirror.changed),
       this.#settings,
     ));
   }

@@ -89,7 +89,7 @@ function endOfDay(day: string): number {
 }
 
 /** Returns true if the latest events, which the server follows, do not answer the question. */
-export function needsHistory(state: ClusterState, wanted: EventsWanted): boolean {
+export function needsEventLog(state: ClusterState, wanted: EventsWanted): boolean {
   return wanted.about !== "" || state.events.filter((event) => isInTime(event, wanted)).length <= mostRows;
 }
 
@@ -124,7 +124,7 @@ export function eventsPage(
   return {
     ...common(state, check, about, "events"),
     headline: about === "" ? "What happened in the cluster" : `What happened to ${shortName(about)}`,
-    notes: past === null ? (all.length === 0 ? ["Reading the history…"] : []) : historyNotes(past, about, all.length),
+    notes: past === null ? (all.length === 0 ? ["Reading the history…"] : []) : eventLogNotes(past, about, all.length),
     timeline: eventRows(events, nameOf, {
       hasDetails: true,
       mayTrace: mayTrace(state),
@@ -136,7 +136,7 @@ export function eventsPage(
   };
 }
 
-function historyNotes({ gaps, earlierUuids, problem }: PastEvents, about: string, count: number): readonly string[] {
+function eventLogNotes({ gaps, earlierUuids, problem }: PastEvents, about: string, count: number): readonly string[] {
   if (problem !== "")
     return [`Only the latest 4,096 events are searched, because the history cannot be read: ${problem}`];
   const minuteOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 16).replace("T", " ");

@@ -4,25 +4,25 @@ import { cpSync, readFileSync, readdirSync, rmSync, truncateSync, writeFileSync 
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { decodeSegment } from "../../../src/history/segment-format.ts";
+import { decodeSegment } from "../../../src/event-log/segment-format.ts";
 import { eventFloor, eventLimit } from "../../../src/machine/state/events.ts";
 import { applyRecovery } from "../../../src/machine/state/group-events.ts";
 import { MachineLog } from "../../unit/machine/machine-log.ts";
-import { keepAll, RecordedLog } from "../../unit/history/recorded-log.ts";
+import { keepAll, RecordedLog } from "../../unit/event-log/recorded-log.ts";
 
 async function filled(count = 6_500): Promise<RecordedLog> {
   const one = await RecordedLog.start();
   one.fill(count);
-  await one.history.save(keepAll);
+  await one.eventLog.save(keepAll);
   return one;
 }
 
 async function copy(from: RecordedLog, to: RecordedLog, retention = keepAll): Promise<void> {
-  to.history.addNotes(from.history.notes);
-  for (const segment of [...from.history.segments, from.history.tail].reverse()) {
+  to.eventLog.addNotes(from.eventLog.notes);
+  for (const segment of [...from.eventLog.segments, from.eventLog.tail].reverse()) {
     if (segment.upTo === segment.after) continue;
-    to.history.addCopy(await decodeSegment((await from.history.fileOf(segment))!), retention);
-    await to.history.save(retention);
+    to.eventLog.addCopy(await decodeSegment((await from.eventLog.fileOf(segment))!), retention);
+    await to.eventLog.save(retention);
   }
 }
 
@@ -86,7 +86,7 @@ test("events that were never recorded are a gap, but only for periods that touch
 test("a new voter gets each event once, although its files end at other entries", async () => {
   const first = await filled();
   const second = await joined(first);
-  expect(second.history.wanted(keepAll)).toEqual([{ after: 0, upTo: eventFloor(first.log.state) }]);
+  expect(second.eventLog.wanted(keepAll)).toEqual([{ after: 0, upTo: eventFloor(first.log.state) }]);
   await copy(first, second);
   await second.restart();
   expect(await second.read()).toEqual({ events: first.all, gaps: [], epochs: [1] });
@@ -95,15 +95,15 @@ test("a new voter gets each event once, although its files end at other entries"
 test("old files expire, the gap says so, and a later voter knows the reason, too", async () => {
   const one = await filled();
   const retention = { ...keepAll, sinceMs: one.all[2_100]!.timeMs };
-  await one.history.save(retention);
+  await one.eventLog.save(retention);
   await one.restart();
   const { events, gaps } = await one.read();
   expect(events).toEqual(one.all.slice(2_048));
   expect(gaps).toMatchObject([{ reason: "expired", after: 0, fromMs: 0, toMs: one.all[2_047]!.timeMs }]);
   expect((await one.read({ fromMs: retention.sinceMs })).gaps).toEqual([]);
-  expect(one.history.wanted(retention)).toEqual([]);
+  expect(one.eventLog.wanted(retention)).toEqual([]);
   // With a longer retention, another voter may still have them.
-  expect(one.history.wanted(keepAll)).toHaveLength(1);
+  expect(one.eventLog.wanted(keepAll)).toHaveLength(1);
   const later = await joined(one);
   await copy(one, later);
   expect((await later.read()).gaps).toEqual(gaps);
@@ -116,14 +116,14 @@ test("the files stay within the budget, also while they are copied", async () =>
   const retention = { sinceMs: 0, budgetBytes: Math.floor(bytesOf(one) * 0.7) };
   const other = await joined(one);
   await copy(one, other, retention);
-  await one.history.save(retention);
+  await one.eventLog.save(retention);
   for (const voter of [one, other]) {
     expect(bytesOf(voter)).toBeLessThanOrEqual(retention.budgetBytes);
     const { events, gaps } = await voter.read();
     expect(events.length).toBeGreaterThan(eventLimit);
     expect(events).toEqual(one.all.slice(-events.length));
     expect(gaps).toMatchObject([{ reason: "budget", after: 0, upTo: events[0]!.index - 1 }]);
-    expect(voter.history.wanted(retention)).toEqual([]);
+    expect(voter.eventLog.wanted(retention)).toEqual([]);
   }
 });
 
@@ -149,10 +149,10 @@ test("while the disk refuses files, the events stay readable, and are written la
   const one = await RecordedLog.start();
   writeFileSync(one.path, "a file in place of the directory");
   one.fill(5_500);
-  await expect(one.history.save(keepAll)).rejects.toThrow(/cannot be used/);
+  await expect(one.eventLog.save(keepAll)).rejects.toThrow(/cannot be used/);
   expect((await one.read()).events).toEqual(one.all);
   rmSync(one.path);
-  await one.history.save(keepAll);
+  await one.eventLog.save(keepAll);
   await one.restart();
   expect(await one.read()).toMatchObject({ events: one.all, gaps: [] });
 });
@@ -163,7 +163,7 @@ test("a recovery is a gap between two epochs, also after the state has deleted i
   recover(one, 77);
   await one.restart();
   one.fill(5_500);
-  await one.history.save(keepAll);
+  await one.eventLog.save(keepAll);
   const later = await joined(one);
   await copy(one, later);
   await later.restart();
@@ -184,7 +184,7 @@ test("a file with entries that the recovery has lost is set aside", async () => 
   const before = await filled(1_500);
   const one = new RecordedLog(MachineLog.restarted(before.log));
   before.fill(1_000);
-  await before.history.save(keepAll);
+  await before.eventLog.save(keepAll);
   cpSync(before.path, one.path, { recursive: true });
   recover(one, 77);
   await one.restart();
@@ -218,7 +218,7 @@ test("an answer is exact although files are closed and deleted while it is read"
   for await (const item of one.reader().read({ ...query, life: null })) {
     if (indexes.length === 0) {
       one.fill(1_100);
-      await one.history.save({ ...keepAll, sinceMs: expected[4_100]!.timeMs });
+      await one.eventLog.save({ ...keepAll, sinceMs: expected[4_100]!.timeMs });
     }
     if ("events" in item) indexes.push(...item.events.map(({ index }) => index));
     else for (let index = item.gap.after + 1; index <= item.gap.upTo; index++) indexes.push(index);

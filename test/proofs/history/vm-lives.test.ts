@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../src/raft/random.ts";
 import { create, name, report } from "../../unit/machine/machine-log.ts";
-import { keepAll, RecordedLog } from "../../unit/history/recorded-log.ts";
+import { keepAll, RecordedLog } from "../../unit/event-log/recorded-log.ts";
 
 function remove(one: RecordedLog, vm: string): void {
   one.run({ kind: "vm-delete", name: name(vm) });
@@ -36,7 +36,7 @@ test.each([6, 7])("a VM is followed through renames and after its deletion, at l
   one.fill(1_100);
   remove(one, "db-old");
   one.fill(4_200);
-  await one.history.save(keepAll);
+  await one.eventLog.save(keepAll);
   await one.restart();
   const first = ["db created", "db-old renamed", "db-old vm-exec", "db-old delete-asked", "db-old deleted"];
   expect(await story(one, "db-old")).toEqual(first);
@@ -62,7 +62,7 @@ test("a VM whose creation has expired is found, with the gap; a later one has no
   add(one, "web", "second");
   one.run({ kind: "vm-start", name: name("db") });
   one.fill(4_200);
-  await one.history.save({ ...keepAll, sinceMs: one.all[1_050]!.timeMs });
+  await one.eventLog.save({ ...keepAll, sinceMs: one.all[1_050]!.timeMs });
   const gapsOf = async (vm: string) => (await one.read({ life: (await one.lives(vm))[0]! })).gaps;
   expect(await story(one, "db")).toEqual(["db start-asked"]);
   expect(await gapsOf("db")).toMatchObject([{ reason: "expired" }]);
@@ -92,7 +92,7 @@ test.each([1, 2, 3, 4, 5])(
       expected.set(uuid, [...(expected.get(uuid) ?? []), ...one.all.slice(known).map(({ index }) => index)]);
       lastHolder.set(one.all.at(-1)!.subject, uuid);
     }
-    await one.history.save(keepAll);
+    await one.eventLog.save(keepAll);
     for (const [vm, uuid] of lastHolder) {
       const lives = await one.lives(vm);
       const found = await Promise.all(

@@ -1,6 +1,6 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { expect, test } from "vitest";
-import { History, type Annotation, mostAnnotations } from "../../../src/usage/history.ts";
+import { TimeSeries, type Annotation, mostAnnotations } from "../../../src/usage/time-series.ts";
 import { rangeNames, ranges, type Sample, valuesOf } from "../../../src/usage/series.ts";
 
 const second = 1_000;
@@ -21,69 +21,69 @@ const annotationAt = (index: number, isComplete = false): Annotation => ({
   to: "n2",
   isComplete,
 });
-const sent = (history: History, range: keyof typeof ranges, nowMs: number) =>
-  history.points(range, start + nowMs).map((point) => [point.timeMs - start, point.sent]);
+const sent = (timeSeries: TimeSeries, range: keyof typeof ranges, nowMs: number) =>
+  timeSeries.points(range, start + nowMs).map((point) => [point.timeMs - start, point.sent]);
 
-function historyOf(...samples: readonly Sample[]): History {
-  const history = new History();
-  for (const one of samples) history.add(one);
-  return history;
+function timeSeriesOf(...samples: readonly Sample[]): TimeSeries {
+  const timeSeries = new TimeSeries();
+  for (const one of samples) timeSeries.add(one);
+  return timeSeries;
 }
 
 test("a step has the average of its samples, by their lengths, and a step without samples is absent", () => {
-  const history = historyOf(
+  const timeSeries = timeSeriesOf(
     sample(0, 20 * second, 30),
     sample(20 * second, 20 * second, 60),
     sample(90 * second, 10 * second, 140),
   );
-  expect(sent(history, "hour", 100 * second)).toEqual([
+  expect(sent(timeSeries, "hour", 100 * second)).toEqual([
     [0, 40],
     [30_000, 60],
     [90_000, 140],
   ]);
-  expect(sent(history, "day", 100 * second)).toEqual([[0, 64]]);
-  expect(sent(history, "week", 100 * second)).toEqual([[0, 64]]);
+  expect(sent(timeSeries, "day", 100 * second)).toEqual([[0, 64]]);
+  expect(sent(timeSeries, "week", 100 * second)).toEqual([[0, 64]]);
 });
 
 test("a value that was not measured does not lower the average", () => {
-  const history = historyOf(sample(0, 10 * second, 30), sample(10 * second, 50 * second, null));
-  expect(sent(history, "hour", 59 * second)).toEqual([
+  const timeSeries = timeSeriesOf(sample(0, 10 * second, 30), sample(10 * second, 50 * second, null));
+  expect(sent(timeSeries, "hour", 59 * second)).toEqual([
     [0, 30],
     [30_000, null],
   ]);
 });
 
 test("after a month, each range is full with its latest steps, and the file has its first size", () => {
-  const history = new History();
-  const size = history.encode().length;
+  const timeSeries = new TimeSeries();
+  const size = timeSeries.encode().length;
   const monthMs = 4 * week;
-  for (let ms = 0; ms < monthMs; ms += 120 * second) history.add(sample(ms, 120 * second, Math.floor(ms / hour)));
+  for (let ms = 0; ms < monthMs; ms += 120 * second) timeSeries.add(sample(ms, 120 * second, Math.floor(ms / hour)));
   for (const [range, lengthMs] of [
     ["hour", hour],
     ["day", 24 * hour],
     ["week", week],
   ] as const) {
-    const points = sent(history, range, monthMs - 1);
+    const points = sent(timeSeries, range, monthMs - 1);
     expect(points).toHaveLength(ranges[range].points);
     expect([points[0], points.at(-1)?.[1]]).toEqual([[monthMs - lengthMs, (monthMs - lengthMs) / hour], 671]);
   }
-  expect(history.encode()).toHaveLength(size);
-  expect(sent(history, "hour", monthMs + hour)).toEqual([]);
+  expect(timeSeries.encode()).toHaveLength(size);
+  expect(sent(timeSeries, "hour", monthMs + hour)).toEqual([]);
   for (let index = 0; index < 2 * mostAnnotations; index++)
-    history.addAnnotation({ ...annotationAt(index), vm: "x".repeat(63) });
-  expect(history.marks.map(({ index }) => index).at(0)).toBe(mostAnnotations);
-  expect(history.encode().length).toBeLessThan(100 * 1024);
+    timeSeries.addAnnotation({ ...annotationAt(index), vm: "x".repeat(63) });
+  expect(timeSeries.marks.map(({ index }) => index).at(0)).toBe(mostAnnotations);
+  expect(timeSeries.encode().length).toBeLessThan(100 * 1024);
 });
 
 test("the changed parts turn the former file into the present one", () => {
-  const history = historyOf(sample(0, 20 * second, 1));
-  expect(history.takeChanges()).toBeNull();
-  const file = history.encode();
-  history.add(sample(20 * second, 60 * second, 5));
-  const changes = history.takeChanges() ?? [];
+  const timeSeries = timeSeriesOf(sample(0, 20 * second, 1));
+  expect(timeSeries.takeChanges()).toBeNull();
+  const file = timeSeries.encode();
+  timeSeries.add(sample(20 * second, 60 * second, 5));
+  const changes = timeSeries.takeChanges() ?? [];
   for (const { offset, bytes } of changes) bytes.copy(file, offset);
   expect(changes.map(({ bytes }) => bytes.length)).toEqual([192, 64, 64]);
-  expect([file.equals(history.encode()), history.hasChanges]).toEqual([true, false]);
+  expect([file.equals(timeSeries.encode()), timeSeries.hasChanges]).toEqual([true, false]);
 });
 
 const lives = fc.array(fc.tuple(fc.integer({ min: 1, max: 100 }), fc.integer({ min: 0, max: 1000 })), {
@@ -97,19 +97,19 @@ property.prop([lives, fc.nat(60)], { seed: 1 })(
     const samples = life.map(([seconds, value]) =>
       sample((nowMs += seconds * second) - seconds * second, seconds * second, value),
     );
-    const former = historyOf(...samples.slice(0, movedAt));
-    const present = historyOf(...samples.slice(movedAt));
-    for (const _ of [1, 2]) present.merge(History.decode(former.encode())!);
+    const former = timeSeriesOf(...samples.slice(0, movedAt));
+    const present = timeSeriesOf(...samples.slice(movedAt));
+    for (const _ of [1, 2]) present.merge(TimeSeries.decode(former.encode())!);
     for (const range of rangeNames)
       expect(sent(present, range, nowMs - 1)).toEqual(
-        sent(historyOf(...samples), range, nowMs - 1).map(([ms, value]) => [ms, expect.closeTo(value!, 1)]),
+        sent(timeSeriesOf(...samples), range, nowMs - 1).map(([ms, value]) => [ms, expect.closeTo(value!, 1)]),
       );
   },
 );
 
 test("a mark becomes complete with the samples of the former worker, and keeps its kind", () => {
-  const former = new History();
-  const present = new History();
+  const former = new TimeSeries();
+  const present = new TimeSeries();
   former.addAnnotation(annotationAt(7, true));
   present.addAnnotation({ ...annotationAt(7), kind: "failover" });
   present.merge(former);
@@ -121,7 +121,7 @@ const damages = fc.array(fc.tuple(fc.nat(), fc.uint8Array({ minLength: 1, maxLen
   minLength: 1,
   maxLength: 200,
 });
-const whole = historyOf(...Array.from({ length: 200 }, (_, at) => sample(at * 20 * second, 20 * second, at)));
+const whole = timeSeriesOf(...Array.from({ length: 200 }, (_, at) => sample(at * 20 * second, 20 * second, at)));
 whole.addAnnotation(annotationAt(1));
 
 property.prop([damages, fc.nat(60)], { seed: 1 })(
@@ -129,14 +129,14 @@ property.prop([damages, fc.nat(60)], { seed: 1 })(
   (changes, cut) => {
     const bytes = whole.encode();
     for (const [at, wrong] of changes) Buffer.from(wrong).copy(bytes, at % bytes.length);
-    const history = History.decode(bytes.subarray(0, bytes.length - cut));
-    const values = rangeNames.flatMap((range) => history?.points(range, start + hour) ?? []).flatMap(Object.values);
+    const timeSeries = TimeSeries.decode(bytes.subarray(0, bytes.length - cut));
+    const values = rangeNames.flatMap((range) => timeSeries?.points(range, start + hour) ?? []).flatMap(Object.values);
     expect(values.filter((value) => value !== null && !(value >= 0 && value < Infinity))).toEqual([]);
-    for (const { kind, vm } of history?.marks ?? []) expect([kind, typeof vm]).toEqual(["move", "string"]);
+    for (const { kind, vm } of timeSeries?.marks ?? []) expect([kind, typeof vm]).toEqual(["move", "string"]);
   },
 );
 
 test("other bytes are no history", () => {
   for (const bytes of [Buffer.alloc(0), Buffer.alloc(60_000), whole.encode().subarray(0, 4_096)])
-    expect(History.decode(bytes)).toBeNull();
+    expect(TimeSeries.decode(bytes)).toBeNull();
 });

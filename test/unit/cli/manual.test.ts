@@ -191,7 +191,7 @@ test("the README begins with its commands and a picture, and then says what a st
 });
 
 test("SECURITY.md names each file that reads binary numbers, unless only nodes or QEMU write its input", () => {
-  const trusted = ["src/base/entry.ts", "src/history/segment-format.ts", "src/storage/", "src/usage/history.ts"];
+  const trusted = ["src/base/entry.ts", "src/event-log/segment-format.ts", "src/storage/", "src/usage/time-series.ts"];
   const ofQemu = ["src/vm/qemu/disks/joined-connections.ts", "src/vm/volumes/nbd-client.ts"];
   const named = [...textOf("SECURITY.md").matchAll(/`(src\/[^`]+)`/g)].map(([, path = ""]) => path);
   const readers = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })

@@ -24,10 +24,10 @@ export function disksWithin(present: Volume, sizeMib: number): Volume {
   return { ...layoutOf(present), disks };
 }
 
-type DiskHistory = Pick<VmRecord, "revivals"> & { readonly spec: Volume };
+type DiskLineage = Pick<VmRecord, "revivals"> & { readonly spec: Volume };
 
 /** Identifies a disk of the VM or of one of its snapshots, also after it has grown or has come back. */
-export function originOf({ revivals = [] }: DiskHistory, disk: VmDisk): number {
+export function originOf({ revivals = [] }: DiskLineage, disk: VmDisk): number {
   const firstMib = firstOffsetOf(disk);
   return revivals.find(({ offsetMib }) => offsetMib === firstMib)?.originMib ?? firstMib;
 }
@@ -36,7 +36,7 @@ export function originOf({ revivals = [] }: DiskHistory, disk: VmDisk): number {
  * Returns the disks of a snapshot with the names that they have in the VM. A deleted disk gets another name if a newer
  * disk has its own.
  */
-export function withPresentNames(vm: DiskHistory, saved: Volume): Volume {
+export function withPresentNames(vm: DiskLineage, saved: Volume): Volume {
   const present = disksOf(vm.spec);
   const taken = new Set([...present, ...disksOf(saved)].map(({ name }) => name));
   const nameOf = (disk: VmDisk): string => {

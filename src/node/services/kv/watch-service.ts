@@ -1,7 +1,7 @@
 /** Streams of key changes. Every node serves them from its applied state (row S3). */
 
 import { UserError } from "../../../base/errors.ts";
-import type { KeyChange } from "../../../machine/state/history.ts";
+import type { KeyChange } from "../../../machine/state/watch-cache.ts";
 import type { KvChange, KvWatchRequest, KvWatchResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -35,8 +35,8 @@ export async function* watchKeys(
         cursors = new Map([[0, after]]);
         return { messages: [], reached: after, more: false, isOver: true };
       }
-      if (after < replica.history.floor) throw compactedChanges(replica, after);
-      const { entries, ...rest } = replica.history.after(after, prefix, pageEntries, pageBytes);
+      if (after < replica.watchCache.floor) throw compactedChanges(replica, after);
+      const { entries, ...rest } = replica.watchCache.after(after, prefix, pageEntries, pageBytes);
       return {
         ...rest,
         messages: entries.map(({ index, changes }) => ({ index, changes: changes.map(changeOf), ...identity })),

@@ -7,7 +7,7 @@ import { getVm, getVmByUuid } from "../../../machine/state/query.ts";
 import type { UsageRequest, UsageResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { History, type Annotation } from "../../../usage/history.ts";
+import { TimeSeries, type Annotation } from "../../../usage/time-series.ts";
 import { type RangeName, rangeNames, ranges } from "../../../usage/series.ts";
 import type { DialNode } from "../../host/connections.ts";
 import type { UsageKeeper } from "../../worker/usage-keeper.ts";
@@ -55,9 +55,9 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
         const isOwner = (): boolean => getVmByUuid(replica.machine, uuid)?.owner === parts.self.id;
         if (!isOwner()) await requests.linearize(timeoutOf(context));
         if (!isOwner()) throw new UserError("WRONG_STATE", "this worker does not have the VM of these samples");
-        const history = History.decode(samples);
-        if (history === null) throw new UserError("INVALID_ARGUMENT", "the samples have an unknown format");
-        await usage.files.receive(uuid, history).catch(({ message }: Error) => {
+        const timeSeries = TimeSeries.decode(samples);
+        if (timeSeries === null) throw new UserError("INVALID_ARGUMENT", "the samples have an unknown format");
+        await usage.files.receive(uuid, timeSeries).catch(({ message }: Error) => {
           throw new UserError("FAILED", `the samples cannot be stored: ${message}`);
         });
         return {};
@@ -115,9 +115,9 @@ async function localUsage(parts: UsageParts, { vm }: Subject, worker: string, ra
   const id = vm?.uuid ?? workerId;
   await sampler.sample(id);
   const untilMs = Date.now();
-  const { points, marks } = await files.use(id, (history) => ({
-    points: history.points(range, untilMs),
-    marks: history.marks.filter(({ timeMs }) => timeMs >= fromMs),
+  const { points, marks } = await files.use(id, (timeSeries) => ({
+    points: timeSeries.points(range, untilMs),
+    marks: timeSeries.marks.filter(({ timeMs }) => timeMs >= fromMs),
   }));
   const measured = sampler.measuredOf(id);
   const latest = measured?.meter.latest ?? null;

@@ -18,7 +18,7 @@ import { knownHere, vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { freshness } from "../../requests/freshness.ts";
 
 /** Maximum number of events; the latest are returned. */
-const historyLimit = 100;
+const eventLimit = 100;
 
 /** Collects the details of a VM. If the worker does not answer, `missing` says why its part is absent. */
 export async function inspectVm(
@@ -29,7 +29,7 @@ export async function inspectVm(
   const silenceOf = await silences(parts, timeoutOf(context));
   const vm = vmNamed(parts, name);
   const { machine } = parts.replica;
-  const history = eventsAfter(machine, 0, Infinity).events.filter(
+  const events = eventsAfter(machine, 0, Infinity).events.filter(
     ({ kind, subject }) => kind === "vm" && subject === name,
   );
   const answer = {
@@ -37,7 +37,7 @@ export async function inspectVm(
     vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", knownHere(parts, vm, silenceOf)),
     record: JSON.stringify(vmInWords(vm, levelOf(machine))),
     history: JSON.stringify(
-      history.slice(-historyLimit).map((event) => visibleTo(context.caller, withPhrase(machine, event))),
+      events.slice(-eventLimit).map((event) => visibleTo(context.caller, withPhrase(machine, event))),
     ),
   };
   try {

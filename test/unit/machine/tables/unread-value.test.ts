@@ -4,11 +4,11 @@ import { makeEntries } from "../../../../src/base/entry.ts";
 import { apply } from "../../../../src/machine/apply.ts";
 import type { KvOperation } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
-import { KeyHistory, type HistoryLimits } from "../../../../src/machine/state/history.ts";
+import { WatchCache, type WatchCacheLimits } from "../../../../src/machine/state/watch-cache.ts";
 import { kvGet } from "../../../../src/machine/state/query.ts";
 import { digest, emptyState, rowsOf } from "../../../../src/machine/state/state.ts";
 
-const limits: HistoryLimits = { entries: 20, bytes: 1_000_000 };
+const limits: WatchCacheLimits = { entries: 20, bytes: 1_000_000 };
 const key = fc.constantFrom("/a", "/b", "/c");
 const value = fc.oneof(
   fc.string({ maxLength: 200 }),
@@ -27,7 +27,7 @@ const operation: fc.Arbitrary<KvOperation> = fc.oneof(
  */
 function applied(operations: readonly KvOperation[], inRuns: boolean, readAt: number) {
   const state = emptyState();
-  const history = new KeyHistory(limits, 0);
+  const history = new WatchCache(limits, 0);
   const commands = [{ kind: "cluster-init", clusterId: "c" } as const, ...operations];
   const payloads = commands.map((command, at) =>
     encodeEnvelope({ client: "c", sequence: at + 1, acknowledged: 1, command }),

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { anotherVm } from "../../../../src/base/workload-name.ts";
-import { epochBegunBy } from "../../../../src/history/notes.ts";
+import { epochBegunBy } from "../../../../src/event-log/notes.ts";
 import type { ShownEvent } from "../../../../src/machine/state/events.ts";
 import { causeIn, hideWorkloads, matchText, rightsIn } from "../../../../src/machine/texts/former-texts.ts";
 import { inOwnWords, received, says } from "../../../../src/machine/texts/phrase-match.ts";

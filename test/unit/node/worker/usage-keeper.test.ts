@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type KeeperParts, UsageKeeper, usageEveryMs } from "../../../../src/node/worker/usage-keeper.ts";
-import { History } from "../../../../src/usage/history.ts";
+import { TimeSeries } from "../../../../src/usage/time-series.ts";
 import { MachineLog, worker } from "../../machine/machine-log.ts";
 
 const uuid = "00000000-0000-4000-8000-000000000001";
@@ -50,7 +50,7 @@ test("the samples of an unknown VM are deleted only by a node whose state is cur
   let attempts = 0;
   let isCurrent = false;
   const { keeper, until, fileOf } = newKeeper(() => (attempts++, isCurrent ? Promise.resolve() : Promise.reject()));
-  await keeper.files.receive(uuid, new History());
+  await keeper.files.receive(uuid, new TimeSeries());
   await until(() => attempts > 2);
   expect(existsSync(fileOf(uuid))).toBe(true);
   isCurrent = true;

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { getVmByUuid } from "../../../../src/machine/state/query.ts";
 import { guestsInRound, UsageSampler } from "../../../../src/node/worker/usage-sampler.ts";
-import { HistoryFiles } from "../../../../src/usage/history-files.ts";
+import { TimeSeriesFiles } from "../../../../src/usage/time-series-files.ts";
 import type { VmHandle } from "../../../../src/vm/driver.ts";
 import { create, MachineLog, uuidFor, worker } from "../../machine/machine-log.ts";
 
@@ -24,7 +24,7 @@ test("many guests take turns at reporting their traffic, and no curve has a gap 
     handles.set(uuid, { identity: { uuid }, counts } as unknown as VmHandle);
   }
   const parts = { self: "n1", machine: () => log.state, executor: { handles: () => handles } };
-  const sampler = new UsageSampler({ ...parts, networks: { pids: () => [] } }, new HistoryFiles("/nonexistent"));
+  const sampler = new UsageSampler({ ...parts, networks: { pids: () => [] } }, new TimeSeriesFiles("/nonexistent"));
   await sampler.sampleNew();
   const rounds = async (): Promise<readonly string[]> => {
     asked.length = 0;

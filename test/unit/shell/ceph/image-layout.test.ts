@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { diskChangeRefusal } from "../../../../src/machine/decisions/ceph/image-disks.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { continuesLayout } from "../../../../src/machine/model/disks/layout-history.ts";
+import { continuesLayout } from "../../../../src/machine/model/disks/layout-lineage.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { layoutOf } from "../../../../src/machine/model/disks/snapshot-layout.ts";
 import { disksOf, withNvramBehind } from "../../../../src/machine/model/disks/volume-layout.ts";

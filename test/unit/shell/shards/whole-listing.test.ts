@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { finishOf, getBatch } from "../../../../src/machine/batch-steps.ts";
 import { mostBatches, type BatchBegun } from "../../../../src/machine/model/kv/batch-record.ts";
 import type { KvOperation } from "../../../../src/machine/model/commands.ts";
-import { defaultHistoryLimits, KeyHistory } from "../../../../src/machine/state/history.ts";
+import { defaultWatchCacheLimits, WatchCache } from "../../../../src/machine/state/watch-cache.ts";
 import { partsOf } from "../../../../src/machine/state/shards.ts";
 import { promiseOf } from "../../../../src/node/host/task-promise.ts";
 import { KeyGroups } from "../../../../src/shell/shards/key-groups.ts";
@@ -21,16 +21,16 @@ const remove = (key: string): KvOperation => ({ kind: "kv-delete", key });
 
 /** Returns a group with one member, which has applied all of this log. */
 function groupOf(log: MachineLog, id: string, linearized: string[]): Group {
-  const history = new KeyHistory(defaultHistoryLimits, log.index);
+  const watchCache = new WatchCache(defaultWatchCacheLimits, log.index);
   const append = log.append.bind(log);
   log.append = (payload) => {
     const applied = append(payload);
-    history.append(log.index, applied.writes);
+    watchCache.append(log.index, applied.writes);
     return applied;
   };
   const replica = {
     machine: log.state,
-    history,
+    watchCache,
     raft: { self: "n1", group: id },
     get appliedIndex() {
       return log.index;
@@ -115,7 +115,10 @@ test("a listing asks for more keys if a batch has deleted all that it got", asyn
 });
 
 test.each<[string, (scene: Scene) => void]>([
-  ["the member has dropped the changes", ({ groups, all }) => groups[1]!.replica.history.restart(all.logs[1]!.index)],
+  [
+    "the member has dropped the changes",
+    ({ groups, all }) => groups[1]!.replica.watchCache.restart(all.logs[1]!.index),
+  ],
   ["a shard is founded", ({ all }) => void all.split()],
   [
     "meta has dropped the outcome",

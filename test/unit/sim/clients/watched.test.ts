@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { KeyHistory } from "../../../../src/machine/state/history.ts";
+import { WatchCache } from "../../../../src/machine/state/watch-cache.ts";
 import { firstDifference } from "../../../../src/sim/clients/watched.ts";
 
-function history(floor: number, ...entries: readonly (readonly [number, string | null])[]): KeyHistory {
-  const made = new KeyHistory({ entries: 100, bytes: 100_000 }, floor);
+function history(floor: number, ...entries: readonly (readonly [number, string | null])[]): WatchCache {
+  const made = new WatchCache({ entries: 100, bytes: 100_000 }, floor);
   for (const [index, key] of entries)
     made.append(index, key === null ? [] : [{ table: "kv", key, record: null, formerVersion: 1 }]);
   return made;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";
-import { withHandover } from "../../../../../src/node/services/monitoring/history-handover.ts";
+import { withHandover } from "../../../../../src/node/services/monitoring/event-log-handover.ts";
 
 const voters = ["a", "b", "c"].map((id) => ({ id, name: id, address: `${id}:1` }));
 const silent = () => Promise.reject(new UserError("UNREACHABLE", "no answer"));

@@ -9,11 +9,11 @@ import { succeeds } from "../../../system/expected-errors.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { askNextVoters } from "../../membership/next-voters.ts";
 import { memberTimeOf } from "../service-parts.ts";
-import { copyHistory, type HistoryParts } from "./history-service.ts";
+import { copyEventLog, type EventLogParts } from "./event-log-service.ts";
 
 type Removals = Pick<ServiceHandlers["cluster"], "removeMember" | "replaceMembers">;
 
-export function withHandover(parts: HistoryParts, handlers: Removals): Removals {
+export function withHandover(parts: EventLogParts, handlers: Removals): Removals {
   return {
     removeMember: async (asked, context) =>
       handlers.removeMember(asked, await handOver(parts, [asked.node], [], context)),
@@ -28,7 +28,7 @@ export function withHandover(parts: HistoryParts, handlers: Removals): Removals 
  * itself refuses unknown names.
  */
 async function handOver(
-  parts: HistoryParts,
+  parts: EventLogParts,
   leaving: readonly string[],
   entering: readonly string[],
   context: CallContext,
@@ -48,7 +48,7 @@ async function handOver(
     leaving: named(leaving),
     entering: named(entering),
     timeoutMs,
-    copyHere: () => copyHistory(parts, { deadlineMs: timeoutMs }),
+    copyHere: () => copyEventLog(parts, { deadlineMs: timeoutMs }),
     copyThere: ({ cluster }) => cluster.copyHistory({}),
   });
   const copying: string[] = [];

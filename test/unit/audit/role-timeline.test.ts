@@ -1,7 +1,7 @@
 /** Roles, from the events of a real state machine. Each entry of the log comes one second after the one before. */
 
 import { expect, test } from "vitest";
-import { RoleHistory } from "../../../src/audit/role-history.ts";
+import { RoleTimeline } from "../../../src/audit/role-timeline.ts";
 import { rightsInWords } from "../../../src/machine/texts/rights-text.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { eventCauseLevel } from "../../../src/machine/model/level.ts";
@@ -41,20 +41,20 @@ function rolesOf(level: number, gap?: readonly [number, number]) {
     log.timeMs = at(Number(second));
     log.accept(command);
   }
-  const history = new RoleHistory({ fromMs: at(100), toMs: at(200) });
+  const timeline = new RoleTimeline({ fromMs: at(100), toMs: at(200) });
   const events = eventsAfter(log.state, 0, 100).events.filter(({ kind }) => kind === "user");
   const [fromMs, toMs] = gap?.map(at) ?? [];
   for (const event of events.filter(({ timeMs }) => timeMs < (fromMs ?? Infinity)))
-    history.addEvent({ ...event, by: "root" });
-  if (fromMs !== undefined && toMs !== undefined) history.addGap({ fromMs, toMs });
+    timeline.addEvent({ ...event, by: "root" });
+  if (fromMs !== undefined && toMs !== undefined) timeline.addGap({ fromMs, toMs });
   for (const event of events.filter(({ timeMs }) => timeMs > (toMs ?? Infinity)))
-    history.addEvent({ ...event, by: "root" });
-  const roles = history.finish(listUsers(log.state).map(({ name, user }) => ({ name, ...user }))).map((role) => {
+    timeline.addEvent({ ...event, by: "root" });
+  const roles = timeline.finish(listUsers(log.state).map(({ name, user }) => ({ name, ...user }))).map((role) => {
     const second = (timeMs: number): number => (timeMs - startMs) / 1_000;
     const end = role.end === null ? "" : `, ${role.end.reason} at ${second(role.end.timeMs)}`;
     return `${role.user}: ${rightsInWords(role)} ${role.grantedBy === null ? "before" : "from"} ${second(role.fromMs)}${end}`;
   });
-  return { roles, hasAllRoles: history.hasAllRoles };
+  return { roles, hasAllRoles: timeline.hasAllRoles };
 }
 
 test.each([eventCauseLevel - 1, eventCauseLevel])(

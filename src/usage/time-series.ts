@@ -39,7 +39,7 @@ const ringBytes = slotsBefore(rangeNames.length) * slotBytes;
 export const mostAnnotations = 200;
 const longestName = 64;
 
-export class History {
+export class TimeSeries {
   readonly #bytes: Buffer;
   #annotations: readonly Annotation[] = [];
   /** Offsets of the slots that have changed since `takeChanges`; null if the whole file must be written. */
@@ -51,18 +51,18 @@ export class History {
   }
 
   /** Returns null if the bytes are no history. Damaged slots and marks are left out. */
-  static decode(bytes: Uint8Array): History | null {
+  static decode(bytes: Uint8Array): TimeSeries | null {
     const stored = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     if (stored.length < ringBytes || stored.toString("latin1", 0, header.length) !== header) return null;
-    const history = new History();
+    const timeSeries = new TimeSeries();
     for (const range of rangeNames)
       for (let step = 0; step < ranges[range].points; step++) {
         const at = offsetOf(range, step);
-        if (isValidSlot(stored, at, range)) stored.copy(history.#bytes, at, at, at + slotBytes);
+        if (isValidSlot(stored, at, range)) stored.copy(timeSeries.#bytes, at, at, at + slotBytes);
       }
-    history.#annotations = parseAnnotations(stored.toString("utf8", ringBytes));
-    history.#changed = new Set();
-    return history;
+    timeSeries.#annotations = parseAnnotations(stored.toString("utf8", ringBytes));
+    timeSeries.#changed = new Set();
+    return timeSeries;
   }
 
   encode(): Buffer {
@@ -126,7 +126,7 @@ export class History {
   }
 
   /** Adds the history that another worker has of the same VM. A repetition changes nothing. */
-  merge(other: History): void {
+  merge(other: TimeSeries): void {
     for (const range of rangeNames)
       for (let step = 0; step < ranges[range].points; step++) this.#mergeSlot(other.#bytes, offsetOf(range, step));
     for (const annotation of other.#annotations) this.addAnnotation(annotation);

@@ -16,7 +16,7 @@ type OpenRole = Omit<ExportRole, "end">;
 
 const unknown: Rights = { role: "unknown" };
 
-export class RoleHistory {
+export class RoleTimeline {
   readonly #fromMs: number;
   readonly #toMs: number;
   readonly #roles: ExportRole[] = [];

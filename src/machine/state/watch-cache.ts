@@ -11,7 +11,7 @@ import type { KvRecord } from "../model/records.ts";
 import { Ring } from "../tables/ring.ts";
 import { recordOf, UnreadRecord, valueSize } from "../tables/unread-value.ts";
 
-export interface HistoryLimits {
+export interface WatchCacheLimits {
   /** Maximum number of entries that changed keys. */
   readonly entries: number;
   /** Approximate limit of the memory for them, in bytes. */
@@ -22,7 +22,7 @@ export interface HistoryLimits {
  * For values of all sizes, this is more than the log keeps for a follower that is away. So when a node must take a
  * snapshot, its watchers can continue at another node.
  */
-export const defaultHistoryLimits: HistoryLimits = { entries: 65_536, bytes: 14 * 1024 * 1024 };
+export const defaultWatchCacheLimits: WatchCacheLimits = { entries: 65_536, bytes: 14 * 1024 * 1024 };
 
 /** The change that one entry made to one key. */
 export interface KeyChange {
@@ -39,7 +39,7 @@ export interface EntryChanges {
   readonly changes: readonly KeyChange[];
 }
 
-export interface HistoryPage {
+export interface WatchCachePage {
   readonly entries: readonly EntryChanges[];
   /** The page covers all changes up to this index. */
   readonly reached: number;
@@ -54,8 +54,8 @@ interface Several {
 /** Memory of a change in addition to its texts, as measured on the heap. */
 const changeBytes = 160;
 
-export class KeyHistory {
-  #limits: HistoryLimits;
+export class WatchCache {
+  #limits: WatchCacheLimits;
   /**
    * There is a queue for each field instead of one queue of objects, because otherwise each put would leave an object
    * that lives long. For a value that is in a log run, this queue has `""` and `#runs` has the run.
@@ -77,7 +77,7 @@ export class KeyHistory {
   #floor: number;
   #reached: number;
 
-  constructor(limits: HistoryLimits, appliedIndex: number) {
+  constructor(limits: WatchCacheLimits, appliedIndex: number) {
     this.#limits = limits;
     this.#floor = appliedIndex;
     this.#reached = appliedIndex;
@@ -98,7 +98,7 @@ export class KeyHistory {
   }
 
   /** Changes the limits. Drops the oldest changes that exceed them. */
-  limitTo(limits: HistoryLimits): void {
+  limitTo(limits: WatchCacheLimits): void {
     this.#limits = limits;
     while (this.#sources.length > limits.entries || this.#bytes > limits.bytes) this.#dropOldest();
   }
@@ -165,7 +165,7 @@ export class KeyHistory {
    * Returns the changes under `prefix` by entries after `since`, which must not be below the floor. Examines at most
    * `limit` entries, and stops after the entry with which the page reaches `bytes`.
    */
-  after(since: number, prefix: string, limit: number, bytes: number): HistoryPage {
+  after(since: number, prefix: string, limit: number, bytes: number): WatchCachePage {
     assert(since >= this.floor, "what is not known cannot be read");
     const entries: EntryChanges[] = [];
     const end = this.#sources.length;

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { nextBackoffMs } from "../../../base/backoff.ts";
 import { withAdvice } from "../../../base/errors.ts";
 import { hungDaemonMs } from "../../../base/time-limits.ts";
-import { EventHistory } from "../../../history/event-history.ts";
-import { parseNotes } from "../../../history/notes.ts";
-import type { Retention } from "../../../history/retention.ts";
-import { decodeSegment } from "../../../history/segment-format.ts";
-import type { IndexRange } from "../../../history/segment.ts";
+import { EventLog } from "../../../event-log/event-log.ts";
+import { parseNotes } from "../../../event-log/notes.ts";
+import type { Retention } from "../../../event-log/retention.ts";
+import { decodeSegment } from "../../../event-log/segment-format.ts";
+import type { IndexRange } from "../../../event-log/segment.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { momentOf } from "../../../machine/state/clock.ts";
 import { eventsAfter } from "../../../machine/state/events.ts";
@@ -33,8 +33,8 @@ const longestTailMs = 86_400_000;
 const standbyMs = 600_000;
 const retryPause = { firstMs: 1_000, lastMs: 600_000 };
 
-export class HistoryKeeper {
-  readonly history: EventHistory;
+export class EventLogKeeper {
+  readonly eventLog: EventLog;
   readonly #parts: KeeperParts;
   readonly #stopped = new AbortController();
   #standbyUntilMs = -Infinity;
@@ -48,18 +48,18 @@ export class HistoryKeeper {
   #situation: string | null = null;
   #retry = { atMs: 0, pauseMs: retryPause.firstMs };
 
-  static async open(parts: KeeperParts): Promise<HistoryKeeper> {
+  static async open(parts: KeeperParts): Promise<EventLogKeeper> {
     const { self, replica, inForce, epoch, log } = parts;
     // A new node in the directory of a former one must not take over entries that a recovery has lost.
     const path = join(inForce.config.dataDir, "history", self);
     const onDamage = (file: string, reason: string): void =>
       log.warn("a file of the history is damaged; this node asks the other voters for a copy", { file, reason });
-    return new HistoryKeeper(parts, await EventHistory.open({ path, epoch, onDamage }, replica.machine));
+    return new EventLogKeeper(parts, await EventLog.open({ path, epoch, onDamage }, replica.machine));
   }
 
-  private constructor(parts: KeeperParts, history: EventHistory) {
+  private constructor(parts: KeeperParts, eventLog: EventLog) {
     this.#parts = parts;
-    this.history = history;
+    this.eventLog = eventLog;
     parts.replica.onEvents(() => this.record());
   }
 
@@ -85,7 +85,7 @@ export class HistoryKeeper {
 
   record(): void {
     const { replica } = this.#parts;
-    if (this.#isKeeping) this.history.record(replica.machine, replica.appliedIndex);
+    if (this.#isKeeping) this.eventLog.record(replica.machine, replica.appliedIndex);
   }
 
   /** Keeps the history for a while, also as a learner. */
@@ -95,11 +95,11 @@ export class HistoryKeeper {
 
   maintain(): void {
     const { clock, wallClock } = this.#parts;
-    if (clock() - this.#checkedMs < checkEveryMs && (this.#problem !== "" || !this.history.hasUnsaved)) return;
+    if (clock() - this.#checkedMs < checkEveryMs && (this.#problem !== "" || !this.eventLog.hasUnsaved)) return;
     this.#checkedMs = clock();
     // A snapshot brings events without entries.
     this.record();
-    this.history.closeTailBefore(wallClock() - longestTailMs);
+    this.eventLog.closeTailBefore(wallClock() - longestTailMs);
     if (!this.#isSaving) {
       this.#isSaving = true;
       void this.#save().finally(() => (this.#isSaving = false));
@@ -146,15 +146,15 @@ export class HistoryKeeper {
   }
 
   #situationNow(): string {
-    const wanted = this.history.wanted(this.#retention);
-    return wanted.length === 0 ? "" : JSON.stringify([this.#voters, wanted, this.history.damaged.length]);
+    const wanted = this.eventLog.wanted(this.#retention);
+    return wanted.length === 0 ? "" : JSON.stringify([this.#voters, wanted, this.eventLog.damaged.length]);
   }
 
   /** Returns false if the disk has refused a file. The daemon goes on, because the other voters have the events. */
   async #save(): Promise<boolean> {
     if (this.#stopped.signal.aborted) return false;
     const { log } = this.#parts;
-    const problem = await this.history.save(this.#retention).then(() => "", withAdvice);
+    const problem = await this.eventLog.save(this.#retention).then(() => "", withAdvice);
     if (problem !== "" && this.#problem === "") log.warn("the history of events cannot be written", { error: problem });
     if (problem === "" && this.#problem !== "") log.info("the history of events is written again");
     this.#problem = problem;
@@ -168,7 +168,7 @@ export class HistoryKeeper {
     let hasFailed = false;
     let hasNotes = false;
     const ask = async (node: NodeId): Promise<"done" | undefined> => {
-      const wanted = this.history.wanted(this.#retention);
+      const wanted = this.eventLog.wanted(this.#retention);
       if (this.#stopped.signal.aborted || (hasNotes && wanted.length === 0)) return "done";
       const member = dialNode(node, hungDaemonMs);
       if (member !== null) await callAndClose(member, () => this.#copyFrom(member, wanted));
@@ -188,7 +188,7 @@ export class HistoryKeeper {
 
   /** If this changes during a round, the round may have missed a voter or a hole. */
   #causesOfHoles(): string {
-    return JSON.stringify([this.#voters, this.history.damaged.length, this.history.skips]);
+    return JSON.stringify([this.#voters, this.eventLog.damaged.length, this.eventLog.skips]);
   }
 
   /** A learner that has voted before still has its files. */
@@ -212,12 +212,12 @@ export class HistoryKeeper {
         member.cluster.readHistory({ afterIndex: after, upToIndex: upTo }, { signal });
       for await (const { notes, file } of withSilenceLimit(read, hungDaemonMs, this.#stopped.signal)) {
         const parsed = notes.length === 0 ? null : parseNotes(notes.toString());
-        if (parsed !== null) this.history.addNotes(parsed);
+        if (parsed !== null) this.eventLog.addNotes(parsed);
         if (file.length === 0) continue;
         const content = await decodeSegment(file);
-        this.history.addCopy(content, this.#retention);
+        this.eventLog.addCopy(content, this.#retention);
         if (!(await this.#save())) throw new Error(this.#problem);
-        if (this.history.wanted(this.#retention).every((hole) => hole.after >= content.after)) return;
+        if (this.eventLog.wanted(this.#retention).every((hole) => hole.after >= content.after)) return;
       }
     }
   }

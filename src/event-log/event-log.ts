@@ -14,7 +14,7 @@ import { SerialQueue } from "../base/serial-queue.ts";
 import { eventFloor, eventLimit, eventsAfter, type ShownEvent, withPhrase } from "../machine/state/events.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { ignore, logUnexpected } from "../system/expected-errors.ts";
-import { HistoryDirectory, type Listing, type SegmentFile } from "./history-directory.ts";
+import { EventLogDirectory, type Listing, type SegmentFile } from "./event-log-directory.ts";
 import { mayHave } from "./key-filter.ts";
 import { epochBegunBy, type Notes, withEpoch, withEvent, withNotesOf } from "./notes.ts";
 import { dueDeletion, isStillDue, type Retention } from "./retention.ts";
@@ -26,7 +26,7 @@ import { namesOthers } from "../machine/texts/wording.ts";
 
 export type KeptSegment = SegmentFile | LoadedSegment;
 
-export interface HistoryOptions {
+export interface EventLogOptions {
   readonly path: string;
   readonly epoch: () => number;
   /** Called when a file turns out to be unreadable. */
@@ -39,9 +39,9 @@ const mostUnsaved = 64;
 /** These errors are about the file. Others, such as a lack of descriptors, say nothing about it. */
 const damageCodes: ReadonlySet<unknown> = new Set(["ENOENT", "EIO", "EISDIR", "EBADMSG", "EUCLEAN"]);
 
-export class EventHistory {
-  readonly #options: HistoryOptions;
-  readonly #directory: HistoryDirectory;
+export class EventLog {
+  readonly #options: EventLogOptions;
+  readonly #directory: EventLogDirectory;
   readonly #writes = new SerialQueue();
   readonly #damaged: IndexRange[];
   #segments: readonly KeptSegment[];
@@ -53,8 +53,8 @@ export class EventHistory {
   #savedNotes: Notes;
 
   /** `state` is the replicated state at the start of the daemon. */
-  static async open(options: HistoryOptions, state: MachineState): Promise<EventHistory> {
-    const directory = new HistoryDirectory(options.path);
+  static async open(options: EventLogOptions, state: MachineState): Promise<EventLog> {
+    const directory = new EventLogDirectory(options.path);
     const listing = await directory.list();
     const recoveries = eventsAfter(state, 0, Infinity).events.filter((event) => epochBegunBy(event) !== null);
     const files: SegmentFile[] = [];
@@ -64,10 +64,10 @@ export class EventHistory {
         await directory.setAside(file, "lost");
       else if (file.after >= (files.at(-1)?.upTo ?? 0) && file.upTo > file.after) files.push(file);
     }
-    return new EventHistory(options, directory, { ...listing, files });
+    return new EventLog(options, directory, { ...listing, files });
   }
 
-  private constructor(options: HistoryOptions, directory: HistoryDirectory, { files, damaged, notes }: Listing) {
+  private constructor(options: EventLogOptions, directory: EventLogDirectory, { files, damaged, notes }: Listing) {
     this.#options = options;
     this.#directory = directory;
     this.#segments = files;

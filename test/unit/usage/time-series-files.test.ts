@@ -2,22 +2,22 @@ import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { HistoryFiles } from "../../../src/usage/history-files.ts";
-import { History } from "../../../src/usage/history.ts";
+import { TimeSeriesFiles } from "../../../src/usage/time-series-files.ts";
+import { TimeSeries } from "../../../src/usage/time-series.ts";
 import { valuesOf } from "../../../src/usage/series.ts";
 
 const start = Date.UTC(2030, 0, 1);
-const add = (step: number) => (history: History) =>
-  history.add({ fromMs: start + step * 30_000, untilMs: start + (step + 1) * 30_000, values: valuesOf(() => step) });
-const steps = (history: History) => history.points("hour", start + 600_000).map(({ sent }) => sent);
+const add = (step: number) => (timeSeries: TimeSeries) =>
+  timeSeries.add({ fromMs: start + step * 30_000, untilMs: start + (step + 1) * 30_000, values: valuesOf(() => step) });
+const steps = (timeSeries: TimeSeries) => timeSeries.points("hour", start + 600_000).map(({ sent }) => sent);
 
 function newFiles() {
   const directory = mkdtempSync(join(tmpdir(), "blixard-samples-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   return {
     directory,
-    files: new HistoryFiles(directory),
-    afterRestart: () => new HistoryFiles(directory).use("a", steps),
+    files: new TimeSeriesFiles(directory),
+    afterRestart: () => new TimeSeriesFiles(directory).use("a", steps),
   };
 }
 
@@ -61,7 +61,7 @@ test("a history is deleted only when its receiver has stored it", async () => {
   await from.files.use("a", add(1));
   await from.files.save();
   await to.files.use("a", add(2));
-  const handOver = () => from.files.remove("a", (bytes) => to.files.receive("a", History.decode(bytes)!));
+  const handOver = () => from.files.remove("a", (bytes) => to.files.receive("a", TimeSeries.decode(bytes)!));
   symlinkSync("/dev/full", join(to.directory, "a.new"));
   await expect(handOver()).rejects.toMatchObject({ code: "ENOSPC" });
   expect(await from.afterRestart()).toEqual([1]);

@@ -34,7 +34,7 @@ const unfinishedName = "unfinished";
 const mostCachedFilterBytes = 16 * 1024 * 1024;
 
 /** Only one write may be in progress at a time. */
-export class HistoryDirectory {
+export class EventLogDirectory {
   readonly path: string;
   readonly #filters = new Map<string, Buffer>();
   #filterBytes = 0;

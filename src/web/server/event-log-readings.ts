@@ -17,7 +17,7 @@ interface Entry {
   dueMs: number;
 }
 
-export class HistoryReadings {
+export class EventLogReadings {
   readonly #link: DaemonLink;
   readonly #changed: () => void;
   /** An LRU cache: the most recently used entry comes last. */

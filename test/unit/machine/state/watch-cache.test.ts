@@ -1,31 +1,31 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { KeyHistory, type EntryChanges } from "../../../../src/machine/state/history.ts";
+import { WatchCache, type EntryChanges } from "../../../../src/machine/state/watch-cache.ts";
 import { MachineLog } from "../machine-log.ts";
 
 const roomy = { entries: 1_000, bytes: 1_000_000 };
-const everything = (history: KeyHistory, since: number, prefix = "") =>
-  history.after(since, prefix, 1_000_000, Infinity);
+const everything = (watchCache: WatchCache, since: number, prefix = "") =>
+  watchCache.after(since, prefix, 1_000_000, Infinity);
 
 function record(key: string, value: string, version: number, createdIndex: number, changedIndex: number) {
   return { key, value, version, createdIndex, changedIndex };
 }
 
 /** Returns the history of the changes that `log` applies. */
-function historyOf(log: MachineLog, limits = roomy): KeyHistory {
-  const history = new KeyHistory(limits, log.index);
+function watchCacheOf(log: MachineLog, limits = roomy): WatchCache {
+  const watchCache = new WatchCache(limits, log.index);
   const send = log.send.bind(log);
   log.send = (envelope) => {
     const applied = send(envelope);
-    history.append(log.index, applied.writes);
+    watchCache.append(log.index, applied.writes);
     return applied;
   };
-  return history;
+  return watchCache;
 }
 
 test("each change is listed once, in order, with index and version, and a batch counts as one entry", () => {
   const log = MachineLog.started();
-  const history = historyOf(log);
+  const watchCache = watchCacheOf(log);
   log.accept({ kind: "kv-put", key: "/a", value: "1" });
   log.accept({ kind: "kv-put", key: "/b", value: "2" });
   log.refuse({ kind: "kv-put-if-absent", key: "/a", value: "3" });
@@ -40,7 +40,7 @@ test("each change is listed once, in order, with index and version, and a batch 
     ],
   });
   log.accept({ kind: "kv-delete", key: "/a" });
-  expect(everything(history, 1)).toEqual({
+  expect(everything(watchCache, 1)).toEqual({
     more: false,
     reached: 6,
     entries: [
@@ -56,7 +56,7 @@ test("each change is listed once, in order, with index and version, and a batch 
       { index: 6, changes: [{ key: "/a", version: 3, record: null }] },
     ],
   });
-  expect(everything(history, 3, "/b").entries).toEqual([
+  expect(everything(watchCache, 3, "/b").entries).toEqual([
     { index: 5, changes: [{ key: "/b", version: 1, record: null }] },
   ]);
 });
@@ -69,11 +69,11 @@ test("pages of any size together contain the whole history", () => {
       fc.constantFrom("", "/b", "/x"),
       fc.integer({ min: 1, max: 7 }),
       (entries, prefix, limit) => {
-        const history = new KeyHistory(roomy, 5);
+        const watchCache = new WatchCache(roomy, 5);
         const wanted: [number, string[]][] = [];
         for (const [at, keys] of entries.entries()) {
           const index = 6 + at;
-          history.append(
+          watchCache.append(
             index,
             keys.map((key) => ({ table: "kv", key, record: null, formerVersion: 1 })),
           );
@@ -83,7 +83,7 @@ test("pages of any size together contain the whole history", () => {
         const found: EntryChanges[] = [];
         let since = 5;
         for (let more = true; more;) {
-          const page = history.after(since, prefix, limit, Infinity);
+          const page = watchCache.after(since, prefix, limit, Infinity);
           expect(page.reached).toBeGreaterThanOrEqual(since);
           found.push(...page.entries);
           ({ reached: since, more } = page);
@@ -98,13 +98,13 @@ test("pages of any size together contain the whole history", () => {
 test("the history keeps its bounds in entries and bytes, and its floor shows what was deleted", () => {
   const put = (index: number, value: string) =>
     ({ table: "kv", key: "/k", formerVersion: 0, record: record("/k", value, 1, index, index) }) as const;
-  const few = new KeyHistory({ entries: 3, bytes: 1_000_000 }, 0);
+  const few = new WatchCache({ entries: 3, bytes: 1_000_000 }, 0);
   for (let index = 1; index <= 10_000; index += 1) few.append(index, [put(index, "v")]);
   expect(few.floor).toBe(9_997);
   expect(everything(few, 9_997).entries.map(({ index }) => index)).toEqual([9_998, 9_999, 10_000]);
   expect(() => everything(few, 9_996)).toThrow("what is not known cannot be read");
 
-  const small = new KeyHistory({ entries: 1_000, bytes: 5_000 }, 0);
+  const small = new WatchCache({ entries: 1_000, bytes: 5_000 }, 0);
   for (let index = 1; index <= 500; index += 1) {
     small.append(index, [put(index, "v".repeat(index * 3))]);
     expect(small.bytes).toBeLessThanOrEqual(5_000);
@@ -115,39 +115,39 @@ test("the history keeps its bounds in entries and bytes, and its floor shows wha
 });
 
 test("with lower limits the oldest changes are dropped at once, and with higher ones more are kept", () => {
-  const history = new KeyHistory({ entries: 4, bytes: 1_000_000 }, 0);
+  const watchCache = new WatchCache({ entries: 4, bytes: 1_000_000 }, 0);
   const put = (index: number): void =>
-    history.append(index, [
+    watchCache.append(index, [
       { table: "kv", key: "/k", formerVersion: 0, record: record("/k", "v".repeat(1_000), 1, 1, index) },
     ]);
   for (let index = 1; index <= 6; index += 1) put(index);
-  history.limitTo({ entries: 3, bytes: 1_000_000 });
-  expect(history.floor).toBe(3);
-  history.limitTo({ entries: 5, bytes: 2_500 });
-  expect(history.floor).toBe(4);
-  history.limitTo({ entries: 5, bytes: 1_000_000 });
+  watchCache.limitTo({ entries: 3, bytes: 1_000_000 });
+  expect(watchCache.floor).toBe(3);
+  watchCache.limitTo({ entries: 5, bytes: 2_500 });
+  expect(watchCache.floor).toBe(4);
+  watchCache.limitTo({ entries: 5, bytes: 1_000_000 });
   for (let index = 7; index <= 10; index += 1) put(index);
-  expect(history.floor).toBe(5);
+  expect(watchCache.floor).toBe(5);
 });
 
 test("a page ends when it has enough bytes, but has at least one entry", () => {
-  const history = new KeyHistory(roomy, 0);
+  const watchCache = new WatchCache(roomy, 0);
   for (let index = 1; index <= 4; index += 1)
-    history.append(index, [
+    watchCache.append(index, [
       { table: "kv", key: "/k", formerVersion: 0, record: record("/k", "v".repeat(1_000), 1, 1, index) },
     ]);
-  const page = history.after(0, "", 100, 1_500);
+  const page = watchCache.after(0, "", 100, 1_500);
   expect([page.entries.length, page.reached, page.more]).toEqual([2, 2, true]);
-  expect(history.after(2, "", 100, 1).entries.length).toBe(1);
+  expect(watchCache.after(2, "", 100, 1).entries.length).toBe(1);
 });
 
 test("other entries raise the last index of the history, and a snapshot raises its floor", () => {
-  const history = new KeyHistory(roomy, 0);
-  history.append(1, []);
-  history.append(2, [{ table: "kv", key: "/k", formerVersion: 1, record: null }]);
-  history.append(3, []);
-  expect(everything(history, 0)).toMatchObject({ reached: 3, more: false });
-  history.restart(90);
-  expect([history.floor, history.reached, history.bytes]).toEqual([90, 90, 0]);
-  expect(everything(history, 90)).toEqual({ entries: [], reached: 90, more: false });
+  const watchCache = new WatchCache(roomy, 0);
+  watchCache.append(1, []);
+  watchCache.append(2, [{ table: "kv", key: "/k", formerVersion: 1, record: null }]);
+  watchCache.append(3, []);
+  expect(everything(watchCache, 0)).toMatchObject({ reached: 3, more: false });
+  watchCache.restart(90);
+  expect([watchCache.floor, watchCache.reached, watchCache.bytes]).toEqual([90, 90, 0]);
+  expect(everything(watchCache, 90)).toEqual({ entries: [], reached: 90, more: false });
 });

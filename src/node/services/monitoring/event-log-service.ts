@@ -3,10 +3,10 @@
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { briefMs, hungDaemonMs, settlesWithin } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import { type Gap, gapTexts } from "../../../history/gaps.ts";
-import { type HistoryQuery, HistoryReader } from "../../../history/history-reader.ts";
-import { overlaps } from "../../../history/segment.ts";
-import type { Life } from "../../../history/vm-lives.ts";
+import { type Gap, gapTexts } from "../../../event-log/gaps.ts";
+import { type EventLogQuery, EventLogReader } from "../../../event-log/event-log-reader.ts";
+import { overlaps } from "../../../event-log/segment.ts";
+import type { Life } from "../../../event-log/vm-lives.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { succeeds } from "../../../system/expected-errors.ts";
 import type {
@@ -24,13 +24,13 @@ import { wallClock } from "../../host/clocks.ts";
 import type { DialNode } from "../../host/connections.ts";
 import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { eventOf, maySeeSources } from "./event-message.ts";
-import type { HistoryKeeper } from "./history-keeper.ts";
+import type { EventLogKeeper } from "./event-log-keeper.ts";
 import type { ShownEvent } from "../../../machine/state/events.ts";
 import { MissingVm } from "../projects/missing-vm.ts";
 import { isOfOutsider, leftProjects, ProjectScope } from "../projects/project-scope.ts";
 
-export interface HistoryParts extends ServiceParts {
-  readonly historyKeeper: HistoryKeeper;
+export interface EventLogParts extends ServiceParts {
+  readonly eventLogKeeper: EventLogKeeper;
   readonly dialNode: DialNode;
 }
 
@@ -38,20 +38,20 @@ const mostLatest = 10_000;
 const mostNamedVms = 20;
 
 /** Answers as `Cluster.History` does. `context.caller` decides whether the events have source addresses. */
-export async function* readHistory(
-  parts: HistoryParts,
+export async function* readEventLog(
+  parts: EventLogParts,
   request: Partial<HistoryRequest>,
   context: CallContext,
 ): AsyncGenerator<HistoryResponse> {
   requireCluster(parts);
   const query = queryOf(request);
-  if (!parts.historyKeeper.isVoter) return yield* askVoter(parts, request, context);
+  if (!parts.eventLogKeeper.isVoter) return yield* askVoter(parts, request, context);
   const { caller } = context;
   const reader = await openReader(parts, context);
   const scope = ProjectScope.of(parts.replica, caller);
   const lives = request.vm ? await findLives(parts, reader, request.vm, scope) : [];
   const empty = { epoch: 0, events: [], gap: null, sourcesOmitted: !maySeeSources(caller), vms: [], members: [] };
-  const members = Object.entries(parts.historyKeeper.history.notes.names).map(([id, name]) => ({ id, name }));
+  const members = Object.entries(parts.eventLogKeeper.eventLog.notes.names).map(([id, name]) => ({ id, name }));
   yield { ...empty, epoch: parts.epoch(), vms: lives.slice(0, mostNamedVms).map(vmOf), members };
   const [life = null] = lives;
   const isVisible = (event: ShownEvent): boolean =>
@@ -63,7 +63,7 @@ export async function* readHistory(
   }
 }
 
-function queryOf(request: Partial<HistoryRequest>): Omit<HistoryQuery, "life"> {
+function queryOf(request: Partial<HistoryRequest>): Omit<EventLogQuery, "life"> {
   const { fromMs = 0, toMs = 0, kinds = [], by = "", latest = 0, beforeIndex = 0 } = request;
   if (!(fromMs >= 0 && toMs >= 0) || (toMs > 0 && toMs <= fromMs))
     throw new UserError("INVALID_ARGUMENT", `the period from ${fromMs} to ${toMs} is empty or not valid`, {
@@ -82,12 +82,12 @@ function queryOf(request: Partial<HistoryRequest>): Omit<HistoryQuery, "life"> {
 }
 
 /** The history is needed most when the cluster is in trouble, so it also answers without a leader, and says so. */
-async function openReader({ historyKeeper: keeper, requests }: HistoryParts, context: CallContext) {
+async function openReader({ eventLogKeeper: keeper, requests }: EventLogParts, context: CallContext) {
   const waitMs = Math.min(briefMs, memberTimeOf(context));
   const isConfirmed = await succeeds(requests.linearize(waitMs), "no-quorum");
   keeper.record();
   await settlesWithin(waitMs, keeper.copyIfDue());
-  return new HistoryReader(keeper.history, {
+  return new EventLogReader(keeper.eventLog, {
     repair: async () => void (await settlesWithin(waitMs, keeper.copy())),
     isCopying: () => keeper.isCopying,
     isConfirmed,
@@ -97,8 +97,8 @@ async function openReader({ historyKeeper: keeper, requests }: HistoryParts, con
 }
 
 async function findLives(
-  parts: HistoryParts,
-  reader: HistoryReader,
+  parts: EventLogParts,
+  reader: EventLogReader,
   id: string,
   scope: ProjectScope | null,
 ): Promise<readonly Life[]> {
@@ -125,7 +125,7 @@ function hasLife(scope: ProjectScope, { uuid, deleted }: Life): boolean {
 
 /** Tries the next voter only before the first message, because a second answer would repeat events. */
 async function* askVoter(
-  { historyKeeper, dialNode, replica }: HistoryParts,
+  { eventLogKeeper, dialNode, replica }: EventLogParts,
   request: Partial<HistoryRequest>,
   { caller, signal }: CallContext,
 ): AsyncGenerator<HistoryResponse> {
@@ -133,7 +133,7 @@ async function* askVoter(
   if (request.isForwarded === true) throw new UserError("WRONG_STATE", "this member does not vote", { node });
   const client = caller.kind === "node" ? undefined : caller;
   let reason = "this node knows no voter";
-  for (const id of historyKeeper.otherVoters) {
+  for (const id of eventLogKeeper.otherVoters) {
     const voter = dialNode(id, hungDaemonMs, client);
     if (voter === null) continue;
     let hasAnswered = false;
@@ -157,23 +157,23 @@ async function* askVoter(
 }
 
 /** Answers `Cluster.ReadHistory`. */
-export async function* sendHistory(
-  { historyKeeper }: HistoryParts,
+export async function* sendEventLog(
+  { eventLogKeeper }: EventLogParts,
   { afterIndex: after, upToIndex }: ReadHistoryRequest,
 ): AsyncGenerator<Init<HistoryPiece>> {
-  const { history } = historyKeeper;
-  historyKeeper.record();
-  yield { notes: Buffer.from(JSON.stringify(history.notes)) };
-  for (const segment of [...history.segments, history.tail].reverse()) {
+  const { eventLog } = eventLogKeeper;
+  eventLogKeeper.record();
+  yield { notes: Buffer.from(JSON.stringify(eventLog.notes)) };
+  for (const segment of [...eventLog.segments, eventLog.tail].reverse()) {
     if (segment.upTo === segment.after || !overlaps(segment, { after, upTo: upToIndex })) continue;
-    const file = await history.fileOf(segment);
+    const file = await eventLog.fileOf(segment);
     if (file !== null) yield { file };
   }
 }
 
 /** Answers `Cluster.CopyHistory`. */
-export async function copyHistory(
-  { historyKeeper: keeper, requests }: HistoryParts,
+export async function copyEventLog(
+  { eventLogKeeper: keeper, requests }: EventLogParts,
   context: Pick<CallContext, "deadlineMs">,
 ): Promise<CopyHistoryResponse> {
   const timeoutMs = timeoutOf(context);

@@ -4,10 +4,10 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import { EventHistory } from "../../../src/history/event-history.ts";
-import type { Gap } from "../../../src/history/gaps.ts";
-import { type HistoryQuery, HistoryReader, type ReaderPorts } from "../../../src/history/history-reader.ts";
-import type { Retention } from "../../../src/history/retention.ts";
+import { EventLog } from "../../../src/event-log/event-log.ts";
+import type { Gap } from "../../../src/event-log/gaps.ts";
+import { type EventLogQuery, EventLogReader, type ReaderPorts } from "../../../src/event-log/event-log-reader.ts";
+import type { Retention } from "../../../src/event-log/retention.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { eventsAfter, type ShownEvent } from "../../../src/machine/state/events.ts";
 import { getVmByUuid } from "../../../src/machine/state/query.ts";
@@ -20,7 +20,7 @@ export class RecordedLog {
   readonly path = join(mkdtempSync(join(tmpdir(), "blixard-history-")), "files");
   /** Every event that the state ever had. */
   readonly all: ShownEvent[] = [];
-  history!: EventHistory;
+  eventLog!: EventLog;
   epoch = 1;
   isRecording = true;
 
@@ -42,7 +42,7 @@ export class RecordedLog {
 
   /** As after a power cut: only the files and the state are left. */
   async restart(): Promise<void> {
-    this.history = await EventHistory.open({ path: this.path, epoch: () => this.epoch, onDamage() {} }, this.log.state);
+    this.eventLog = await EventLog.open({ path: this.path, epoch: () => this.epoch, onDamage() {} }, this.log.state);
     this.collect();
   }
 
@@ -55,7 +55,7 @@ export class RecordedLog {
 
   collect(): void {
     this.all.push(...eventsAfter(this.log.state, this.all.at(-1)?.index ?? 0, Infinity).events);
-    if (this.isRecording) this.history.record(this.log.state, this.log.index);
+    if (this.isRecording) this.eventLog.record(this.log.state, this.log.index);
   }
 
   /** Adds so many events. */
@@ -63,13 +63,13 @@ export class RecordedLog {
     for (let at = 0; at < count; at++) this.run({ kind: "access", what: "node-reload", subject: `s${at}`, node: "n1" });
   }
 
-  reader(ports: Partial<ReaderPorts> = {}): HistoryReader {
+  reader(ports: Partial<ReaderPorts> = {}): EventLogReader {
     const { signal } = new AbortController();
     const usual = { repair: async () => {}, isCopying: () => false, isConfirmed: true, nowMs: this.log.timeMs, signal };
-    return new HistoryReader(this.history, { ...usual, ...ports });
+    return new EventLogReader(this.eventLog, { ...usual, ...ports });
   }
 
-  async read(query: Partial<HistoryQuery> = {}, ports: Partial<ReaderPorts> = {}) {
+  async read(query: Partial<EventLogQuery> = {}, ports: Partial<ReaderPorts> = {}) {
     const open = { fromMs: 0, toMs: Infinity, beforeIndex: Infinity, latest: Infinity };
     const events: ShownEvent[] = [];
     const gaps: Gap[] = [];

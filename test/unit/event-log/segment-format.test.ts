@@ -1,10 +1,10 @@
 /** Files of the history return what was written, or are refused. */
 
 import { expect, test } from "vitest";
-import { buildFilter, mayHave } from "../../../src/history/key-filter.ts";
-import { noNotes, parseNotes } from "../../../src/history/notes.ts";
-import { eventKey } from "../../../src/history/search-keys.ts";
-import { DamagedSegment, decodeSegment, encodeSegment, filterIn } from "../../../src/history/segment-format.ts";
+import { buildFilter, mayHave } from "../../../src/event-log/key-filter.ts";
+import { noNotes, parseNotes } from "../../../src/event-log/notes.ts";
+import { eventKey } from "../../../src/event-log/search-keys.ts";
+import { DamagedSegment, decodeSegment, encodeSegment, filterIn } from "../../../src/event-log/segment-format.ts";
 import type { ShownEvent } from "../../../src/machine/state/events.ts";
 import { seededRandom } from "../../../src/raft/random.ts";
 

@@ -9,14 +9,14 @@ import { SerialQueues } from "../base/serial-queue.ts";
 import { recover } from "../system/expected-errors.ts";
 import { withFile } from "../system/open-file.ts";
 import { draftSuffix, writeWhole } from "../system/whole-file.ts";
-import { History } from "./history.ts";
+import { TimeSeries } from "./time-series.ts";
 
 /** A history leaves the memory after it was not used between so many calls of `save`. */
 const idleSaves = 3;
 
-export class HistoryFiles {
+export class TimeSeriesFiles {
   readonly #directory: string;
-  readonly #loaded = new Map<string, { readonly history: History; unusedSaves: number }>();
+  readonly #loaded = new Map<string, { readonly timeSeries: TimeSeries; unusedSaves: number }>();
   /** By the id of the history. */
   readonly #queues = new SerialQueues<string>();
 
@@ -32,17 +32,17 @@ export class HistoryFiles {
   }
 
   /** Reads or changes a history. A file that is missing or damaged gives an empty one. */
-  use<T>(id: string, work: (history: History) => T): Promise<T> {
+  use<T>(id: string, work: (timeSeries: TimeSeries) => T): Promise<T> {
     return this.#queues.run(id, async () => work(await this.#load(id)));
   }
 
   /** Merges the history of another worker into the one here. Resolves when the result is durable. */
-  receive(id: string, other: History): Promise<void> {
+  receive(id: string, other: TimeSeries): Promise<void> {
     return this.#queues.run(id, async () => {
-      const history = await this.#load(id);
-      history.merge(other);
-      history.noteUnwritten();
-      await this.#write(id, history, true);
+      const timeSeries = await this.#load(id);
+      timeSeries.merge(other);
+      timeSeries.noteUnwritten();
+      await this.#write(id, timeSeries, true);
     });
   }
 
@@ -64,7 +64,7 @@ export class HistoryFiles {
     for (const [id, entry] of Array.from(this.#loaded)) {
       const saveOne = async (): Promise<void> => {
         if (this.#loaded.get(id) !== entry) return;
-        if (entry.history.hasChanges) await this.#write(id, entry.history, false);
+        if (entry.timeSeries.hasChanges) await this.#write(id, entry.timeSeries, false);
         else if (++entry.unusedSaves >= idleSaves) this.#loaded.delete(id);
       };
       await this.#queues.run(id, saveOne).catch((error: Error) => (failure ??= error));
@@ -72,32 +72,32 @@ export class HistoryFiles {
     return failure;
   }
 
-  async #load(id: string): Promise<History> {
+  async #load(id: string): Promise<TimeSeries> {
     let entry = this.#loaded.get(id);
     if (entry === undefined) {
       const bytes = await readFile(join(this.#directory, id)).catch(recover(null, "ENOENT"));
-      entry = { history: (bytes && History.decode(bytes)) ?? new History(), unusedSaves: 0 };
+      entry = { timeSeries: (bytes && TimeSeries.decode(bytes)) ?? new TimeSeries(), unusedSaves: 0 };
       this.#loaded.set(id, entry);
     }
     entry.unusedSaves = 0;
-    return entry.history;
+    return entry.timeSeries;
   }
 
-  async #write(id: string, history: History, flush: boolean): Promise<void> {
+  async #write(id: string, timeSeries: TimeSeries, flush: boolean): Promise<void> {
     const path = join(this.#directory, id);
-    const changes = history.takeChanges();
+    const changes = timeSeries.takeChanges();
     try {
       if (changes !== null) return await writeInPlace(path, changes);
       await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-      await writeWhole(path, history.encode(), flush ? "intact" : "volatile");
+      await writeWhole(path, timeSeries.encode(), flush ? "intact" : "volatile");
     } catch (error) {
-      history.noteUnwritten();
+      timeSeries.noteUnwritten();
       throw error;
     }
   }
 }
 
-async function writeInPlace(path: string, changes: NonNullable<ReturnType<History["takeChanges"]>>): Promise<void> {
+async function writeInPlace(path: string, changes: NonNullable<ReturnType<TimeSeries["takeChanges"]>>): Promise<void> {
   await withFile(path, "r+", async (file) => {
     for (const { offset, bytes } of changes) await file.write(bytes, 0, bytes.length, offset);
   });

@@ -5,14 +5,14 @@ import { formerNameIn, isNaming } from "../machine/model/vms/life-index.ts";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
 import { reportedElsewhere } from "../system/expected-errors.ts";
-import type { EventHistory, KeptSegment } from "./event-history.ts";
+import type { EventLog, KeptSegment } from "./event-log.ts";
 import { type Gap, gap, gapsOfHole, gapsOfRecoveries } from "./gaps.ts";
 import { epochAt } from "./notes.ts";
 import { eventKey, namingKey, type SearchKey } from "./search-keys.ts";
 import { type LoadedSegment, positionAfter, type Segment } from "./segment.ts";
 import { isOfLife, type Life, livesOf, type PresentVm } from "./vm-lives.ts";
 
-export interface HistoryQuery {
+export interface EventLogQuery {
   readonly fromMs: number;
   /** Exclusive, as is `beforeIndex`. Both may be infinite. */
   readonly toMs: number;
@@ -27,7 +27,7 @@ export interface HistoryQuery {
   readonly latest: number;
 }
 
-export type HistoryItem = { readonly gap: Gap } | { readonly epoch: number; readonly events: readonly ShownEvent[] };
+export type EventLogItem = { readonly gap: Gap } | { readonly epoch: number; readonly events: readonly ShownEvent[] };
 
 export interface ReaderPorts {
   /** Asks the other voters for what this one lacks. It resolves when they have answered, or after a short time. */
@@ -46,18 +46,18 @@ const filesAhead = 2;
 /** Keeps a message far below the limit of gRPC. */
 const mostEventsInItem = 256;
 
-export class HistoryReader {
-  readonly #history: EventHistory;
+export class EventLogReader {
+  readonly #eventLog: EventLog;
   readonly #ports: ReaderPorts;
   /** The answer ends with the events that were known when the question came. */
   readonly #tail: LoadedSegment;
   /** The starts of damaged segments. Each is repaired once, so a disk that damages every file cannot cause a loop. */
   readonly #repaired = new Set<number>();
 
-  constructor(history: EventHistory, ports: ReaderPorts) {
-    this.#history = history;
+  constructor(eventLog: EventLog, ports: ReaderPorts) {
+    this.#eventLog = eventLog;
     this.#ports = ports;
-    this.#tail = history.tail;
+    this.#tail = eventLog.tail;
   }
 
   /** Returns the VMs that have or had `id` as their uuid or full name, the latest first. */
@@ -82,11 +82,11 @@ export class HistoryReader {
   }
 
   /** Yields the events and the gaps in the order of the log. */
-  async *read(query: HistoryQuery): AsyncGenerator<HistoryItem> {
+  async *read(query: EventLogQuery): AsyncGenerator<EventLogItem> {
     const born = (query.life?.created?.index ?? 1) - 1;
     const start = Math.max(born, query.latest === Infinity ? 0 : await this.#startOfLatest(query));
     const isShown = (one: Gap): boolean => isInPeriod(one, query) && one.after < query.beforeIndex;
-    const waiting = gapsOfRecoveries(this.#history.notes).filter((one) => one.after > start && isShown(one));
+    const waiting = gapsOfRecoveries(this.#eventLog.notes).filter((one) => one.after > start && isShown(one));
     for await (const found of this.#forward(start, query)) {
       if ("reason" in found) {
         while ((waiting[0]?.after ?? Infinity) <= found.after) yield { gap: waiting.shift() as Gap };
@@ -104,14 +104,14 @@ export class HistoryReader {
   #unconfirmed(): readonly Gap[] {
     if (this.#ports.isConfirmed) return [];
     const { upTo, toMs } = this.#tail;
-    const lastMs = toMs || (this.#history.segments.at(-1)?.toMs ?? 0);
+    const lastMs = toMs || (this.#eventLog.segments.at(-1)?.toMs ?? 0);
     return [gap("unconfirmed", { after: upTo, upTo }, lastMs, this.#ports.nowMs)];
   }
 
   #byEpoch(events: readonly ShownEvent[]): readonly { readonly epoch: number; readonly events: ShownEvent[] }[] {
     const items: { readonly epoch: number; readonly events: ShownEvent[] }[] = [];
     for (const event of events) {
-      const epoch = epochAt(this.#history.notes, event.index);
+      const epoch = epochAt(this.#eventLog.notes, event.index);
       const last = items.at(-1);
       if (last?.epoch === epoch && last.events.length < mostEventsInItem) last.events.push(event);
       else items.push({ epoch, events: [event] });
@@ -131,7 +131,7 @@ export class HistoryReader {
   }
 
   /** Returns the index after which the latest events begin. */
-  async #startOfLatest(query: HistoryQuery): Promise<number> {
+  async #startOfLatest(query: EventLogQuery): Promise<number> {
     let left = query.latest;
     const mayMatch = (segment: Segment): boolean => isInPeriod(segment, query);
     for await (const events of this.#backward(query.beforeIndex - 1, mayMatch, keysOf(query))) {
@@ -144,12 +144,12 @@ export class HistoryReader {
   }
 
   /** Files are added and deleted meanwhile, so each step finds its segment by the index that it has reached. */
-  async *#forward(start: number, query: HistoryQuery): AsyncGenerator<Gap | readonly ShownEvent[]> {
+  async *#forward(start: number, query: EventLogQuery): AsyncGenerator<Gap | readonly ShownEvent[]> {
     const tail = this.#tail;
-    const reads = new Reads(this.#history, keysOf(query));
+    const reads = new Reads(this.#eventLog, keysOf(query));
     const mayMatch = (segment: Segment): boolean => isInPeriod(segment, query);
     for (let reached = start; reached < Math.min(tail.after, query.beforeIndex - 1);) {
-      const { segments, notes, damaged } = this.#history;
+      const { segments, notes, damaged } = this.#eventLog;
       const position = positionAfter(segments, reached);
       const segment = segments[position] ?? tail;
       if (segment.after > reached) {
@@ -175,10 +175,10 @@ export class HistoryReader {
     mayMatch: (segment: Segment) => boolean,
     keys: readonly SearchKey[] | undefined,
   ): AsyncGenerator<readonly ShownEvent[]> {
-    const reads = new Reads(this.#history, keys);
+    const reads = new Reads(this.#eventLog, keys);
     yield this.#tail.events;
     for (let upTo = Math.min(last, this.#tail.after); upTo > 0;) {
-      const { segments } = this.#history;
+      const { segments } = this.#eventLog;
       const next = positionAfter(segments, upTo - 1);
       const position = (segments[next]?.after ?? Infinity) < upTo ? next : next - 1;
       const segment = segments[position];
@@ -211,12 +211,12 @@ export class HistoryReader {
 
 /** Reads the next files while the caller works on one. */
 class Reads {
-  readonly #history: EventHistory;
+  readonly #eventLog: EventLog;
   readonly #keys: readonly SearchKey[] | undefined;
   #begun = new Map<KeptSegment, Promise<readonly ShownEvent[] | null>>();
 
-  constructor(history: EventHistory, keys: readonly SearchKey[] | undefined) {
-    this.#history = history;
+  constructor(eventLog: EventLog, keys: readonly SearchKey[] | undefined) {
+    this.#eventLog = eventLog;
     this.#keys = keys;
   }
 
@@ -229,20 +229,20 @@ class Reads {
   }
 
   #begin(segment: KeptSegment): Promise<readonly ShownEvent[] | null> {
-    return this.#begun.get(segment) ?? this.#history.eventsOf(segment, this.#keys);
+    return this.#begun.get(segment) ?? this.#eventLog.eventsOf(segment, this.#keys);
   }
 }
 
-function keysOf({ life }: HistoryQuery): readonly SearchKey[] | undefined {
+function keysOf({ life }: EventLogQuery): readonly SearchKey[] | undefined {
   if (life === null) return undefined;
   return [...new Set([life.uuid ?? [], life.spans.map(({ name }) => name)].flat())].map(eventKey);
 }
 
-function isInPeriod({ fromMs, toMs }: Pick<Segment, "fromMs" | "toMs">, query: HistoryQuery): boolean {
+function isInPeriod({ fromMs, toMs }: Pick<Segment, "fromMs" | "toMs">, query: EventLogQuery): boolean {
   return fromMs < query.toMs && toMs >= Math.floor(query.fromMs);
 }
 
-function matches(event: ShownEvent, { fromMs, toMs, beforeIndex, kinds, by, life, isVisible }: HistoryQuery): boolean {
+function matches(event: ShownEvent, { fromMs, toMs, beforeIndex, kinds, by, life, isVisible }: EventLogQuery): boolean {
   if (event.timeMs < fromMs || event.timeMs >= toMs || event.index >= beforeIndex) return false;
   if ((kinds.size > 0 && !kinds.has(event.kind)) || (by !== "" && event.by !== by)) return false;
   return (life === null || isOfLife(event, life)) && isVisible?.(event) !== false;
