@@ -11,7 +11,7 @@ import { UserError, exitStatus } from "../base/errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoints/checkpoint.ts";
 import { Continuation } from "../verify/checkpoints/continuation.ts";
-import { refuseUnknownLaws } from "../verify/unexercised.ts";
+import { refuseUnknownInvariants } from "../verify/unexercised.ts";
 import { type Followed, type FollowState, followTraces } from "../verify/follow/follow.ts";
 import type { SkippingCheckpoint } from "../verify/follow/skipped-lines.ts";
 import { verdictJson } from "../verify/report/report.ts";
@@ -79,7 +79,7 @@ interface Parts {
 /** Prints the state until a violation or until it is stopped, then the verdict. Resolves to the exit status. */
 export async function follow(options: FollowOptions): Promise<number> {
   const { connect, checkpoint, fromStart = false } = options;
-  refuseUnknownLaws(options.required ?? [], options.specDirectory);
+  refuseUnknownInvariants(options.required ?? [], options.specDirectory);
   if (options.isOfDaemon === true) attachToDaemon();
   const cluster = connect === undefined ? undefined : new ClusterTraces(connect);
   const continuation =

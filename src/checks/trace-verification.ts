@@ -18,7 +18,7 @@ import { findRuns, runBytes } from "../trace/reading/trace-files.ts";
 import { type VerifyProgress, type VerifyResult, checkpointOfPeriod, errorOf, verifyRuns } from "../verify/check.ts";
 import { latestCheckpoint, writeCheckpoint } from "../verify/checkpoints/checkpoint.ts";
 import { Continuation } from "../verify/checkpoints/continuation.ts";
-import { refuseUnknownLaws, unmetError, unmetLaws } from "../verify/unexercised.ts";
+import { refuseUnknownInvariants, unmetError, unmetInvariants } from "../verify/unexercised.ts";
 import { findingPage } from "../verify/report/page.ts";
 import { githubAnnotations } from "../verify/report/report-github.ts";
 import { junitXml } from "../verify/report/report-junit.ts";
@@ -73,7 +73,7 @@ const bytesForEachThread = 32 << 20;
 export async function runTraceVerification(options: VerificationOptions): Promise<number> {
   const { paths, specDirectory, allowTorn, group, bound, timeout, html } = options;
   const format = formatOf(options);
-  refuseUnknownLaws(options.required ?? [], specDirectory);
+  refuseUnknownInvariants(options.required ?? [], specDirectory);
   // A report for a build server contains every run.
   const keepGoing = options.keepGoing || format === "junit" || format === "github";
   const watch = new Watch(keepGoing);
@@ -186,7 +186,7 @@ function plainText(
   { verdict, runs, unchecked }: VerifyResult,
   { details = false, required = [] }: ReportOptions,
 ): string {
-  const unmet = unmetError(unmetLaws(verdict, required));
+  const unmet = unmetError(unmetInvariants(verdict, required));
   const parts = [
     verdictText(verdict, details),
     details || verdict.kind !== "accepted" ? runsText(runs, unchecked) : "",
@@ -197,7 +197,7 @@ function plainText(
 
 /** Returns the error with which the command ends, or undefined if the verdict is all that was asked for. */
 export function failureOf(verdict: Verdict, { required = [] }: ReportOptions): UserError | undefined {
-  return errorOf(verdict) ?? unmetError(unmetLaws(verdict, required));
+  return errorOf(verdict) ?? unmetError(unmetInvariants(verdict, required));
 }
 
 /**

@@ -168,7 +168,9 @@ export default class Verify extends TraceCommand {
       return runHistoryVerification({ ...flags, history: flags.history });
     }
     const specDirectory = flags.spec ?? join(this.config.root, "spec");
-    const required = [...new Set(flags.require?.flatMap((laws) => laws.split(",").map((law) => law.trim())))];
+    const required = [
+      ...new Set(flags.require?.flatMap((invariants) => invariants.split(",").map((invariant) => invariant.trim()))),
+    ];
     if (flags.follow || isOfCluster) {
       const { follow } = await import("../checks/following.ts");
       return follow({

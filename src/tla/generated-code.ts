@@ -48,8 +48,12 @@ export class GeneratedCode {
   }
 
   /** Returns a function that confirms a predicate over two states, or the body of a predicate for some elements. */
-  law(law: string | Pointwise): (elements: readonly Value[], state: State, after?: State) => boolean {
-    const code = this.#linked(this.#steps, typeof law === "string" ? this.#loaded.step(law) : law.operator, "value");
+  law(invariant: string | Pointwise): (elements: readonly Value[], state: State, after?: State) => boolean {
+    const code = this.#linked(
+      this.#steps,
+      typeof invariant === "string" ? this.#loaded.step(invariant) : invariant.operator,
+      "value",
+    );
     return (elements, state, after) => {
       const run = code();
       return run !== undefined && this.#steps.evaluate(run, elements, state.values, after?.values) === true;

@@ -264,11 +264,11 @@ export class Specification {
   }
 
   /** Evaluates such a predicate for the given elements only. */
-  holdsOf(law: Pointwise, elements: readonly Value[], state: State, after?: State): boolean {
-    const { body, layout } = operatorCode(law.operator);
+  holdsOf(invariant: Pointwise, elements: readonly Value[], state: State, after?: State): boolean {
+    const { body, layout } = operatorCode(invariant.operator);
     const frame = newFrame(layout.size);
     for (let i = 0; i < elements.length; i++) frame[i + 1] = elements[i];
-    return this.#inStates(state, after, () => truth(body(frame), law.operator.definition.at));
+    return this.#inStates(state, after, () => truth(body(frame), invariant.operator.definition.at));
   }
 
   /** Returns fast evaluations of definitions, for the check of a long trace. */

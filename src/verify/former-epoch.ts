@@ -11,7 +11,7 @@ import type { Coverage } from "./coverage.ts";
 import type { GroupChecker, Objection } from "./group-checker.ts";
 import { Facts, items } from "./explanations/state-facts.ts";
 
-export const recoveryLaw = "RecoveryKeepsCommitted";
+export const recoveryInvariant = "RecoveryKeepsCommitted";
 
 /** The checker of each group. A group has none if another thread checks it. */
 type Checkers = ReadonlyMap<string, GroupChecker | undefined>;
@@ -34,7 +34,7 @@ export function compareWithFormerEpoch(line: TraceLine, checkers: Checkers, cove
     if (!hasTakenPart(line.node, state)) continue;
     const value = fromJson({ ...line, event: "LeaveEpoch" });
     const objection = checker.check(value);
-    if (objection === undefined) coverage?.add(recoveryLaw, 1);
+    if (objection === undefined) coverage?.add(recoveryInvariant, 1);
     return objection && { value, objection };
   }
   return undefined;

@@ -1,7 +1,7 @@
 import { TlaError } from "../tla/values/fault.ts";
 import type { State } from "../tla/search/state.ts";
 import type { Value } from "../tla/values/values.ts";
-import type { Laws } from "./laws.ts";
+import type { Invariants } from "./invariants.ts";
 
 /** The parts of a specification of traces that the checker uses. */
 export interface StepRules {
@@ -36,7 +36,7 @@ const linesBetweenDrops = 8192;
 export class GroupChecker {
   widest = 1;
   readonly #rules: StepRules;
-  readonly #laws: Laws;
+  readonly #invariants: Invariants;
   readonly #bound: number;
   /** Maximum number of ways to take one step, whether they lead to the same state or to different ones. */
   readonly #ways: number;
@@ -45,9 +45,9 @@ export class GroupChecker {
   #lines = 0;
 
   /** `from` continues from the `frontier` of another checker. */
-  constructor(rules: StepRules, laws: Laws, bound: number, from?: readonly State[]) {
+  constructor(rules: StepRules, invariants: Invariants, bound: number, from?: readonly State[]) {
     this.#rules = rules;
-    this.#laws = laws;
+    this.#invariants = invariants;
     this.#bound = bound;
     this.#ways = Math.max(fewestWays, bound * 64);
     if (from !== undefined) {
@@ -82,7 +82,9 @@ export class GroupChecker {
 
   /** Returns whether the line would be allowed after `change(next)`. The states stay as they are. */
   wouldAllow(line: Value, next: (state: State) => State): boolean {
-    return new GroupChecker(this.#rules, this.#laws, this.#bound, this.#frontier.map(next)).check(line) === undefined;
+    return (
+      new GroupChecker(this.#rules, this.#invariants, this.#bound, this.#frontier.map(next)).check(line) === undefined
+    );
   }
 
   /** Replaces each state by `next(state)`, for example to forget the state of a node after a gap. */
@@ -111,7 +113,7 @@ export class GroupChecker {
           ways += 1;
           if (ways >= this.#ways) return { kind: "undecided", states: states(from), found: ways };
           if (reached.length > 0 && isAmong(after, reached)) continue;
-          const breach = this.#laws.breach(before, after);
+          const breach = this.#invariants.breach(before, after);
           if (breach !== undefined) {
             broken ??= { kind: "broken", law: breach.law, before, after, ...(breach.error && { error: breach.error }) };
             continue;

@@ -19,8 +19,8 @@ import { printValue, type Value } from "../tla/values/values.ts";
 import { loadGrammar } from "./grammar.ts";
 import { mistakeText } from "./model-source.ts";
 import { parsedModules } from "./parsed-modules.ts";
-import type { LawByElement } from "./law-by-element.ts";
-import type { Law } from "./laws.ts";
+import type { InvariantByElement } from "./invariant-by-element.ts";
+import type { Formula } from "./invariants.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 
 /** The operator that defines the allowed steps. */
@@ -99,7 +99,7 @@ export async function loadTraceSpecification(
 }
 
 /** Returns the invariants and properties that the configurations for traces in `directory` list. */
-export function listedLaws(directory: string): readonly string[] {
+export function listedInvariants(directory: string): readonly string[] {
   const paths = ["BlixardTrace", "ShardsTrace"].map((module) => join(directory, `${module}.cfg`));
   try {
     return paths
@@ -160,8 +160,8 @@ function remembered<T>(make: (definition: string) => T): (definition: string) =>
 
 class LoadedTraceSpecification implements TraceSpecification {
   readonly module: string;
-  readonly invariants: readonly Law[];
-  readonly properties: readonly Law[];
+  readonly invariants: readonly Formula[];
+  readonly properties: readonly Formula[];
   readonly #specification: Specification;
   readonly #init: string;
   readonly #dropsHistory: boolean;
@@ -169,7 +169,7 @@ class LoadedTraceSpecification implements TraceSpecification {
   readonly #step: ReturnType<GeneratedCode["step"]>;
   readonly #invariant = remembered((name) => this.#generated.invariant(name));
   readonly #property = remembered((name) => this.#generated.law(name));
-  readonly pointwise = remembered((name) => this.#lawByElement(name));
+  readonly pointwise = remembered((name) => this.#invariantByElement(name));
 
   constructor(specification: Specification, generated: Confirmations, module: string, configuration: Configuration) {
     this.#specification = specification;
@@ -242,14 +242,14 @@ class LoadedTraceSpecification implements TraceSpecification {
     return this.#specification.conjunctsOfStep(property);
   }
 
-  #lawByElement(definition: string): LawByElement | undefined {
-    const law = this.#specification.pointwise(definition);
-    if (law === undefined) return undefined;
-    const generated = this.#generated.law(law);
+  #invariantByElement(definition: string): InvariantByElement | undefined {
+    const invariant = this.#specification.pointwise(definition);
+    if (invariant === undefined) return undefined;
+    const generated = this.#generated.law(invariant);
     return {
-      ...law,
+      ...invariant,
       holds: (elements, state, after) =>
-        generated(elements, state, after) || this.#specification.holdsOf(law, elements, state, after),
+        generated(elements, state, after) || this.#specification.holdsOf(invariant, elements, state, after),
     };
   }
 

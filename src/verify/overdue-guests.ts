@@ -9,7 +9,7 @@ import type { TraceLine } from "../trace/event.ts";
 import type { Examined, OverdueGuest } from "./verdict.ts";
 
 /** The invariant that rests on the kill budget. */
-const law = "AtMostOneOwnerRunning";
+const invariant = "AtMostOneOwnerRunning";
 /** A suspended machine may have had thousands of guests. */
 const mostNamed = 5;
 
@@ -41,8 +41,8 @@ export class OverdueGuests {
 }
 
 /** Returns the invariants that no report may call held, although no step has violated them. */
-export function unconfirmedLaws({ overdue }: Pick<Examined, "overdue">): readonly string[] {
-  return overdue === undefined ? [] : [law];
+export function unconfirmedInvariants({ overdue }: Pick<Examined, "overdue">): readonly string[] {
+  return overdue === undefined ? [] : [invariant];
 }
 
 /** Returns a sentence without a full stop for each of the first guests, and one for the others. */

@@ -15,7 +15,7 @@ import { type Stop, verdictOf } from "./explanations/finding.ts";
 import { compareWithFormerEpoch } from "./former-epoch.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { KnownGaps } from "./gaps/known-gaps.ts";
-import { Laws } from "./laws.ts";
+import { Invariants } from "./invariants.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { lostNodes, LostSoFar, lostText, withoutRest } from "./gaps/lost-nodes.ts";
 import { missingNode } from "./gaps/missing-nodes.ts";
@@ -228,7 +228,7 @@ async function checkLines(
 }> {
   const { options, examination, shards, powerCuts } = common;
   let specification = first;
-  let laws = lawsOf(first);
+  let invariants = invariantsOf(first);
   const { continuation, bound = defaultBound } = options;
   // A group may have begun within a gap, so these nodes are unknown in each new group, like those of `Cut`.
   const interrupted: string[] = [];
@@ -238,7 +238,7 @@ async function checkLines(
       : [...specification.initialStates()].map((state) => interrupted.reduce(withUnknown, state));
   const groupCheckers = new GroupCheckers(
     options,
-    (from) => new GroupChecker(specification, laws, bound, from ?? firstStates()),
+    (from) => new GroupChecker(specification, invariants, bound, from ?? firstStates()),
     continuation?.begin(specification),
   );
   const loseTrack = (node: string): void => {
@@ -247,8 +247,8 @@ async function checkLines(
   };
   for (const node of [...common.cut.ids, ...common.gaps.cut]) loseTrack(node);
   const finish = (): ReadonlySet<string> => finishAt(groupCheckers.compactFrontiers(), common);
-  examination.invariants = laws.invariants;
-  examination.properties = laws.properties;
+  examination.invariants = invariants.invariants;
+  examination.properties = invariants.properties;
   const iterator = lines[Symbol.iterator]();
   const rejected = (refusal: Refusal) => {
     const stop = { ...refusal, after: following(iterator) };
@@ -269,9 +269,9 @@ async function checkLines(
         await pause(common);
         pausedMs = performance.now();
       }
-      const evaluations = laws.evaluations;
+      const evaluations = invariants.evaluations;
       const refusal = checkLine(placed, groupCheckers, common);
-      examination.evaluations += laws.evaluations - evaluations;
+      examination.evaluations += invariants.evaluations - evaluations;
       if (refusal !== undefined) return rejected(refusal);
       continuation?.add(placed);
       if (shards.needsLoad(placed.line)) await shards.load();
@@ -282,7 +282,7 @@ async function checkLines(
       }
       if (common.lost.add(placed.line)) {
         specification = await common.load();
-        laws = lawsOf(specification);
+        invariants = invariantsOf(specification);
         groupCheckers.renew();
       }
       // If the queue of waiting shard steps is full, the cause of the oldest one will not arrive any more.
@@ -296,8 +296,8 @@ async function checkLines(
   return refusal === undefined ? { finish } : rejected(refusal);
 }
 
-function lawsOf(specification: TraceSpecification): Laws {
-  return new Laws(specification, specification.invariants, specification.properties);
+function invariantsOf(specification: TraceSpecification): Invariants {
+  return new Invariants(specification, specification.invariants, specification.properties);
 }
 
 function finishAt(frontiers: Frontiers, { options, shards, gaps, powerCuts }: CheckParts): ReadonlySet<string> {
@@ -418,14 +418,22 @@ export function faultVerdict(fault: TraceFault, examination: Examination): Rejec
 
 function overlapVerdict({ placed: { file, number, line }, what }: Overlap, examination: Examination): RejectedVerdict {
   const finding = findingOf(new TraceFault("TRACE_INVALID", file, number, what, overlapAdvice), examination);
-  const law = "OneEpochAtATime";
+  const invariant = "OneEpochAtATime";
   const explanation = explanationOf(
-    { law, facts: what, vms: "vm" in line ? [line.vm] : [] },
+    { law: invariant, facts: what, vms: "vm" in line ? [line.vm] : [] },
     line,
     undefined,
     examination,
   );
-  return { kind: "rejected", code: "INVARIANT_VIOLATED", ...finding, event: line, law, explanation, context: [] };
+  return {
+    kind: "rejected",
+    code: "INVARIANT_VIOLATED",
+    ...finding,
+    event: line,
+    law: invariant,
+    explanation,
+    context: [],
+  };
 }
 
 /** Returns the verdict for a run of which a part was removed unchecked. No single line is the reason. */

@@ -18,7 +18,7 @@ import type { StepCounter } from "./coverage.ts";
 import { contextLine, type Examination } from "./explanations/examination.ts";
 import { verdictOf } from "./explanations/finding.ts";
 import { GroupChecker } from "./group-checker.ts";
-import { Laws } from "./laws.ts";
+import { Invariants } from "./invariants.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
 import { type KnownMembers, mayHaveLostCause, membersAfter } from "./gaps/lost-witnesses.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
@@ -228,9 +228,9 @@ export class ShardCheck {
 
   #checkerFrom(states?: readonly State[]): GroupChecker {
     const specification = this.#specification as TraceSpecification;
-    const laws = new Laws(specification, specification.invariants, specification.properties);
-    this.#examination.shardInvariants = laws.invariants;
-    return new GroupChecker(specification, laws, 1, states);
+    const invariants = new Invariants(specification, specification.invariants, specification.properties);
+    this.#examination.shardInvariants = invariants.invariants;
+    return new GroupChecker(specification, invariants, 1, states);
   }
 
   #take(placed: PlacedLine): boolean {

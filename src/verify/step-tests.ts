@@ -1,4 +1,4 @@
-/** Tests of accepted steps, by which `law-table.ts` selects those that could have broken an invariant. */
+/** Tests of accepted steps, by which `invariant-table.ts` selects those that could have broken an invariant. */
 
 import type { State } from "../tla/search/state.ts";
 import { equal, FunctionValue, fromJson, type Value } from "../tla/values/values.ts";

@@ -2,9 +2,9 @@
 
 import { UserError } from "../base/errors.ts";
 import { readSchema } from "../trace/schema-file.ts";
-import { listedLaws } from "./load-specification.ts";
+import { listedInvariants } from "./load-specification.ts";
 import type { AcceptedVerdict, Verdict } from "./verdict.ts";
-import { lawTable } from "./law-table.ts";
+import { invariantTable } from "./invariant-table.ts";
 
 export interface Unexercised {
   readonly laws: readonly string[];
@@ -13,7 +13,7 @@ export interface Unexercised {
 
 export function unexercisedBy({ exercised, events }: AcceptedVerdict): Unexercised {
   return {
-    laws: Object.keys(exercised).filter((law) => exercised[law] === 0),
+    laws: Object.keys(exercised).filter((invariant) => exercised[invariant] === 0),
     actions: actionNames().filter((action) => events[action] === undefined),
   };
 }
@@ -35,10 +35,10 @@ export function actionNames(): readonly string[] {
 }
 
 /** Throws if one of the names of `--require` is no invariant, so that a typo fails before a long check. */
-export function refuseUnknownLaws(laws: readonly string[], specDirectory: string): void {
-  if (laws.length === 0) return;
-  const known = new Set([...lawTable.keys(), ...listedLaws(specDirectory)]);
-  const unknown = laws.find((law) => !known.has(law));
+export function refuseUnknownInvariants(invariants: readonly string[], specDirectory: string): void {
+  if (invariants.length === 0) return;
+  const known = new Set([...invariantTable.keys(), ...listedInvariants(specDirectory)]);
+  const unknown = invariants.find((invariant) => !known.has(invariant));
   if (unknown === undefined) return;
   throw new UserError("INVALID_ARGUMENT", `--require: there is no invariant ${JSON.stringify(unknown)}`, {
     next: `The invariants are ${[...known].sort().join(", ")}.`,
@@ -46,8 +46,8 @@ export function refuseUnknownLaws(laws: readonly string[], specDirectory: string
 }
 
 /** Returns those of `required` that an accepted verdict has not exercised. Any other verdict fails by itself. */
-export function unmetLaws(verdict: Verdict, required: readonly string[]): readonly string[] {
-  return verdict.kind === "accepted" ? required.filter((law) => (verdict.exercised[law] ?? 0) === 0) : [];
+export function unmetInvariants(verdict: Verdict, required: readonly string[]): readonly string[] {
+  return verdict.kind === "accepted" ? required.filter((invariant) => (verdict.exercised[invariant] ?? 0) === 0) : [];
 }
 
 /** Returns undefined if `unmet` is empty. */

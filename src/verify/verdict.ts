@@ -111,7 +111,7 @@ export interface Finding {
   /** The violated invariant or property. */
   readonly law?: string;
   /** The invariant or property that the line violates, with the facts, if the state shows them. */
-  readonly breaks?: BrokenLaw;
+  readonly breaks?: BrokenInvariant;
   /** For people. Every line that the specification rejects has one. */
   readonly explanation?: Explanation;
   /** The false conjuncts. Those before which the most conjuncts were true come first. */
@@ -128,7 +128,7 @@ export interface Finding {
   readonly states: readonly StateBefore[];
 }
 
-export interface BrokenLaw {
+export interface BrokenInvariant {
   readonly law: string;
   /** Description in one sentence, with the ids of nodes. */
   readonly facts: string;

@@ -3,7 +3,14 @@
 import { expect, test } from "vitest";
 import { exploreInstance } from "../proofs/models/seeded-raft.ts";
 
-const laws = ["NoStaleStart", "InSyncMeansAll", "NeverDeleteLast", "InSyncHasFlushed", "NothingReturns", "OneWriter"];
+const invariants = [
+  "NoStaleStart",
+  "InSyncMeansAll",
+  "NeverDeleteLast",
+  "InSyncHasFlushed",
+  "NothingReturns",
+  "OneWriter",
+];
 
 test.each([
   ["a guest runs after its disk was copied", " /\\ ~Has(filled, MoveKey(uuid, Latest(uuid).target))", ""],
@@ -17,5 +24,5 @@ test.each([
   ["a copy counts that its target has deleted", "SetFilled(Without(filled, MoveKey(uuid, i)))", "UNCHANGED fileVars"],
 ])("%s", { timeout: 900_000 }, (_what, from, to) => {
   const { violation } = exploreInstance("MCDisks", { file: "Disks", from, to });
-  expect(laws).toContain(violation !== undefined && "name" in violation ? violation.name : violation?.kind);
+  expect(invariants).toContain(violation !== undefined && "name" in violation ? violation.name : violation?.kind);
 });

@@ -2,8 +2,8 @@
 
 import { asSentence, counted } from "../../web/sentence.ts";
 import type { TraceGap } from "../../trace/transfer/trace-period.ts";
-import { lawTable } from "../../verify/law-table.ts";
-import { lawWords } from "../../verify/explanations/law-words.ts";
+import { invariantTable } from "../../verify/invariant-table.ts";
+import { invariantWords } from "../../verify/explanations/invariant-words.ts";
 import { overdueTexts } from "../../verify/overdue-guests.ts";
 import type { Verdict } from "../../verify/verdict.ts";
 import { exportWarnings } from "../../audit/export-warnings.ts";
@@ -67,8 +67,11 @@ export function conclusionOf(findings: Findings): Conclusion {
       const sentence = `The check stopped after ${steps}, because ${why}.`;
       return { tone: "bad", title: "No verdict", sentence, reservations };
     }
-    const law = verdict.explanation?.law ?? verdict.law;
-    const which = law !== undefined && lawTable.has(law) ? `the invariant “${lawWords(law)}”` : "the specification";
+    const invariant = verdict.explanation?.law ?? verdict.law;
+    const which =
+      invariant !== undefined && invariantTable.has(invariant)
+        ? `the invariant “${invariantWords(invariant)}”`
+        : "the specification";
     const sentence = `A recorded step violates ${which}, and the steps after it were not checked.`;
     return { tone: "bad", title: "Violation found", sentence, reservations };
   }

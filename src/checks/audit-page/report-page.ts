@@ -9,7 +9,7 @@ import { exportSection } from "./export-section.ts";
 import { failoverSection } from "./failover-section.ts";
 import type { Findings } from "./findings.ts";
 import { gapSection } from "./gap-section.ts";
-import { lawSection } from "./law-section.ts";
+import { invariantSection } from "./invariant-section.ts";
 import { code, type Content, list, type Markup, markup, omission, paragraph, section, table } from "./markup.ts";
 import { reportStyle } from "./report-style.ts";
 import { violationSection } from "./violation-section.ts";
@@ -51,7 +51,7 @@ export function reportPage(findings: Findings): string {
     changeSection(findings, wording),
     exportSection(findings, wording),
     limitSection(findings),
-    lawSection(findings),
+    invariantSection(findings),
   ]);
 }
 

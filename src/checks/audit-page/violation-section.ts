@@ -1,7 +1,7 @@
 /** The section with the violation that this check has found, and with those that the cluster has reported. */
 
-import { lawTable } from "../../verify/law-table.ts";
-import { lawWords } from "../../verify/explanations/law-words.ts";
+import { invariantTable } from "../../verify/invariant-table.ts";
+import { invariantWords } from "../../verify/explanations/invariant-words.ts";
 import { findingSummary } from "../../verify/report/report.ts";
 import type { RejectedVerdict } from "../../verify/verdict.ts";
 import { counted } from "../../web/sentence.ts";
@@ -53,15 +53,15 @@ function foundText(verdict: RejectedVerdict, { summary }: Findings, wording: Wor
   ];
 }
 
-function lawText(law: string): string {
-  return lawTable.has(law) ? `“${lawWords(law)}”` : law;
+function invariantText(invariant: string): string {
+  return invariantTable.has(invariant) ? `“${invariantWords(invariant)}”` : invariant;
 }
 
 function alarmsTable({ summary: { alarms } }: Findings, wording: Wording): Content {
   const textOf = (event: ExportEvent): Content => {
     if (event.kind !== "trace") return wording.sentence(event);
     const outcome = event.what === "acknowledged" ? markup`Acknowledged by ${wording.user(event)}` : "Violated";
-    return markup`${outcome}: ${lawText(event.subject)}${event.text !== "" && `, ${wording.text(event.text)}`}`;
+    return markup`${outcome}: ${invariantText(event.subject)}${event.text !== "" && `, ${wording.text(event.text)}`}`;
   };
   const rows = alarms.items.map((event) => row(momentText(event), wording.node(event.node), textOf(event)));
   return [
@@ -80,7 +80,7 @@ function acknowledgementsTable(findings: Findings, wording: Wording): Content {
   const linesText = ({ lines }: ExportAcknowledgement): Content => {
     const shown = lines
       .slice(0, mostLinesOfOne)
-      .map(({ law, node, seq }) => `${lawText(law)} in line ${seq} of ${wording.node(node)}`);
+      .map(({ law, node, seq }) => `${invariantText(law)} in line ${seq} of ${wording.node(node)}`);
     const rest = lines.length - shown.length;
     return joined(rest === 0 ? shown : [...shown, `and ${rest} more`], markup`<br>`);
   };

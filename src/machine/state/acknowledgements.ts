@@ -24,7 +24,9 @@ export function reportedLines({ events }: MachineState): readonly ViolatingLine[
   });
   return ofTraces
     .slice(ofTraces.findLastIndex(({ what }) => what === "acknowledged") + 1)
-    .flatMap(({ what, subject: law, node, text }) =>
-      what === "violation" && node !== null && typeof text[1] === "number" ? [{ node, seq: text[1], law }] : [],
+    .flatMap(({ what, subject: invariant, node, text }) =>
+      what === "violation" && node !== null && typeof text[1] === "number"
+        ? [{ node, seq: text[1], law: invariant }]
+        : [],
     );
 }

@@ -109,8 +109,8 @@ export class KeyModel {
     return (seen) => {
       if (changes.slice(first).some((change) => isSameState(change, seen))) return;
       const missed = present(changes[first], "a key has a state");
-      const law = missed.batch === undefined ? "ReadsAreFresh" : "NobodySeesHalf";
-      this.#problem(`${law}: a read of ${key} returned ${stateText(seen)} after ${stateText(missed)}`);
+      const invariant = missed.batch === undefined ? "ReadsAreFresh" : "NobodySeesHalf";
+      this.#problem(`${invariant}: a read of ${key} returned ${stateText(seen)} after ${stateText(missed)}`);
     };
   }
 
@@ -156,14 +156,14 @@ export class KeyModel {
   }
 
   /** Checks that each readable key of the group (owned and not locked) has the same state as in the model's tree. */
-  #checkKeys(group: GroupId, keys: Iterable<{ readonly key: string }>, law: string): void {
+  #checkKeys(group: GroupId, keys: Iterable<{ readonly key: string }>, invariant: string): void {
     const state = this.stateOf(group);
     for (const { key } of keys) {
       if (this.#homeOf(key) !== group || !ownsKey(state, key) || state.locks.get(key) !== undefined) continue;
       const found = stateIn(state, key);
       const expected = this.tree.get(key);
       if (!isSameState(found, expected))
-        this.#problem(`${law}: ${group} has ${stateText(found)} at ${key} instead of ${stateText(expected)}`);
+        this.#problem(`${invariant}: ${group} has ${stateText(found)} at ${key} instead of ${stateText(expected)}`);
     }
   }
 

@@ -65,9 +65,9 @@ export function checksOf(specification: Specification, configuration: Configurat
 /** Throws before the search begins if a definition cannot be evaluated. */
 function refuseUnsupported(specification: Specification, configuration: Configuration, checks: Checks): void {
   const { constraints, actionConstraints, view, alias, postcondition } = configuration;
-  const laws = [...checks.invariants, ...checks.initials, ...checks.steps].map(({ definition }) => definition);
+  const formulas = [...checks.invariants, ...checks.initials, ...checks.steps].map(({ definition }) => definition);
   const others = [checks.next, view, alias, postcondition].filter((name) => name !== undefined);
-  for (const name of [...checks.inits, ...laws, ...constraints, ...actionConstraints, ...others]) {
+  for (const name of [...checks.inits, ...formulas, ...constraints, ...actionConstraints, ...others]) {
     const refusal = specification.refusals(name)[0];
     if (refusal !== undefined) throw refusal;
   }

@@ -65,8 +65,8 @@ export function openTraceWriter(options: TraceWriterOptions): TraceFiles {
     );
   }
   if (tail.incarnation > options.incarnation) {
-    const law = `The traces in ${directory} go up to incarnation ${tail.incarnation}, the database says that this is ${options.incarnation}.`;
-    throw new UserError("DATA_DIR_FOREIGN", law, {
+    const invariant = `The traces in ${directory} go up to incarnation ${tail.incarnation}, the database says that this is ${options.incarnation}.`;
+    throw new UserError("DATA_DIR_FOREIGN", invariant, {
       next: "The database is older than the traces: was it put back from a copy?",
     });
   }

@@ -4,12 +4,12 @@ import { FunctionValue, type Value } from "../../tla/values/value-kinds.ts";
 import type { TracedConfiguration, TraceLine } from "../../trace/event.ts";
 import { membership } from "./broken-membership.ts";
 import { elements, type Facts, field } from "./state-facts.ts";
-import type { BrokenLaw } from "../verdict.ts";
+import type { BrokenInvariant } from "../verdict.ts";
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
 /** `conjunct` is the false conjunct before which the most others were true. */
-export function brokenAgreement(line: TraceLine, facts: Facts, conjunct: string): BrokenLaw | undefined {
+export function brokenAgreement(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   switch (line.event) {
     case "Apply":
       return appliedMembers(line, facts) ?? appliedOwners(line, facts);
@@ -42,7 +42,7 @@ function members(
   node: string,
   told: TracedConfiguration & { readonly index: number },
   facts: Facts,
-): BrokenLaw | undefined {
+): BrokenInvariant | undefined {
   const entry = facts.entry(node, told.index);
   if (!isConfiguration(entry)) return undefined;
   for (const part of parts) {
@@ -59,7 +59,7 @@ function members(
   return undefined;
 }
 
-function appliedMembers({ node, index, configurations }: Step<"Apply">, facts: Facts): BrokenLaw | undefined {
+function appliedMembers({ node, index, configurations }: Step<"Apply">, facts: Facts): BrokenInvariant | undefined {
   const last = Math.min(index, Number(facts.at("commitIndex", node)));
   for (let at = Number(facts.at("applied", node)) + 1; at <= last; at++) {
     const told = configurations.find((one) => one.index === at);
@@ -72,7 +72,7 @@ function appliedMembers({ node, index, configurations }: Step<"Apply">, facts: F
 }
 
 /** A node that was removed never becomes a member again. */
-function returning(leader: string, wanted: readonly string[], facts: Facts): BrokenLaw | undefined {
+function returning(leader: string, wanted: readonly string[], facts: Facts): BrokenInvariant | undefined {
   const latest = Number(facts.at("configurationIndex", leader));
   const present = membersOf(facts.entry(leader, latest));
   for (let index = latest - 1; index > 0; index--) {
@@ -85,7 +85,7 @@ function returning(leader: string, wanted: readonly string[], facts: Facts): Bro
 /** The commands by which the scheduler chooses an owner. */
 const choosing = new Set(["vm-create", "vm-reassign", "vm-switch", "vm-retry", "vm-admit"]);
 
-function appliedOwners({ node, vmChanges }: Step<"Apply">, facts: Facts): BrokenLaw | undefined {
+function appliedOwners({ node, vmChanges }: Step<"Apply">, facts: Facts): BrokenInvariant | undefined {
   for (const { index, vm, uuid, owner } of vmChanges) {
     const command = field(facts.entry(node, index), "command");
     const op = String(field(command, "op"));
@@ -125,10 +125,10 @@ function rows(
   index: number,
   facts: Facts,
   conjunct: string,
-): BrokenLaw | undefined {
-  const law = "VmsAgree";
+): BrokenInvariant | undefined {
+  const invariant = "VmsAgree";
   if (conjunct.includes("EmptyDigest"))
-    return { law, facts: `${node} has applied no entry, and its digest is not that of the empty state` };
+    return { law: invariant, facts: `${node} has applied no entry, and its digest is not that of the empty state` };
   const first = facts.of("digests", index);
   // No line has applied this entry, so the history of outcomes may end before it.
   if (first === undefined) return undefined;
@@ -136,9 +136,12 @@ function rows(
     const owner = ownerAt(index, record, facts);
     if (owner !== undefined && owner !== record.owner) {
       const found = `in the state of ${node} it belongs to ${named(record.owner)}`;
-      return { law, facts: `at entry ${index} \`${record.vm}\` belongs to ${named(owner)}, and ${found}` };
+      return { law: invariant, facts: `at entry ${index} \`${record.vm}\` belongs to ${named(owner)}, and ${found}` };
     }
   }
   if (first === digest) return undefined;
-  return { law, facts: `at entry ${index} the state of ${node} is not that of the nodes which applied it before` };
+  return {
+    law: invariant,
+    facts: `at entry ${index} the state of ${node} is not that of the nodes which applied it before`,
+  };
 }

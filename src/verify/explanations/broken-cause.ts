@@ -5,41 +5,44 @@
 
 import type { TraceLine } from "../../trace/event.ts";
 import { type Facts, field } from "./state-facts.ts";
-import type { BrokenLaw } from "../verdict.ts";
+import type { BrokenInvariant } from "../verdict.ts";
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
-const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
+const invariant = (name: string, facts: string): BrokenInvariant => ({ law: name, facts });
 
 /** `conjunct` is the false conjunct before which the most others were true. */
-export function brokenCause(line: TraceLine, facts: Facts, conjunct: string): BrokenLaw | undefined {
+export function brokenCause(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply" && conjunct.includes("CommittedEntriesTakeEffect")) return ignored(line, facts);
   return ofDeadline(line, conjunct) ?? ofLease(line, conjunct) ?? ofKill(line, conjunct) ?? ofAgreement(line, conjunct);
 }
 
-function ofDeadline(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+function ofDeadline(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   if (!("vm" in line) || !/RunsAlone|HasStoppedAlone/.test(conjunct)) return undefined;
   const late = line.event === "FindOverdueVm" ? `, ${line.overdueMs} ms after its deadline` : "";
   const facts = `\`${line.vm}\` still ran on ${line.node} after another worker had started it${late}`;
-  return law("AtMostOneOwnerRunning", facts);
+  return invariant("AtMostOneOwnerRunning", facts);
 }
 
-function ofLease(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+function ofLease(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   const { node } = line;
   if (conjunct.includes("MayStillHold")) {
     const what = "vm" in line ? `runs \`${line.vm}\` under` : "holds";
-    return law("AtMostOneOwnerRunning", `${node} ${what} a lease after it has heard that the lease has expired`);
+    return invariant("AtMostOneOwnerRunning", `${node} ${what} a lease after it has heard that the lease has expired`);
   }
   if (line.event !== "ExpireLease" || !conjunct.includes("WaitsByTerms")) return undefined;
   const terms = `a lease of ${line.leaseMs} ms and a kill budget of ${line.killBudgetMs} ms`;
-  return law("AtMostOneOwnerRunning", `${node} waits for ${terms}, and the log has other terms for ${line.worker}`);
+  return invariant(
+    "AtMostOneOwnerRunning",
+    `${node} waits for ${terms}, and the log has other terms for ${line.worker}`,
+  );
 }
 
-function ofKill(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+function ofKill(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   if (!("vm" in line)) return undefined;
   const { node } = line;
   const vm = `\`${line.vm}\``;
-  const unasked = (facts: string): BrokenLaw => law("NoVmChangeWithoutCommit", facts);
+  const unasked = (facts: string): BrokenInvariant => invariant("NoVmChangeWithoutCommit", facts);
   if (/StopWasAskedFor|EntryEndsProcess|EndHasReason/.test(conjunct))
     return unasked(`${node} ends ${vm}, and no entry has asked for that`);
   if (line.event === "KillVm") return unasked(`${node} ends ${vm} for a reason that does not hold: ${line.reason}`);
@@ -47,25 +50,26 @@ function ofKill(line: TraceLine, conjunct: string): BrokenLaw | undefined {
   return unasked(`${node} has ended a guest as if its lease or its machine had ended, and uses the lease for ${vm}`);
 }
 
-function ofAgreement(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+function ofAgreement(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   const { node } = line;
   if (line.event === "Resume" && /IsLatestConfiguration|FitsCommittedMembers/.test(conjunct))
-    return law(
+    return invariant(
       "MembershipAgreedAfterRemove",
       `${node} names the members of entry ${line.configuration.index}, and entry ${line.commitIndex} has others`,
     );
   if (/TermsAgree|SkipsNoTerms|AreTermsOf|TermsFitEntries/.test(conjunct))
-    return law("VmsAgree", `${node} has other terms for a lease than the entries have set`);
-  if (conjunct.includes("KeepsCopyOrder")) return law("NoFillOfNewer", `${node} misstates the age of a copy of a disk`);
+    return invariant("VmsAgree", `${node} has other terms for a lease than the entries have set`);
+  if (conjunct.includes("KeepsCopyOrder"))
+    return invariant("NoFillOfNewer", `${node} misstates the age of a copy of a disk`);
   if (conjunct.includes("RefusalsAgree"))
-    return law("VmsAgree", `${node} and another node differ in why an entry has no effect`);
+    return invariant("VmsAgree", `${node} and another node differ in why an entry has no effect`);
   if (conjunct.includes("RefusedChangeNothing"))
-    return law("NoVmChangeWithoutCommit", `${node} refuses an entry that has an effect, or is not about a VM`);
+    return invariant("NoVmChangeWithoutCommit", `${node} refuses an entry that has an effect, or is not about a VM`);
   return undefined;
 }
 
 /** Names the entries that the line applies without an effect. At least one of them should have had an effect. */
-function ignored(line: Step<"Apply">, facts: Facts): BrokenLaw {
+function ignored(line: Step<"Apply">, facts: Facts): BrokenInvariant {
   const { node, vmChanges, leaseChanges = [], roomChanges = [] } = line;
   const changed = new Set([...vmChanges, ...leaseChanges, ...roomChanges].map(({ index }) => index));
   const entries: string[] = [];
@@ -77,5 +81,8 @@ function ignored(line: Step<"Apply">, facts: Facts): BrokenLaw {
     entries.push(`entry ${index} (${String(field(command, "op"))} of ${subject})`);
   }
   const named = entries.length === 0 ? `an entry up to ${line.index}` : entries.slice(0, 3).join(" or ");
-  return law("CommittedEntriesTakeEffect", `${node} applies ${named} without its effect, and without a valid refusal`);
+  return invariant(
+    "CommittedEntriesTakeEffect",
+    `${node} applies ${named} without its effect, and without a valid refusal`,
+  );
 }

@@ -1,10 +1,10 @@
 /** Names the invariant behind a condition of `Members.tla` or `Epochs.tla`. */
 
 import type { TraceLine } from "../../trace/event.ts";
-import { recoveryLaw } from "../former-epoch.ts";
-import type { BrokenLaw } from "../verdict.ts";
+import { recoveryInvariant } from "../former-epoch.ts";
+import type { BrokenInvariant } from "../verdict.ts";
 
-export const membership = (facts: string): BrokenLaw => ({ law: "MembershipAgreedAfterRemove", facts });
+export const membership = (facts: string): BrokenInvariant => ({ law: "MembershipAgreedAfterRemove", facts });
 
 /** What a recovery lacks, by the condition that is false. */
 const losses: Readonly<Record<string, string>> = {
@@ -15,11 +15,13 @@ const losses: Readonly<Record<string, string>> = {
 };
 
 /** `conjunct` is the false conjunct before which the most others were true. */
-export function brokenMembership(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+export function brokenMembership(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   const { node } = line;
   if (line.event === "Recover") {
     const [, loss] = Object.entries(losses).find(([condition]) => conjunct.includes(condition)) ?? [];
-    return loss === undefined ? undefined : { law: recoveryLaw, facts: `the cluster that ${node} recovers ${loss}` };
+    return loss === undefined
+      ? undefined
+      : { law: recoveryInvariant, facts: `the cluster that ${node} recovers ${loss}` };
   }
   if (/StatesItsMembers|MustStateMembers|\bused\.|^entry\.kind/.test(conjunct))
     return membership(`${node} does not use the members of the last configuration in its log`);

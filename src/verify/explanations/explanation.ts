@@ -3,20 +3,20 @@
 import type { State } from "../../tla/search/state.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { namesById } from "../../trace/render.ts";
-import { lawTable } from "../law-table.ts";
-import { lawWords, wordsOfName } from "./law-words.ts";
+import { invariantTable } from "../invariant-table.ts";
+import { invariantWords, wordsOfName } from "./invariant-words.ts";
 import type { Examination } from "./examination.ts";
 import type { Objection } from "../group-checker.ts";
 import { withNames } from "./node-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
-import type { BrokenLaw, Explanation, Finding } from "../verdict.ts";
+import type { BrokenInvariant, Explanation, Finding } from "../verdict.ts";
 import { firstWrongEntry, duplicateClaim, vmsOf } from "./named-vms.ts";
 import { reasons, refusedSteps } from "./refused-steps.ts";
 
 const mostVms = 3;
 
 /** An invariant with its facts. `vms` replaces the VMs of the line. */
-interface Cause extends BrokenLaw {
+interface Cause extends BrokenInvariant {
   readonly vms?: readonly string[];
 }
 
@@ -52,7 +52,7 @@ export function explanationOf(
   examination: Examination,
 ): Explanation {
   const { law, facts } = cause;
-  const entry = lawTable.get(law);
+  const entry = invariantTable.get(law);
   const isAboutVms = entry === undefined || entry.isAboutVms === true || "vm" in line;
   const named = [...facts.matchAll(/`([^`]+)`/g)].map(([, vm = ""]) => vm);
   const vms = cause.vms ?? (named.length > 0 ? named : isAboutVms ? vmsOf(line, state) : []);
@@ -70,16 +70,16 @@ function vmsText(vms: readonly string[]): string {
   return `${vms.length === 1 ? "VM" : "VMs"} ${shown.join(", ")}${more}`;
 }
 
-const claimsOfLaw: Readonly<Record<string, "addresses" | "ports">> = {
+const claimsOfInvariant: Readonly<Record<string, "addresses" | "ports">> = {
   AddressesAreUnique: "addresses",
   PortsAreUnique: "ports",
 };
 
 /** The step is allowed, and an invariant or property is false after it. */
 function ofInvariant(line: TraceLine, step: string, { law, after }: Extract<Objection, { kind: "broken" }>): Cause {
-  const kind = claimsOfLaw[law];
+  const kind = claimsOfInvariant[law];
   const shared = kind === undefined || line.event !== "Apply" ? undefined : duplicateClaim(line, after, kind);
-  if (shared === undefined) return { law, facts: `${step}, which breaks the rule "${lawWords(law)}"` };
+  if (shared === undefined) return { law, facts: `${step}, which breaks the rule "${invariantWords(law)}"` };
   const [vm, other] = shared.vms;
   return { law, facts: `${line.node} gives \`${vm}\` ${shared.claim}, which \`${other}\` has` };
 }
@@ -100,17 +100,17 @@ function ofEntry({ line, finding, specification }: RejectedLine, state: State | 
 }
 
 /** Explains a false condition of the action. Names the invariant that the condition protects, or else the action. */
-function ofCondition({ line, finding }: RejectedLine, step: string, protectedLaw: string | undefined): Cause {
+function ofCondition({ line, finding }: RejectedLine, step: string, protectedInvariant: string | undefined): Cause {
   const [first] = finding.differences;
   const reason =
-    protectedLaw === undefined ? undefined : reasons.find((one) => one.pattern.test(first?.conjunct ?? ""));
-  if (protectedLaw !== undefined && reason !== undefined)
-    return { law: reason.law ?? protectedLaw, facts: `${step}, but ${filled(reason.but, line)}` };
-  const law = protectedLaw ?? first?.within.at(-1) ?? line.event;
+    protectedInvariant === undefined ? undefined : reasons.find((one) => one.pattern.test(first?.conjunct ?? ""));
+  if (protectedInvariant !== undefined && reason !== undefined)
+    return { law: reason.law ?? protectedInvariant, facts: `${step}, but ${filled(reason.but, line)}` };
+  const invariant = protectedInvariant ?? first?.within.at(-1) ?? line.event;
   const name = /^[A-Z]\w*[a-z][A-Z]\w*(?=\([^()]*\)$|$)/.exec(first?.conjunct ?? "")?.[0];
   const but =
     name === undefined ? "the lines before it do not allow this" : `the condition "${wordsOfName(name)}" is false`;
-  return { law, facts: `${step}, but ${but}` };
+  return { law: invariant, facts: `${step}, but ${but}` };
 }
 
 function filled(template: string, line: TraceLine): string {

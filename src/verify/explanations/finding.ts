@@ -3,7 +3,7 @@ import type { State } from "../../tla/search/state.ts";
 import type { Failure } from "../../tla/compile/watch.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { PlacedLine } from "../../trace/reading/reader.ts";
-import { brokenLaw } from "./broken-law.ts";
+import { brokenInvariant } from "./broken-invariant.ts";
 import type { Examination } from "./examination.ts";
 import { explain } from "./explanation.ts";
 import type { Objection } from "../group-checker.ts";
@@ -94,7 +94,7 @@ function broken(objection: Extract<Objection, { kind: "broken" }>, line: TraceLi
       : `after this step ${law} has no value: ${error.message}`;
   const changed = new Set(before === undefined ? after.variables : after.changed(before));
   const stateAfter = stateText(after, node).filter(({ name }) => changed.has(name));
-  const breaks = brokenLaw(line, after);
+  const breaks = brokenInvariant(line, after);
   const shown = breaks?.law === law ? { breaks } : {};
   return { what, law, ...shown, differences: [], stateBefore: stateText(before, node), stateAfter };
 }
@@ -119,7 +119,7 @@ function refused(
   const failures = state === undefined ? [] : specification.explain(state, value);
   const differences = failures.slice(0, mostDifferences).map(difference);
   const what = `${specification.module} does not allow this ${line.event} of node ${line.node}`;
-  const breaks = state === undefined ? undefined : brokenLaw(line, state, differences[0]?.conjunct);
+  const breaks = state === undefined ? undefined : brokenInvariant(line, state, differences[0]?.conjunct);
   return { what, ...(breaks && { breaks }), differences, stateBefore, stateAfter: [] };
 }
 

@@ -10,7 +10,7 @@ import { namedIn } from "../../trace/reading/named-nodes.ts";
 import type { PlacedLine } from "../../trace/reading/reader.ts";
 import type { Stop } from "./finding.ts";
 import { GroupChecker } from "../group-checker.ts";
-import { Laws } from "../laws.ts";
+import { Invariants } from "../invariants.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
 import { sentCondition } from "./refused-steps.ts";
 import type { Examined, Finding } from "../verdict.ts";
@@ -123,8 +123,8 @@ export async function neededNodes(
   for (const missing of senders.length === 0 ? [ended] : [senders, ended]) {
     const changed = new Map([...constants, ["Lost", setOf([...lost, ...missing])] as const]);
     const specification = await loadTraceSpecification(specDirectory, module, changed, interpret);
-    const laws = new Laws(specification, specification.invariants, specification.properties);
-    if (new GroupChecker(specification, laws, bound, states).check(value) === undefined) return missing;
+    const invariants = new Invariants(specification, specification.invariants, specification.properties);
+    if (new GroupChecker(specification, invariants, bound, states).check(value) === undefined) return missing;
   }
   return [];
 }

@@ -13,7 +13,7 @@ export interface StepWords {
 
 type Event = TraceLine["event"];
 
-const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
+const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>> = {
   OneLeaderPerTerm: {
     Bootstrap: "founds a cluster",
     BecomePreCandidate: "asks for pre-votes in term {term}",
@@ -127,8 +127,8 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
 };
 
 export const refusedSteps: ReadonlyMap<string, StepWords> = new Map(
-  Object.entries(stepsByLaw).flatMap(([law, steps]) =>
-    Object.entries(steps).map(([event, does]) => [event, { law, does }] as const),
+  Object.entries(stepsByInvariant).flatMap(([invariant, steps]) =>
+    Object.entries(steps).map(([event, does]) => [event, { law: invariant, does }] as const),
   ),
 );
 

@@ -10,7 +10,7 @@ import type { StepCounter } from "../coverage.ts";
 import type { Examination } from "../explanations/examination.ts";
 import { compareWithFormerEpoch } from "../former-epoch.ts";
 import { GroupChecker } from "../group-checker.ts";
-import { Laws } from "../laws.ts";
+import { Invariants } from "../invariants.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
 import { knownSoFar, lostNodes, lostText } from "../gaps/lost-nodes.ts";
 import { PowerCuts, type Refusal } from "../gaps/power-cuts.ts";
@@ -47,7 +47,7 @@ export class StreamChecker {
   /** Nodes that have removed lines which were not checked. */
   cut = new CutTraces([]);
   #specification: TraceSpecification | undefined;
-  #laws: Laws | undefined;
+  #invariants: Invariants | undefined;
   #countStep: StepCounter | undefined;
   /** Evaluations for the specifications with fewer servers. */
   #formerEvaluations = 0;
@@ -176,10 +176,14 @@ export class StreamChecker {
     const specification = await loadTraceSpecification(specDirectory, module, constants, interpret);
     this.#specification = specification;
     this.#servers = servers;
-    this.#formerEvaluations += this.#laws?.evaluations ?? 0;
-    const laws = (this.#laws = new Laws(specification, specification.invariants, specification.properties));
-    this.#examination.invariants = laws.invariants;
-    this.#examination.properties = laws.properties;
+    this.#formerEvaluations += this.#invariants?.evaluations ?? 0;
+    const invariants = (this.#invariants = new Invariants(
+      specification,
+      specification.invariants,
+      specification.properties,
+    ));
+    this.#examination.invariants = invariants.invariants;
+    this.#examination.properties = invariants.properties;
     this.#countStep = this.#examination.coverage.counterFor(specification);
     if (former.size === 0) {
       for (const [group, states] of continuation?.begin(specification) ?? [])
@@ -224,7 +228,7 @@ export class StreamChecker {
     const [before] = checker.frontier;
     const refusal = this.powerCuts.check(placed, checker);
     examination.widest = Math.max(examination.widest, checker.widest);
-    examination.evaluations = this.#formerEvaluations + (this.#laws?.evaluations ?? 0);
+    examination.evaluations = this.#formerEvaluations + (this.#invariants?.evaluations ?? 0);
     if (refusal !== undefined) return refusal;
     examination.read(line);
     examination.remember(placed, before);
@@ -249,8 +253,8 @@ export class StreamChecker {
   }
 
   #checkerFrom(states?: readonly State[]): GroupChecker {
-    if (this.#specification === undefined || this.#laws === undefined)
+    if (this.#specification === undefined || this.#invariants === undefined)
       throw new Error("a line is checked after its node was included");
-    return new GroupChecker(this.#specification, this.#laws, this.#options.bound ?? defaultBound, states);
+    return new GroupChecker(this.#specification, this.#invariants, this.#options.bound ?? defaultBound, states);
   }
 }

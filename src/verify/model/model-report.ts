@@ -39,13 +39,13 @@ export function modelJson(report: ModelReport): Record<string, unknown> {
 }
 
 function verdictLine({ complete, ended, invariants, properties }: ModelReport): string {
-  const laws = [...invariants, ...properties];
+  const formulas = [...invariants, ...properties];
   if (ended) {
-    const held = laws.length === 0 ? "no error" : `${laws.join(", ")} held in every state that was reached`;
+    const held = formulas.length === 0 ? "no error" : `${formulas.join(", ")} held in every state that was reached`;
     return `ended by the specification: ${held}`;
   }
-  if (laws.length === 0) return complete ? "complete: no error" : "not complete: no error so far";
-  const held = `${laws.join(", ")} held in every state`;
+  if (formulas.length === 0) return complete ? "complete: no error" : "not complete: no error so far";
+  const held = `${formulas.join(", ")} held in every state`;
   return complete ? `complete: ${held}` : `not complete: ${held} that was reached`;
 }
 

@@ -1,52 +1,57 @@
 /** Formats what an accepted verdict has exercised. */
 
 import { counted } from "../../base/counted.ts";
-import { lawTable } from "../law-table.ts";
-import { lawWords, stepWords } from "../explanations/law-words.ts";
-import { unconfirmedLaws } from "../overdue-guests.ts";
+import { invariantTable } from "../invariant-table.ts";
+import { invariantWords, stepWords } from "../explanations/invariant-words.ts";
+import { unconfirmedInvariants } from "../overdue-guests.ts";
 import { unexercisedBy } from "../unexercised.ts";
 import type { AcceptedVerdict } from "../verdict.ts";
 
 const width = 120;
 
 /** Returns a line for each main invariant, and one for all the rest. Another specification has only main invariants. */
-export function mainLawsText(verdict: AcceptedVerdict): string[] {
+export function mainInvariantsText(verdict: AcceptedVerdict): string[] {
   const all = Object.entries(verdict.exercised);
-  const chosen = all.filter(([law]) => lawTable.get(law)?.isMain === true);
+  const chosen = all.filter(([invariant]) => invariantTable.get(invariant)?.isMain === true);
   const main = chosen.length === 0 ? all : chosen;
   const others = all.filter((entry) => !main.includes(entry) && entry[1] > 0);
   const { laws, actions } = unexercisedBy(verdict);
   const held = others.length === 0 ? "" : `${counted(others.length, "other invariant")} held; `;
   const absent = `${counted(laws.length, "invariant")} and ${counted(actions.length, "action")} never came up`;
-  return [...main.map(([law, count]) => `  ${lawText(law, count, verdict)}`), `  ${held}${absent} (see --details)`];
+  return [
+    ...main.map(([invariant, count]) => `  ${invariantText(invariant, count, verdict)}`),
+    `  ${held}${absent} (see --details)`,
+  ];
 }
 
 /** Returns a line for each invariant, and the actions that never came up. */
-export function allLawsText(verdict: AcceptedVerdict): string[] {
+export function allInvariantsText(verdict: AcceptedVerdict): string[] {
   const all = Object.entries(verdict.exercised);
-  const column = Math.max(0, ...all.map(([law]) => law.length));
-  const row = (law: string, text: string): string => `    ${law.padEnd(column)}  ${text}`;
-  const lawRow = ([law, count]: readonly [string, number]): string => row(law, lawText(law, count, verdict));
-  const unconfirmed = all.filter(([law]) => unconfirmedLaws(verdict).includes(law));
-  const held = all.filter((entry) => entry[1] > 0 && !unconfirmed.includes(entry)).map(lawRow);
+  const column = Math.max(0, ...all.map(([invariant]) => invariant.length));
+  const row = (invariant: string, text: string): string => `    ${invariant.padEnd(column)}  ${text}`;
+  const invariantRow = ([invariant, count]: readonly [string, number]): string =>
+    row(invariant, invariantText(invariant, count, verdict));
+  const unconfirmed = all.filter(([invariant]) => unconfirmedInvariants(verdict).includes(invariant));
+  const held = all.filter((entry) => entry[1] > 0 && !unconfirmed.includes(entry)).map(invariantRow);
   const { laws, actions } = unexercisedBy(verdict);
-  const absent = laws.map((law) => row(law, `${lawWords(law)}: ${stepsText(law, 0)}`));
+  const absent = laws.map((invariant) => row(invariant, `${invariantWords(invariant)}: ${stepsText(invariant, 0)}`));
   return [
-    ...section("invariants that are not confirmed", unconfirmed.map(lawRow)),
+    ...section("invariants that are not confirmed", unconfirmed.map(invariantRow)),
     ...section(`invariants that held (${counted(verdict.evaluations, "evaluation")})`, held),
     ...section("invariants that never came up", absent),
     ...section("actions that never came up", wrapped("    ", actions)),
   ];
 }
 
-function lawText(law: string, count: number, verdict: AcceptedVerdict): string {
-  if (unconfirmedLaws(verdict).includes(law)) return `${lawWords(law)}: not confirmed (see the warning)`;
-  const steps = stepsText(law, count);
-  return `${lawWords(law)}: ${count === 0 ? `not exercised (${steps})` : `held in ${steps}`}`;
+function invariantText(invariant: string, count: number, verdict: AcceptedVerdict): string {
+  if (unconfirmedInvariants(verdict).includes(invariant))
+    return `${invariantWords(invariant)}: not confirmed (see the warning)`;
+  const steps = stepsText(invariant, count);
+  return `${invariantWords(invariant)}: ${count === 0 ? `not exercised (${steps})` : `held in ${steps}`}`;
 }
 
-function stepsText(law: string, count: number): string {
-  return counted(count, ...stepWords(law));
+function stepsText(invariant: string, count: number): string {
+  return counted(count, ...stepWords(invariant));
 }
 
 function section(title: string, lines: readonly string[]): string[] {

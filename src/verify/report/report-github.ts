@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { namesById, shortName } from "../../trace/render.ts";
 import type { VerifyResult } from "../check.ts";
-import { unmetError, unmetLaws } from "../unexercised.ts";
+import { unmetError, unmetInvariants } from "../unexercised.ts";
 import { withNames } from "../explanations/node-names.ts";
 import { summaryText, warningsOf } from "./report.ts";
 import type { Verdict } from "../verdict.ts";
@@ -23,7 +23,7 @@ export function githubAnnotations(
     lines.push(errorLine(one, directory));
   for (const warning of warningsOf(verdict)) lines.push(`::warning title=blixard verify::${escaped(warning)}`);
   if (verdict.kind === "accepted") lines.push(`::notice title=blixard verify::${escaped(summaryText(verdict))}`);
-  const unmet = unmetError(unmetLaws(verdict, required));
+  const unmet = unmetError(unmetInvariants(verdict, required));
   if (unmet !== undefined) lines.push(`::error title=${unmet.code}::${escaped(unmet.message)}`);
   return lines.join("\n");
 }

@@ -1,7 +1,7 @@
 /** Formats verdicts as JUnit XML: a test suite for each run, and a test case for each of its groups. */
 
 import type { VerifyResult } from "../check.ts";
-import { unmetError, unmetLaws } from "../unexercised.ts";
+import { unmetError, unmetInvariants } from "../unexercised.ts";
 import { findingSummary, verdictText, warningsOf } from "./report.ts";
 import type { RunVerdict } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
@@ -27,7 +27,7 @@ export function junitXml({ verdict, runs }: VerifyResult, required: readonly str
   if (verdict.kind !== "accepted" && runs.every((run) => run.verdict.kind === "accepted"))
     suites.push(suiteOf({ run: verdict.file, verdict }));
   if (verdict.kind === "accepted" && required.length > 0) {
-    const cases = required.map((law) => requirementOf(law, verdict));
+    const cases = required.map((invariant) => requirementOf(invariant, verdict));
     suites.push({ name: "required laws", seconds: 0, cases, warnings: [] });
   }
   const all = suites.flatMap(({ cases }) => cases);
@@ -70,10 +70,14 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
   return { name: run, seconds: verdict.seconds, cases: [found, ...others], warnings: warningsOf(verdict) };
 }
 
-function requirementOf(law: string, verdict: Verdict): TestCase {
-  const error = unmetError(unmetLaws(verdict, [law]));
-  if (error === undefined) return { name: law, outcome: "", kind: "passed" };
-  return { name: law, outcome: `<failure type="${error.code}" message=${quoted(error.message)}/>`, kind: "failure" };
+function requirementOf(invariant: string, verdict: Verdict): TestCase {
+  const error = unmetError(unmetInvariants(verdict, [invariant]));
+  if (error === undefined) return { name: invariant, outcome: "", kind: "passed" };
+  return {
+    name: invariant,
+    outcome: `<failure type="${error.code}" message=${quoted(error.message)}/>`,
+    kind: "failure",
+  };
 }
 
 function findingOf(verdict: Exclude<Verdict, { kind: "accepted" }>): Pick<TestCase, "outcome" | "kind"> {

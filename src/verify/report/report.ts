@@ -4,8 +4,8 @@ import { counted } from "../../base/counted.ts";
 import { namesById, renderLine, shortName } from "../../trace/render.ts";
 import { unexercisedBy } from "../unexercised.ts";
 import { type Names, withNames } from "../explanations/node-names.ts";
-import { overdueTexts, unconfirmedLaws } from "../overdue-guests.ts";
-import { allLawsText, mainLawsText, wrapped } from "./coverage-text.ts";
+import { overdueTexts, unconfirmedInvariants } from "../overdue-guests.ts";
+import { allInvariantsText, mainInvariantsText, wrapped } from "./coverage-text.ts";
 import { spaceTimeText } from "./space-time.ts";
 import type { RunVerdict } from "../sum.ts";
 import type {
@@ -46,7 +46,7 @@ export function verdictText(verdict: Verdict, hasDetails = false): string {
 export function verdictJson(verdict: Verdict, runs?: readonly RunVerdict[]): string {
   const each = runs?.map(({ run, verdict: { kind, steps, lines } }) => ({ run, kind, steps, lines }));
   const absent = verdict.kind === "accepted" ? { unexercised: unexercisedBy(verdict) } : {};
-  const unconfirmed = verdict.overdue === undefined ? {} : { unconfirmed: unconfirmedLaws(verdict) };
+  const unconfirmed = verdict.overdue === undefined ? {} : { unconfirmed: unconfirmedInvariants(verdict) };
   return JSON.stringify(
     {
       ok: verdict.kind === "accepted",
@@ -112,8 +112,8 @@ function acceptedText(verdict: AcceptedVerdict, names: Names, hasDetails: boolea
     ...(from === undefined ? [] : [`  begin   ${checkpointText(from)}`]),
     ...(checkpoint === undefined ? [] : [`  end     ${checkpointText(checkpoint)}`]),
   ];
-  if (!hasDetails) return [summaryText(verdict), ...mainLawsText(verdict), ...checkpoints];
-  return [summaryText(verdict), ...checkpoints, ...countsText(verdict, names), ...allLawsText(verdict)];
+  if (!hasDetails) return [summaryText(verdict), ...mainInvariantsText(verdict), ...checkpoints];
+  return [summaryText(verdict), ...checkpoints, ...countsText(verdict, names), ...allInvariantsText(verdict)];
 }
 
 function countsText({ nodes, groups, events, shardSteps, widest }: AcceptedVerdict, names: Names): string[] {

@@ -128,7 +128,7 @@ export function configurationText(
   lost: LostAfter,
 ): string {
   const lostNodes = lost.size === 0 ? "" : "CONSTANT Lost <- LostNodes\nCONSTANT IsBelieved <- IsBelievedSoFar\n";
-  const laws = configuration
+  const invariants = configuration
     .replace(/^(?:INIT|NEXT|SPECIFICATION)\b.*\n/gm, "")
     .replace(/^\\\*.*\n/gm, "")
     .trimEnd();
@@ -136,7 +136,7 @@ export function configurationText(
 NEXT FileNext
 CHECK_DEADLOCK FALSE
 POSTCONDITION AllLinesAreSteps
-${servers.length === 0 ? "" : `CONSTANT Server = ${setText(servers)}\n`}${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${lostNodes}${laws}
+${servers.length === 0 ? "" : `CONSTANT Server = ${setText(servers)}\n`}${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${lostNodes}${invariants}
 `;
 }
 

@@ -46,8 +46,8 @@ test.each([
 test.each([
   ...Object.entries(ofMoves).map((row) => [...row, "ReplicaMoves"] as const),
   ...Object.entries(ofTerms).map((row) => [...row, "LeaseTerms"] as const),
-])("%s", { timeout: 900_000 }, (_what, [from, to, law], file) => {
+])("%s", { timeout: 900_000 }, (_what, [from, to, invariant], file) => {
   expect(exploreInstance(`MC${file}`, { file, from, to }).violation).toMatchObject({
-    name: expect.stringMatching(law),
+    name: expect.stringMatching(invariant),
   });
 });

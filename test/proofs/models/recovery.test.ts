@@ -19,8 +19,8 @@ test("MCRecovery holds", { timeout: 900_000 }, () => {
   expect(result.distinct).toBeGreaterThan(1_000);
 });
 
-test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, law]) => {
+test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, invariant]) => {
   expect(exploreInstance("MCRecovery", { file: "Recovery", from, to }).violation).toMatchObject({
-    name: expect.stringMatching(law),
+    name: expect.stringMatching(invariant),
   });
 });

@@ -43,8 +43,10 @@ const mistakes: Record<string, readonly [from: string, to: string, law: string]>
   ],
 };
 
-test.each(Object.entries(mistakes))("%s", (_what, [from, to, law]) => {
-  expect(exploreReplicas({ file: "Replicas", from, to }).violation).toMatchObject({ name: expect.stringMatching(law) });
+test.each(Object.entries(mistakes))("%s", (_what, [from, to, invariant]) => {
+  expect(exploreReplicas({ file: "Replicas", from, to }).violation).toMatchObject({
+    name: expect.stringMatching(invariant),
+  });
 });
 
 test("if leases fail, the former home flushes nothing more, but only because its link is ended", () => {

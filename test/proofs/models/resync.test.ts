@@ -44,8 +44,8 @@ test("no kill or power cut leaves a mixture", { timeout: 900_000 }, () => {
   expect(result.distinct).toBeGreaterThan(1_000);
 });
 
-test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, law]) => {
+test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, invariant]) => {
   expect(exploreInstance("MCResync", { file: "Resync", from, to }).violation).toMatchObject({
-    name: expect.stringMatching(law),
+    name: expect.stringMatching(invariant),
   });
 });

@@ -53,8 +53,8 @@ const mistakes: Record<string, readonly [from: string, to: string, law: string]>
   ],
 };
 
-test.each(Object.entries(mistakes))("%s", (_what, [from, to, law]) => {
-  expect(violationOf(exploreShards({ file: "Shards", from, to }))).toBe(law);
+test.each(Object.entries(mistakes))("%s", (_what, [from, to, invariant]) => {
+  expect(violationOf(exploreShards({ file: "Shards", from, to }))).toBe(invariant);
 });
 
 test("batches with a common key are written in the order of their ids, but only because the later one waits", () => {

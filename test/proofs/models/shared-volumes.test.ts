@@ -159,9 +159,9 @@ describe.each([
   ["guests of a cluster that takes the pool back", ofTakeovers, { ...guests, ...takenBack }],
   ["replacements in a cluster that takes the pool back", ofTakenReplacements, { ...copiers, ...takenBack }],
 ])("%s", (_topic, mistakes, constants) => {
-  test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, law]) => {
+  test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, invariant]) => {
     const result = exploreInstance("MCSharedVolumes", { file: "SharedVolumes", from, to }, constants);
-    expect(violationOf(result)).toMatch(new RegExp(`^(${law})$`));
+    expect(violationOf(result)).toMatch(new RegExp(`^(${invariant})$`));
   });
 });
 

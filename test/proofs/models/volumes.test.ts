@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { exploreInstance, exploreVolumes, type Planted } from "./seeded-raft.ts";
 
-const laws = ["NoStaleStart", "InSyncMeansAll", "NeverDeleteLast"];
+const invariants = ["NoStaleStart", "InSyncMeansAll", "NeverDeleteLast"];
 
 const mistakes: readonly (Omit<Planted, "file"> & { readonly what: string })[] = [
   {
@@ -63,7 +63,7 @@ test.each(mistakes)(
   (mistake) => {
     const { violation } = exploreVolumes({ file: "Volumes", ...mistake });
     expect(violation !== undefined && "name" in violation ? violation.name : violation?.kind).toSatisfy(
-      (broken: string) => laws.includes(broken),
+      (broken: string) => invariants.includes(broken),
     );
   },
   300_000,

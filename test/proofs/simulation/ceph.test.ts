@@ -1,8 +1,8 @@
 /** Random runs of a VM in Ceph never have two writers, and the checks find each planted mistake (row D7). */
 
 import { expect, test } from "vitest";
-import { lawTable } from "../../../src/verify/law-table.ts";
-import { filesOf, lawBrokenBy } from "../verify/changed-run.ts";
+import { invariantTable } from "../../../src/verify/invariant-table.ts";
+import { filesOf, invariantBrokenBy } from "../verify/changed-run.ts";
 import { cephMistakes } from "./ceph-mistakes.ts";
 import { cephBySeed } from "./ceph-runs.ts";
 import { shortEntryBySeed } from "./ceph-short-entry.ts";
@@ -31,11 +31,11 @@ test.each(Object.entries(cephMistakes))("%s", { timeout }, async (title, mistake
   const [file, right] =
     mistake.needsShortEntry === true ? ["ceph-short-entry", shortEntryBySeed] : ["ceph-runs", cephBySeed];
   const planted = await bundled<Record<string, typeof right>>(`test/proofs/simulation/${file}.ts`, mistake);
-  const showsInTrace = mistake.caughtBy.some((check) => lawTable.has(check));
+  const showsInTrace = mistake.caughtBy.some((check) => invariantTable.has(check));
   const expected = new RegExp(mistake.caughtBy.join("|"));
   for (let seed = mistake.seed; seed < mistake.seed + mostSeeds; seed++) {
     const { result } = planted[right.name]!(seed, shortMs);
-    if (!expected.test(showsInTrace ? await lawBrokenBy(filesOf(result)) : result.problems.join())) continue;
+    if (!expected.test(showsInTrace ? await invariantBrokenBy(filesOf(result)) : result.problems.join())) continue;
     if (seed > mistake.seed) console.log(`"${title}" shows first with seed ${seed}`);
     // The same run is valid without the mistake.
     return await expectValidResult(right(seed, shortMs).result);

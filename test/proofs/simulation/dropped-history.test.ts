@@ -8,7 +8,7 @@ import { simulate } from "../../../src/sim/simulate.ts";
 import type { State } from "../../../src/tla/search/state.ts";
 import { FunctionValue, fromJson, setOf } from "../../../src/tla/values/values.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
-import { Laws } from "../../../src/verify/laws.ts";
+import { Invariants } from "../../../src/verify/invariants.ts";
 import { loadTraceSpecification } from "../../../src/verify/load-specification.ts";
 import type { TraceSpecification } from "../../../src/verify/trace-specification.ts";
 import { changesOf, type Line } from "../../unit/verify/line-change.ts";
@@ -24,7 +24,7 @@ type Frontier = readonly State[];
 describe.each([11, 12, 13])("seed %i", { timeout: timeoutMs }, (seed) => {
   let lines: readonly Line[];
   let specification: TraceSpecification;
-  let laws: Laws;
+  let invariants: Invariants;
   /** The states before each line, without and with dropped history. */
   const whole: Frontier[] = [];
   const reduced: Frontier[] = [];
@@ -33,7 +33,7 @@ describe.each([11, 12, 13])("seed %i", { timeout: timeoutMs }, (seed) => {
   let refusal: object | undefined;
 
   const checkerFrom = (states: Frontier | undefined): GroupChecker =>
-    new GroupChecker(specification, laws, 64, states?.length === 0 ? undefined : states);
+    new GroupChecker(specification, invariants, 64, states?.length === 0 ? undefined : states);
 
   beforeAll(async () => {
     const run = simulate({
@@ -52,7 +52,7 @@ describe.each([11, 12, 13])("seed %i", { timeout: timeoutMs }, (seed) => {
       .sort((a, b) => a.clock - b.clock || (a.node < b.node ? -1 : 1));
     const servers = setOf(new Set(lines.map(({ node }) => node)));
     specification = await loadTraceSpecification(specDirectory, "BlixardTrace", new Map([["Server", servers]]));
-    laws = new Laws(specification, specification.invariants, specification.properties);
+    invariants = new Invariants(specification, specification.invariants, specification.properties);
     refusal = checkCorrectRun();
   }, timeoutMs);
 

@@ -7,7 +7,7 @@ import { readSchema } from "../../../src/trace/schema-file.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import { append, type Files, find, isEvent, type Line, type NewLine } from "../../conformance/sample-files.ts";
 import { play, stories } from "../simulation/stories.ts";
-import { applied, lawBrokenBy } from "./changed-run.ts";
+import { applied, invariantBrokenBy } from "./changed-run.ts";
 
 type StoryName = keyof typeof stories;
 
@@ -17,7 +17,7 @@ const linesOf = (files: Files): Line[] => [...files.values()].flat().sort((one, 
 
 test.each([...played.keys()])("the story %s is accepted", async (name) => {
   expect(linesOf(copyOf(name)).flatMap((line) => lineProblem(line) ?? [])).toEqual([]);
-  expect(await lawBrokenBy(copyOf(name))).toBe("accepted");
+  expect(await invariantBrokenBy(copyOf(name))).toBe("accepted");
 });
 
 test.each(["refusals", "kills", "long-lease", "ceph-writers"] as const)(
@@ -25,7 +25,7 @@ test.each(["refusals", "kills", "long-lease", "ceph-writers"] as const)(
   async (name) => {
     const redact = redaction();
     const redacted = (lines: Line[]) => (lines as unknown as TraceLine[]).map(redact) as unknown as Line[];
-    expect(await lawBrokenBy(new Map([...copyOf(name)].map(([node, lines]) => [node, redacted(lines)])))).toBe(
+    expect(await invariantBrokenBy(new Map([...copyOf(name)].map(([node, lines]) => [node, redacted(lines)])))).toBe(
       "accepted",
     );
   },
@@ -36,7 +36,7 @@ test.each(["kills", "live-migrations"] as const)(
   async (name) => {
     const files = play({ ...stories[name], options: { level: 6 } });
     expect(JSON.stringify(linesOf(files))).not.toMatch(/KillVm|"reason"|refusals|leaseTerms|causesSince/);
-    expect(await lawBrokenBy(files)).toBe("accepted");
+    expect(await invariantBrokenBy(files)).toBe("accepted");
   },
 );
 
@@ -49,7 +49,7 @@ describe("terms of leases", () => {
     const { line } = find(files, isEvent("ExpireLease"));
     expect(line["leaseMs"]).toBe(9_000);
     Object.assign(line, terms);
-    expect(await lawBrokenBy(files)).toBe("AtMostOneOwnerRunning");
+    expect(await invariantBrokenBy(files)).toBe("AtMostOneOwnerRunning");
   });
 
   test.each<[string, (line: Line, files: Files) => boolean]>([
@@ -59,7 +59,7 @@ describe("terms of leases", () => {
   ])("%s", async (_what, isMeant) => {
     const files = copyOf("long-lease");
     for (const line of linesOf(files)) if (line.event === "Apply" && isMeant(line, files)) delete line["leaseTerms"];
-    expect(await lawBrokenBy(files)).toBe("VmsAgree");
+    expect(await invariantBrokenBy(files)).toBe("VmsAgree");
   });
 
   const isLong = (line: Line): boolean => JSON.stringify(line["leaseTerms"] ?? []).includes('"leaseMs":9000');
@@ -72,7 +72,7 @@ describe("kills", () => {
   const failed = { event: "ReportVm", ...web, generation: 1, observed: "failed", holdsLease: true };
 
   /** The owner writes these lines when it has applied that its VM has this state. */
-  function lawWith(lines: readonly NewLine[], observed = "running"): Promise<string> {
+  function invariantWith(lines: readonly NewLine[], observed = "running"): Promise<string> {
     const files = copyOf("requests");
     const { node } = find(files, isEvent("LaunchVm")).line;
     const isApplied = (line: Line) => JSON.stringify(line["vmChanges"] ?? []).includes(`"toObserved":"${observed}"`);
@@ -81,7 +81,7 @@ describe("kills", () => {
       find(files, (line) => line.node === node && isApplied(line)),
       lines,
     );
-    return lawBrokenBy(files);
+    return invariantBrokenBy(files);
   }
 
   test("each kill of the stories has its reason", () => {
@@ -101,15 +101,15 @@ describe("kills", () => {
       (reason): [string, NewLine[]] => [`with the false reason ${reason}`, killed(reason)],
     ),
   ])("a worker with a lease ends a guest %s", async (_how, lines) => {
-    expect(await lawWith(lines)).toBe("NoVmChangeWithoutCommit");
+    expect(await invariantWith(lines)).toBe("NoVmChangeWithoutCommit");
   });
 
   test("a worker ends a guest that has a deadline as if it had survived an assertion", async () => {
-    expect(await lawWith(killed("survivor"))).toBe("NoVmChangeWithoutCommit");
+    expect(await invariantWith(killed("survivor"))).toBe("NoVmChangeWithoutCommit");
   });
 
   test("a pause is no reason to stop a guest", async () => {
-    expect(await lawWith([{ event: "StopVm", ...web, generation: 2 }], "paused")).toBe("NoVmChangeWithoutCommit");
+    expect(await invariantWith([{ event: "StopVm", ...web, generation: 2 }], "paused")).toBe("NoVmChangeWithoutCommit");
   });
 
   test.each<[string, NewLine[]]>([
@@ -117,7 +117,7 @@ describe("kills", () => {
     ["is unhealthy", [...killed("unhealthy"), failed]],
     ["ends with the shutdown of its machine", [ended({ how: "host-stop", reason: "outside" })]],
   ])("a guest that %s is accepted", async (_what, lines) => {
-    expect(await lawWith(lines)).toBe("accepted");
+    expect(await invariantWith(lines)).toBe("accepted");
   });
 });
 
@@ -159,7 +159,7 @@ describe("committed entries take effect", () => {
   }
 
   test.each(schema.$defs.vmCommand.properties.op.enum)("%s may not be ignored", async (op) => {
-    expect(await lawBrokenBy(ignoring(op))).toBe("CommittedEntriesTakeEffect");
+    expect(await invariantBrokenBy(ignoring(op))).toBe("CommittedEntriesTakeEffect");
   });
 
   test.each<[string, object]>([
@@ -172,7 +172,7 @@ describe("committed entries take effect", () => {
     ["vm-report", { code: "CONFLICT" }],
     ["lease-expire", { code: "CONFLICT" }],
   ])("%s may not be refused with %j", async (op, refusal) => {
-    expect(await lawBrokenBy(ignoring(op, refusal))).toBe("CommittedEntriesTakeEffect");
+    expect(await invariantBrokenBy(ignoring(op, refusal))).toBe("CommittedEntriesTakeEffect");
   });
 
   test("each refusal and each repeated request has a line", () => {
@@ -190,6 +190,6 @@ describe("committed entries take effect", () => {
     const files = copyOf("refusals");
     const line = linesOf(files).findLast((one) => "refusals" in one)!;
     (line["refusals"] as { code: string }[])[0]!.code = "SESSION_EXPIRED";
-    expect(await lawBrokenBy(files)).toBe("VmsAgree");
+    expect(await invariantBrokenBy(files)).toBe("VmsAgree");
   });
 });

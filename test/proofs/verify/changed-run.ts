@@ -12,7 +12,7 @@ export function filesOf({ lines }: SimulationResult): Files {
 }
 
 /** Returns the law that the verdict names. If it names none, the text says what it has instead. */
-export async function lawBrokenBy(files: Files): Promise<string> {
+export async function invariantBrokenBy(files: Files): Promise<string> {
   renumber(files);
   const verdict = await verifyLines([...files.values()] as unknown as TraceLine[][], {
     specDirectory: ownSpecDirectory(),

@@ -5,7 +5,7 @@ import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
 import type { Steps } from "../simulation/bound-vms.ts";
 import { CopyOperator, name, uuid } from "../simulation/second-copies.ts";
-import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
+import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> };
 type Change = Mutable<TracedDiskChange>;
@@ -35,12 +35,12 @@ const script = (parts: SimulationParts): void => {
 const run = simulate({ seed: 1, nodes: 4, seconds: 17, faults: [], clients: 0, leases: true, script });
 
 /** Returns the verdict if all nodes say this about the last entry of a kind. */
-function lawFor(op: string, lie: (change: Change, idOf: (node: string) => string) => void): Promise<string> {
+function invariantFor(op: string, lie: (change: Change, idOf: (node: string) => string) => void): Promise<string> {
   const files = filesOf(run);
   const changes = applied<Change>(files, "diskChanges").filter((change) => change.op === op);
   const last = Math.max(...changes.map(({ index }) => index));
   for (const change of changes) if (change.index === last) lie(change, (node) => files.get(node)![0]!.node);
-  return lawBrokenBy(files);
+  return invariantBrokenBy(files);
 }
 
 const copyOn = ({ copies }: Change["after"], node: string) => copies.find((copy) => copy.node === node)!;
@@ -48,11 +48,11 @@ const copyOn = ({ copies }: Change["after"], node: string) => copies.find((copy)
 test("the run is accepted as it is", async () => {
   expect(run.problems).toEqual([]);
   expect(
-    await lawFor("vm-reassign", (change, idOf) => expect(copyOn(change.after, idOf("n2")).state).toBe("only")),
+    await invariantFor("vm-reassign", (change, idOf) => expect(copyOn(change.after, idOf("n2")).state).toBe("only")),
   ).toBe("accepted");
 });
 
-test.each<[string, string, Parameters<typeof lawFor>[1]]>([
+test.each<[string, string, Parameters<typeof invariantFor>[1]]>([
   [
     "a start leaves the newer copy open to a resync",
     "vm-reassign",
@@ -66,5 +66,5 @@ test.each<[string, string, Parameters<typeof lawFor>[1]]>([
   ],
   ["a copy becomes newer without being in sync", "volume-give-up", (s) => (s.after.synced![0]!.index = s.index)],
 ])("%s", async (_lie, op, lie) => {
-  expect(await lawFor(op, lie)).toBe("NoFillOfNewer");
+  expect(await invariantFor(op, lie)).toBe("NoFillOfNewer");
 });

@@ -9,7 +9,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { Coverage } from "../../../src/verify/coverage.ts";
 import { actionNames } from "../../../src/verify/unexercised.ts";
-import { lawTable } from "../../../src/verify/law-table.ts";
+import { invariantTable } from "../../../src/verify/invariant-table.ts";
 import { loadTraceSpecification, ownSpecDirectory, readModules } from "../../../src/verify/load-specification.ts";
 import { withUnknown } from "../../../src/verify/gaps/removed-lines.ts";
 import { constantsFor } from "../../../src/verify/run-check.ts";
@@ -72,13 +72,13 @@ test.each([
   ["AssertionsWereTrue", "bound-vm"],
   ["OneHome", "shards"],
   ["MembersAgree", "shards"],
-])("%s is exercised by %s, and not by a run in which nodes only join and read", async (law, name) => {
+])("%s is exercised by %s, and not by a run in which nodes only join and read", async (invariant, name) => {
   const exercising = await reportOf(sample(name));
   const other = await reportOf(sample("reads"));
-  expect(exercising.exercised[law]).toBeGreaterThan(0);
-  expect(exercising.unexercised.laws).not.toContain(law);
-  expect(other.exercised[law]).toBe(0);
-  expect(other.unexercised.laws).toContain(law);
+  expect(exercising.exercised[invariant]).toBeGreaterThan(0);
+  expect(exercising.unexercised.laws).not.toContain(invariant);
+  expect(other.exercised[invariant]).toBe(0);
+  expect(other.unexercised.laws).toContain(invariant);
 });
 
 test("the actions that never came up are those of the schema that no line has", async () => {
@@ -92,7 +92,10 @@ test("the actions that never came up are those of the schema that no line has", 
 test("the counts of several runs add up, and depend neither on threads nor on generated code", async () => {
   const one = await reportOf(sample("shards"));
   const other = await reportOf(sample("networks"));
-  const sums = Object.entries(one.exercised).map(([law, count]) => [law, count + other.exercised[law]!]);
+  const sums = Object.entries(one.exercised).map(([invariant, count]) => [
+    invariant,
+    count + other.exercised[invariant]!,
+  ]);
   expect((await reportOf(sample("shards"), sample("networks"))).exercised).toEqual(Object.fromEntries(sums));
   expect((await reportOf(sample("shards"), "--jobs", "2")).exercised).toEqual(one.exercised);
   expect((await reportOf(sample("networks"), "--interpret")).exercised).toEqual(other.exercised);
@@ -186,13 +189,16 @@ test("a rejection comes before a law that was not exercised", async () => {
   expect([exit, stdout.includes("NOT_EXERCISED")]).toEqual([8, false]);
 });
 
-test.each(["OneLeader", "", "OneHome,,ReadsAreFresh", "constructor"])("--require '%s' is refused", async (laws) => {
-  expect(await blixard("verify", sample("reads"), "--require", laws)).toMatchObject({
-    exit: 2,
-    stdout: "",
-    stderr: expect.stringContaining("OneLeaderPerTerm"),
-  });
-});
+test.each(["OneLeader", "", "OneHome,,ReadsAreFresh", "constructor"])(
+  "--require '%s' is refused",
+  async (invariants) => {
+    expect(await blixard("verify", sample("reads"), "--require", invariants)).toMatchObject({
+      exit: 2,
+      stdout: "",
+      stderr: expect.stringContaining("OneLeaderPerTerm"),
+    });
+  },
+);
 
 test("a law that the table does not know counts the steps that change its variables", async () => {
   const spec = join(scratch, "spec");
@@ -211,17 +217,18 @@ test("each law of the table is in the specification and the manual, and counts a
   const texts = [...readModules(specDirectory, "BlixardTrace").values(), textOf("spec/README.md")].join("\n");
   const verdict = await verifyTraces({ paths: [sample("reads")], specDirectory });
   expect(Object.keys(verdict.kind === "accepted" ? verdict.exercised : {})).toEqual(
-    expect.arrayContaining([...lawTable.keys()]),
+    expect.arrayContaining([...invariantTable.keys()]),
   );
-  for (const [law, { words, events = [] }] of lawTable) {
-    expect(texts).toMatch(new RegExp(`\\b${law}\\b`));
-    expect(textOf("docs/reference/checking.md")).toContain(`| \`${law}\` | ${words} | `);
+  for (const [invariant, { words, events = [] }] of invariantTable) {
+    expect(texts).toMatch(new RegExp(`\\b${invariant}\\b`));
+    expect(textOf("docs/reference/checking.md")).toContain(`| \`${invariant}\` | ${words} | `);
     expect(actionNames()).toEqual(expect.arrayContaining([...events]));
   }
 });
 
 test("the sample traces exercise the laws that CI requires", async () => {
-  const [, laws = ""] = /bin\/blixard\.js verify traces\/ --require ([\w,]+)/.exec(textOf("test/parts.json")) ?? [];
-  expect(laws).toBe("OneLeaderPerTerm,MembershipAgreedAfterRemove,NoVmChangeWithoutCommit,AtMostOneOwnerRunning");
-  expect((await blixard("verify", samplePath("accepted"), "--require", laws)).exit).toBe(0);
+  const [, invariants = ""] =
+    /bin\/blixard\.js verify traces\/ --require ([\w,]+)/.exec(textOf("test/parts.json")) ?? [];
+  expect(invariants).toBe("OneLeaderPerTerm,MembershipAgreedAfterRemove,NoVmChangeWithoutCommit,AtMostOneOwnerRunning");
+  expect((await blixard("verify", samplePath("accepted"), "--require", invariants)).exit).toBe(0);
 });

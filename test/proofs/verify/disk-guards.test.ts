@@ -10,7 +10,7 @@ import type { TracedDiskChange } from "../../../src/trace/event.ts";
 import { append, type Files, find, type Line, type NewLine, type Location } from "../../conformance/sample-files.ts";
 import type { Steps } from "../simulation/bound-vms.ts";
 import { CopyOperator, name as db, uuid as dbId } from "../simulation/second-copies.ts";
-import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
+import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 
 const web = "web" as Name;
 const webId = "uuid-of-web";
@@ -235,14 +235,14 @@ const replicas: Readonly<Record<string, readonly [law: string, lie: Lie]>> = {
 
 test.each(Object.entries(runs))("the run for %s is accepted as it is", async (_model, run) => {
   expect(run.problems).toEqual([]);
-  expect(await lawBrokenBy(filesOf(run))).toBe("accepted");
+  expect(await invariantBrokenBy(filesOf(run))).toBe("accepted");
 });
 
 test.each([
   ...Object.entries(volumes).map(([guard, sample]) => ["Volumes", guard, ...sample] as const),
   ...Object.entries(replicas).map(([guard, sample]) => ["Replicas", guard, ...sample] as const),
-])("%s, %s: %s", async (model, _guard, law, lie) => {
+])("%s, %s: %s", async (model, _guard, invariant, lie) => {
   const files = filesOf(runs[model]);
   lie(files);
-  expect(await lawBrokenBy(files)).toBe(law);
+  expect(await invariantBrokenBy(files)).toBe(invariant);
 });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { SimulationResult } from "../../../src/sim/simulate.ts";
 import { type FunctionValue, fromJson, setOf } from "../../../src/tla/values/values.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
-import { Laws } from "../../../src/verify/laws.ts";
+import { Invariants } from "../../../src/verify/invariants.ts";
 import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { cephBySeed } from "../simulation/ceph-runs.ts";
 import { copiesBySeed, uuid } from "../simulation/second-copies.ts";
@@ -38,8 +38,8 @@ async function checkAndDrop(result: SimulationResult) {
     .sort((a, b) => a.clock - b.clock || (a.node < b.node ? -1 : 1));
   const constants = new Map([["Server", setOf(new Set(lines.map(({ node }) => node)))]]);
   const specification = await loadTraceSpecification(ownSpecDirectory(), "BlixardTrace", constants);
-  const laws = new Laws(specification, specification.invariants, specification.properties);
-  const checker = new GroupChecker(specification, laws, 64);
+  const invariants = new Invariants(specification, specification.invariants, specification.properties);
+  const checker = new GroupChecker(specification, invariants, 64);
   for (const [at, line] of lines.entries()) {
     expect(checker.check(fromJson(line)), `line ${at}, ${line.event}`).toBeUndefined();
     if (at % 20 === 0) expect(checker.dropHistory()).toBeUndefined();

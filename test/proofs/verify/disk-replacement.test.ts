@@ -5,7 +5,7 @@ import { secondCopyOf } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "../simulation/bound-vms.ts";
 import { CopyOperator, name, uuid } from "../simulation/second-copies.ts";
-import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
+import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 
 interface Rollback {
   /** The command by which the worker begins. */
@@ -47,7 +47,7 @@ function play(rollback: Rollback) {
 }
 
 test("a replacement that follows its entry is accepted", async () => {
-  expect(await lawBrokenBy(play({}))).toBe("accepted");
+  expect(await invariantBrokenBy(play({}))).toBe("accepted");
 });
 
 test.each<[string, Rollback]>([
@@ -55,12 +55,12 @@ test.each<[string, Rollback]>([
   ["when the copy is in sync again", { lateMs: 3_000 }],
   ["under a guest that runs", { runs: true }],
 ])("a replacement %s is rejected", async (_when, rollback) => {
-  expect(await lawBrokenBy(play(rollback))).toBe("NoLostReplacement");
+  expect(await invariantBrokenBy(play(rollback))).toBe("NoLostReplacement");
 });
 
 test("an entry that allows a replacement during a move is rejected", async () => {
   const files = play({ kind: "volume-exclude", moves: true });
   for (const change of applied<{ op: string; before: { target: string } }>(files, "diskChanges"))
     if (change.op === "volume-exclude" && change.before.target !== "") change.op = "volume-replace";
-  expect(await lawBrokenBy(files)).toBe("NoLostReplacement");
+  expect(await invariantBrokenBy(files)).toBe("NoLostReplacement");
 });

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { verifyRuns, verifyTraces } from "../../../src/verify/check.ts";
-import { lawTable } from "../../../src/verify/law-table.ts";
+import { invariantTable } from "../../../src/verify/invariant-table.ts";
 import { reasons, refusedSteps } from "../../../src/verify/explanations/refused-steps.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { escaped } from "../../../src/verify/report/html-text.ts";
@@ -158,8 +158,8 @@ test.each([
 });
 
 test("the words of refused steps name laws of the table", () => {
-  const laws = [...refusedSteps.values(), ...reasons].flatMap(({ law }) => law ?? []);
-  expect(laws.filter((law) => !lawTable.has(law))).toEqual([]);
+  const invariants = [...refusedSteps.values(), ...reasons].flatMap(({ law }) => law ?? []);
+  expect(invariants.filter((invariant) => !invariantTable.has(invariant))).toEqual([]);
 });
 
 test("the page that --html writes names the law of a node that votes twice", async () => {

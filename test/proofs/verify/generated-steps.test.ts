@@ -23,7 +23,7 @@ const specification = load("BlixardTrace", Object.fromEntries(readModules(ownSpe
 });
 const generated = specification.generated();
 const step = generated.step("Step", 1);
-const laws = invariants.map((name) => ({ name, confirms: generated.invariant(name) }));
+const formulas = invariants.map((name) => ({ name, confirms: generated.invariant(name) }));
 
 function interpreted(state: State, line: Value): readonly State[] {
   try {
@@ -54,7 +54,7 @@ test.each(runs)("$name", ({ lines }) => {
     // An honest line that is left to the interpreter costs time.
     if (others.length === 0 && found?.equals(wanted!) !== true) expect.fail(`${line.event} at clock ${line.clock}`);
     state = wanted!;
-    for (const { name, confirms } of laws) if (!confirms(state)) expect.fail(`${name} at clock ${line.clock}`);
+    for (const { name, confirms } of formulas) if (!confirms(state)) expect.fail(`${name} at clock ${line.clock}`);
   }
   expect(refused).toBeGreaterThan(100);
 });

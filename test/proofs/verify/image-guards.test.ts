@@ -5,7 +5,7 @@ import type { TracedImageChange } from "../../../src/trace/lines/traced-image.ts
 import { append, type Files, find, isEvent, type Line } from "../../conformance/sample-files.ts";
 import { name as vm, pool, secretKey, uuid } from "../simulation/ceph-operator.ts";
 import { play, stories } from "../simulation/stories.ts";
-import { applied, lawBrokenBy } from "./changed-run.ts";
+import { applied, invariantBrokenBy } from "./changed-run.ts";
 
 type Change = (files: Files) => unknown;
 type Case = readonly [what: string, law: string, change: Change];
@@ -55,10 +55,10 @@ function startDuringReplacement(files: Files): void {
     if (change.index === last) Object.assign(change, { op: "shared-replace", replacing: true });
 }
 
-function lawAfter(story: Files, change: Change): Promise<string> {
+function invariantAfter(story: Files, change: Change): Promise<string> {
   const files = structuredClone(story);
   change(files);
-  return lawBrokenBy(files);
+  return invariantBrokenBy(files);
 }
 
 test.each<Case>([
@@ -78,8 +78,8 @@ test.each<Case>([
   ["an entry that drops the image of a living VM", "ImageHasEntry", inEntries("shared-replace", { state: "dropped" })],
   ["a fence that another pool confirms", "ImageHasEntry", inLine("WritersFenced", { pool: "another" })],
   ["a node that omits a change", "VmsAgree", (files) => delete find(files, applies("shared-use")).line["imageChanges"]],
-])("%s breaks %s", async (_what, law, change) => {
-  expect(await lawAfter(writers, change)).toBe(law);
+])("%s breaks %s", async (_what, invariant, change) => {
+  expect(await invariantAfter(writers, change)).toBe(invariant);
 });
 
 const isRecovered = (line: Line): boolean => line["group"] === "meta-epoch-2" && line.event === "Apply";
@@ -94,8 +94,8 @@ test.each<Case>([
   ["a start before the metadata is read", "OneWriter", stepAfter(confirms, "OpenImage")],
   ["an entry that ends the doubt without the metadata", "OneWriter", inEntries("writer-found", { op: "writer-fence" })],
   ["a deletion without an entry of the new epoch", "ImageHasEntry", stepAfter(confirms, "DeleteImage")],
-])("after a recovery, %s breaks %s", async (_what, law, change) => {
-  expect(await lawAfter(recovery, change)).toBe(law);
+])("after a recovery, %s breaks %s", async (_what, invariant, change) => {
+  expect(await invariantAfter(recovery, change)).toBe(invariant);
 });
 
 test("no line has the key of the pool", () => {

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { type Files, type Line, load } from "../../conformance/sample-files.ts";
 import { samplePath } from "../../samples/sample-path.ts";
-import { lawBrokenBy } from "./changed-run.ts";
+import { invariantBrokenBy } from "./changed-run.ts";
 import { verifyRest, withoutFirst } from "./removed-lines.ts";
 
 /** Returns the run as one file for each node. */
@@ -31,8 +31,8 @@ test.each([
   ["long-lease-ignored-runs-twice", "AtMostOneOwnerRunning"],
   ["guest-killed-without-entry", "NoVmChangeWithoutCommit"],
   ["members-from-before-removal", "MembershipAgreedAfterRemove"],
-])("%s breaks %s", async (name, law) => {
-  expect(await lawBrokenBy(unpacked(name))).toBe(law);
+])("%s breaks %s", async (name, invariant) => {
+  expect(await invariantBrokenBy(unpacked(name))).toBe(invariant);
 });
 
 test("a worker that has heard of the end of its lease may not hold it, also if it held it before", async () => {
@@ -41,31 +41,31 @@ test("a worker that has heard of the end of its lease may not hold it, also if i
   const held = lastLine(files, "n2", "HoldLease");
   [heard.clock, held.clock] = [held.clock, heard.clock];
   files.get("n2")!.sort((one, other) => one.clock - other.clock);
-  expect(await lawBrokenBy(files)).toBe("AtMostOneOwnerRunning");
+  expect(await invariantBrokenBy(files)).toBe("AtMostOneOwnerRunning");
 });
 
 test("without a message from after the expiry, the lines of the worker may be earlier than it", async () => {
   const files = unpacked("long-lease-ignored-runs-twice");
   const lines = files.get("n2")!;
   lines.splice(lines.indexOf(lastLine(files, "n2", "HandleAppendEntriesRequest")), 1);
-  expect(await lawBrokenBy(files)).toBe("accepted");
+  expect(await invariantBrokenBy(files)).toBe("accepted");
 });
 
 test("a lease that an operator has ended may still be valid for its worker", async () => {
   const files = unpacked("long-lease-ignored-runs-twice");
   lastLine(files, "n1", "ExpireLease")["asserted"] = "ada: powered off";
-  expect(await lawBrokenBy(files)).toBe("accepted");
+  expect(await invariantBrokenBy(files)).toBe("accepted");
 });
 
 test("a guest that shuts down by itself is reported as stopped", async () => {
   const files = unpacked("guest-killed-without-entry");
   lastLine(files, "n1", "VmEnded")["how"] = "guest-shutdown";
-  expect(await lawBrokenBy(files)).toBe("accepted");
+  expect(await invariantBrokenBy(files)).toBe("accepted");
 });
 
 // A client that uses the ids of its requests twice causes the same lines. `reasons.test.ts` has this lie at level 7.
 test("below level 7, a stop and a delete without effect may have been refused", async () => {
-  expect(await lawBrokenBy(unpacked("committed-stop-and-delete-ignored"))).toBe("accepted");
+  expect(await invariantBrokenBy(unpacked("committed-stop-and-delete-ignored"))).toBe("accepted");
 });
 
 test("outdated members are also found in the first state of a node whose earlier lines were removed", async () => {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { type Files, find, type Line } from "../../conformance/sample-files.ts";
 import { filesOf } from "../../unit/verify/run-files.ts";
 import { play, stories } from "../simulation/stories.ts";
-import { lawBrokenBy } from "./changed-run.ts";
+import { invariantBrokenBy } from "./changed-run.ts";
 
 /** The stories as `8652f09e` has recorded them. Never record them again. */
 const formerStories = join(import.meta.dirname, "../../samples/stories-of-level-7");
@@ -18,7 +18,7 @@ test.each(readdirSync(formerStories))("the story %s of level 7 is accepted", asy
   const lines = filesOf(join(formerStories, name)).flatMap((file) => file.lines) as Line[];
   const nodes = new Set(lines.map(({ node }) => node));
   const files = new Map([...nodes].map((id) => [id, lines.filter(({ node }) => node === id)]));
-  expect(await lawBrokenBy(files)).toBe("accepted");
+  expect(await invariantBrokenBy(files)).toBe("accepted");
 });
 
 test.each(["kills", "recovery", "members", "without-leases"] as const)(
@@ -27,7 +27,7 @@ test.each(["kills", "recovery", "members", "without-leases"] as const)(
     const story = stories[name];
     const files = play({ ...story, options: { ...("options" in story && story.options), level: 7 } });
     expect(JSON.stringify(linesOf(files))).not.toMatch(/"level"|evidenceSince|"members"|"former"|withoutLeases/);
-    expect(await lawBrokenBy(files)).toBe("accepted");
+    expect(await invariantBrokenBy(files)).toBe("accepted");
   },
 );
 
@@ -38,5 +38,5 @@ test.each<[string, string, (line: Line) => void]>([
 ])("a node that %s is rejected", async (_what, field, change) => {
   const files = structuredClone(raised);
   change(find(files, (line) => field in line).line);
-  expect(await lawBrokenBy(files)).not.toBe("accepted");
+  expect(await invariantBrokenBy(files)).not.toBe("accepted");
 });

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { type Files, type Line, load } from "../../conformance/sample-files.ts";
 import { samplePath } from "../../samples/sample-path.ts";
-import { lawBrokenBy } from "./changed-run.ts";
+import { invariantBrokenBy } from "./changed-run.ts";
 
 /** Returns the sample as one file for each node. */
 function sample(): Files {
@@ -38,5 +38,5 @@ const lies: Readonly<Record<string, (files: Files) => void>> = {
 test.each(Object.entries(lies))("%s", async (_what, lie) => {
   const files = sample();
   lie(files);
-  expect(await lawBrokenBy(files)).toBe("MembersAgree");
+  expect(await invariantBrokenBy(files)).toBe("MembersAgree");
 });

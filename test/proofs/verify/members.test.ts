@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { Line, NewLine } from "../../conformance/sample-files.ts";
 import { again, consensusOf, RecordedRun } from "./recorded-run.ts";
 
-const law = "MembershipAgreedAfterRemove";
+const invariant = "MembershipAgreedAfterRemove";
 const web = { vm: "web", uuid: "uuid-of-web" };
 
 interface Members {
@@ -30,7 +30,7 @@ describe.each([
     const run = new RecordedRun(story);
     const line = run.last((one) => one.event === event && "members" in one);
     change(line, line["members"] as Members);
-    expect(await run.outcome()).toEqual({ kind: "rejected", event, law });
+    expect(await run.outcome()).toEqual({ kind: "rejected", event, law: invariant });
   });
 });
 
@@ -72,7 +72,7 @@ describe("a leader that has committed its own removal", () => {
       },
     ],
   ])("may not write %s", async (event, steps) => {
-    expect(await outcomeOf(steps)).toEqual({ kind: "rejected", event, law });
+    expect(await outcomeOf(steps)).toEqual({ kind: "rejected", event, law: invariant });
   });
 });
 
@@ -87,7 +87,7 @@ describe("a removed node", () => {
 
   test("may not let a guest continue", async () => {
     const step = { event: "ContinueVm", ...web, generation: 1 };
-    expect(await outcomeOf(step)).toEqual({ kind: "rejected", event: "ContinueVm", law });
+    expect(await outcomeOf(step)).toEqual({ kind: "rejected", event: "ContinueVm", law: invariant });
   });
 
   test("may see its guest end", async () => {

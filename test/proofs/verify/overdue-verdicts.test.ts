@@ -10,7 +10,7 @@ import { linesOf } from "../../unit/audit/page/sample-traces.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 import { follow, type Run, withCheckpoints } from "./simulated-source.ts";
 
-const law = "AtMostOneOwnerRunning";
+const invariant = "AtMostOneOwnerRunning";
 const sample = samplePath("stories/overdue");
 const lines = linesOf("stories/overdue");
 const found = lines.filter((line) => line.event === "FindOverdueVm");
@@ -39,7 +39,7 @@ test("JSON has the guest and the law, also beside a run without one", async () =
   expect(JSON.parse(stdout)).toMatchObject({
     kind: "accepted",
     runs: 2,
-    unconfirmed: [law],
+    unconfirmed: [invariant],
     overdue: [{ node, vm: "web", overdueMs, killBudgetMs }],
   });
 });

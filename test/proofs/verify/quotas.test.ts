@@ -8,7 +8,7 @@ import type { Files, Line } from "../../conformance/sample-files.ts";
 import { bundled, type SourceMistake } from "../simulation/planted-sources.ts";
 import { runWithQuotas } from "../simulation/quotas.ts";
 import { expectValidResult } from "../simulation/valid-result.ts";
-import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
+import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 import { tracesOf, verifyRest, withoutFirst } from "./removed-lines.ts";
 
 const run = runWithQuotas(1);
@@ -50,7 +50,7 @@ test("redacted lines have no project and no address, and are accepted", async ()
   const files: Files = new Map(run.lines.map((node) => [node.name, node.lines.map(redact) as unknown as Line[]]));
   const secrets = /"red"|"blue"|10,100,0|10\.100\./;
   expect([lines, [...files.values()]].map((some) => secrets.test(JSON.stringify(some)))).toEqual([true, false]);
-  expect(await lawBrokenBy(files)).toBe("accepted");
+  expect(await invariantBrokenBy(files)).toBe("accepted");
 });
 
 const lies: Readonly<Record<string, readonly [law: string, lie: (files: Files) => void]>> = {
@@ -79,10 +79,10 @@ const lies: Readonly<Record<string, readonly [law: string, lie: (files: Files) =
   ],
 };
 
-test.each(Object.entries(lies))("%s", async (_what, [law, lie]) => {
+test.each(Object.entries(lies))("%s", async (_what, [invariant, lie]) => {
   const files = filesOf(run);
   lie(files);
-  expect(await lawBrokenBy(files)).toBe(law);
+  expect(await invariantBrokenBy(files)).toBe(invariant);
 });
 
 const mistakes: Readonly<Record<string, SourceMistake>> = {
@@ -102,8 +102,8 @@ const mistakes: Readonly<Record<string, SourceMistake>> = {
 
 test.each(Object.entries(mistakes))("the check finds that %s", async (_what, mistake) => {
   const planted = await bundled<typeof import("../simulation/quotas.ts")>("test/proofs/simulation/quotas.ts", mistake);
-  let law = "accepted";
-  for (let seed = 1; seed <= 10 && law === "accepted"; seed++)
-    law = await lawBrokenBy(filesOf(planted.runWithQuotas(seed)));
-  expect(mistake.caughtBy).toContain(law);
+  let invariant = "accepted";
+  for (let seed = 1; seed <= 10 && invariant === "accepted"; seed++)
+    invariant = await invariantBrokenBy(filesOf(planted.runWithQuotas(seed)));
+  expect(mistake.caughtBy).toContain(invariant);
 });

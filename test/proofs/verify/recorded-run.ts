@@ -70,8 +70,8 @@ export class RecordedRun {
     const traces = [...files.values()] as unknown as TraceLine[][];
     const verdict = await verifyLines(traces, { specDirectory: ownSpecDirectory() });
     if (verdict.kind === "accepted") return { kind: verdict.kind };
-    const law = verdict.kind === "rejected" ? (verdict.law ?? verdict.breaks?.law) : undefined;
-    return { kind: verdict.kind, event: verdict.event?.event, law };
+    const invariant = verdict.kind === "rejected" ? (verdict.law ?? verdict.breaks?.law) : undefined;
+    return { kind: verdict.kind, event: verdict.event?.event, law: invariant };
   }
 }
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Files, Line } from "../../conformance/sample-files.ts";
 import { type Cell, playCell } from "../simulation/stamp-table.ts";
-import { applied, filesOf, lawBrokenBy } from "./changed-run.ts";
+import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 
 const cellOf = (change: Cell["change"], moment: Cell["moment"]): Cell => ({
   change,
@@ -42,21 +42,21 @@ const lies: Record<string, readonly [run: keyof typeof runs, law: string, lie: (
   ],
 };
 
-test.each(Object.entries(lies))("%s", async (_title, [run, law, lie]) => {
+test.each(Object.entries(lies))("%s", async (_title, [run, invariant, lie]) => {
   const files = filesOf(runs[run]);
   lie(files);
-  expect(await lawBrokenBy(files)).toBe(law);
+  expect(await invariantBrokenBy(files)).toBe(invariant);
 });
 
 test("a start that does not say which stamp it has found is rejected", async () => {
   const files = filesOf(runs.older);
   delete lastStart(files)["runs"];
-  expect(await lawBrokenBy(files)).toBe("NoStaleStart");
+  expect(await invariantBrokenBy(files)).toBe("NoStaleStart");
 });
 
 test("a worker that starts from a file which went back in time is rejected", async () => {
   const files = filesOf(playCell(cellOf("file was only copied", "while the VM is stopped")).result);
   const start = linesOf(files, "OpenDisk").find((it) => (it["runs"] as Fields | undefined)?.["found"] !== 0)!;
   (start["runs"] as Fields)["found"] = 1;
-  expect(await lawBrokenBy(files)).toBe("NoStaleStart");
+  expect(await invariantBrokenBy(files)).toBe("NoStaleStart");
 });

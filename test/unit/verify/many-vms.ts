@@ -15,7 +15,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { openRun } from "../../../src/trace/reading/merge.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
-import { Laws } from "../../../src/verify/laws.ts";
+import { Invariants } from "../../../src/verify/invariants.ts";
 import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 
 export interface Stretch {
@@ -43,16 +43,16 @@ export async function stretchOf(directory: string, specDirectory = ownSpecDirect
     "BlixardTrace",
     new Map([["Server", setOf(servers)]]),
   );
-  const laws = new Laws(specification, specification.invariants, specification.properties);
+  const invariants = new Invariants(specification, specification.invariants, specification.properties);
   const parts: TraceLine[][] = [[]];
   for (const line of all) {
     if (line.event === "Restart" || "vms" in line) parts.push([]);
     else parts.at(-1)!.push(line);
   }
   const [lines = []] = parts.sort((a, b) => b.filter(changesVm).length - a.filter(changesVm).length);
-  const checker = new GroupChecker(specification, laws, 1);
+  const checker = new GroupChecker(specification, invariants, 1);
   for (const line of all.slice(0, all.indexOf(lines[0]!))) checker.check(fromJson(line));
-  const checkerFrom = (state: State): GroupChecker => new GroupChecker(specification, laws, 1, [state]);
+  const checkerFrom = (state: State): GroupChecker => new GroupChecker(specification, invariants, 1, [state]);
   return { servers, state: checker.frontier[0]!, lines, checkerFrom };
 }
 

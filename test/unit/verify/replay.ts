@@ -13,7 +13,7 @@ import type { State } from "../../../src/tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../../../src/tla/values/values.ts";
 import { compareWithFormerEpoch } from "../../../src/verify/former-epoch.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
-import { Laws } from "../../../src/verify/laws.ts";
+import { Invariants } from "../../../src/verify/invariants.ts";
 import { loadTraceSpecification } from "../../../src/verify/load-specification.ts";
 import type { TraceSpecification } from "../../../src/verify/trace-specification.ts";
 import type { Line } from "./line-change.ts";
@@ -37,7 +37,7 @@ const bound = 64;
 
 export class Replay {
   readonly #specification: TraceSpecification;
-  readonly #laws: Laws;
+  readonly #invariants: Invariants;
   readonly #nodes: ReadonlySet<string>;
   readonly #original: readonly Line[];
   /** `#before[k]` has the states before line k of the original. The last element is for the end. */
@@ -52,7 +52,7 @@ export class Replay {
 
   private constructor(files: Files, nodes: ReadonlySet<string>, specification: TraceSpecification) {
     this.#specification = specification;
-    this.#laws = new Laws(specification, specification.invariants, specification.properties);
+    this.#invariants = new Invariants(specification, specification.invariants, specification.properties);
     this.#nodes = nodes;
     this.#original = merged(files);
     this.#before.push(new Map());
@@ -113,7 +113,7 @@ export class Replay {
     if (line.event === "Header") return before;
     const group = line["group"] as string;
     if (line.event === "Recover" && this.#losesState(before, line)) return "rejected";
-    const checker = new GroupChecker(this.#specification, this.#laws, bound, before.get(group));
+    const checker = new GroupChecker(this.#specification, this.#invariants, bound, before.get(group));
     let value = this.#values.get(line);
     if (value === undefined) this.#values.set(line, (value = fromJson(line)));
     const objection = checker.check(value);
@@ -123,7 +123,10 @@ export class Replay {
 
   #losesState(before: Frontiers, recovery: Line): boolean {
     const checkers = new Map(
-      [...before].map(([group, states]) => [group, new GroupChecker(this.#specification, this.#laws, bound, states)]),
+      [...before].map(([group, states]) => [
+        group,
+        new GroupChecker(this.#specification, this.#invariants, bound, states),
+      ]),
     );
     return compareWithFormerEpoch(recovery as unknown as TraceLine, checkers) !== undefined;
   }

@@ -1,4 +1,4 @@
-/** Rules for volumes in Ceph that apply to every command about a VM. `volume-laws.ts` has those for local volumes. */
+/** Rules for volumes in Ceph that apply to every command about a VM. `volume-rules.ts` has those for local volumes. */
 
 import type { Command } from "../../model/commands.ts";
 import { refuse, type Refused, type Write } from "../../model/decision.ts";

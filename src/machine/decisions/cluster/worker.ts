@@ -22,7 +22,7 @@ import { copyOfSnapshots, isSameSnapshots, type WorkerSnapshots } from "../../mo
 import { copyRefusal } from "../disks/copy-guard.ts";
 import { withDrain, withReturn } from "../migrations/origin.ts";
 import { isSamePools, poolFields } from "../../model/disks/pool-record.ts";
-import { storedWrites } from "../disks/pool-laws.ts";
+import { storedWrites } from "../disks/pool-rules.ts";
 
 export function decideWorker(state: MachineState, command: WorkerCommand, index: number): Decision {
   switch (command.kind) {

@@ -17,7 +17,7 @@ import { standardText } from "../../texts/wording.ts";
 import { inFailoverOrder, mustLeave, reassignOf } from "./failover-order.ts";
 import { decideReassign } from "./lease.ts";
 import { missingImage } from "./takeover.ts";
-import { withVolume } from "../disks/volume-laws.ts";
+import { withVolume } from "../disks/volume-rules.ts";
 import { isOnCephPool } from "../../state/ceph-volumes.ts";
 
 /** Long work that yields the cost of each step, as the number of pairs of a VM and a worker that it has examined. */

@@ -155,7 +155,7 @@ function migratingVmOf(state: MachineState, command: Command<"vm-hand-over" | "v
 
 /**
  * Decides that the target, which has received all of the memory, becomes the owner. If the VM has a volume, the target
- * must have reported that its copy is complete (`volume-laws.ts`).
+ * must have reported that its copy is complete (`volume-rules.ts`).
  */
 function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, index: number): Decision {
   const vm = migratingVmOf(state, command);

@@ -16,7 +16,7 @@ import { decideHealth, decideSteady } from "./vm-health.ts";
 import { decideReport } from "./vm-report.ts";
 import { decideCreate, decideDelete, decidePause, decideRestart, decideResume, decideStart, decideStop } from "./vm.ts";
 import { decideAdmit } from "../placement/waiting.ts";
-import { decideWithStorage } from "../disks/pool-laws.ts";
+import { decideWithStorage } from "../disks/pool-rules.ts";
 
 /** Decides a command about a VM at entry `index`. */
 export function decideVm(

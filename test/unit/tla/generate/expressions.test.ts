@@ -200,22 +200,24 @@ test("generated code is not used after an operator has had an effect", () => {
 test.prop([fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { minLength: 200, maxLength: 200 })], { numRuns: 3 })(
   "an invariant is evaluated again if a variable changes that it has read, in whatever way",
   (changes) => {
-    const laws = [
+    const invariants = [
       "a = 0 \\/ b < 2",
       "IF a = 1 THEN b # 1 ELSE c # 1",
       "Sum < 4",
       "a = 2 \\/ Sum # 2",
       "<<b, c>> \\in (0..1) \\X (0..2)",
     ];
-    const definitions = laws.map((law, at) => `Law${at} == ${law}`);
+    const definitions = invariants.map((invariant, at) => `Law${at} == ${invariant}`);
     const specification = specify(`VARIABLES a, b, c\nSum == b + c\n${definitions.join("\n")}`);
     const generated = specification.generated();
-    const tests = laws.map((_, at) => generated.invariant(`Law${at}`));
+    const tests = invariants.map((_, at) => generated.invariant(`Law${at}`));
     const values = [0, 0, 0];
     for (const [index, value] of changes) {
       values[index] = value;
       const state = stateOf(specification, ...values);
-      expect(tests.map((holds) => holds(state))).toEqual(laws.map((_, at) => specification.holds(`Law${at}`, state)));
+      expect(tests.map((holds) => holds(state))).toEqual(
+        invariants.map((_, at) => specification.holds(`Law${at}`, state)),
+      );
     }
   },
 );

@@ -1,10 +1,10 @@
 import { TlaError } from "../tla/values/fault.ts";
 import type { State } from "../tla/search/state.ts";
 import type { Value } from "../tla/values/values.ts";
-import { ElementwiseCheck, type LawByElement } from "./law-by-element.ts";
+import { ElementwiseCheck, type InvariantByElement } from "./invariant-by-element.ts";
 
 /** The parts of a specification that the check of invariants and properties uses. */
-export interface LawRules {
+export interface InvariantRules {
   readonly variables: readonly string[];
   holds(invariant: string, state: State): boolean;
   /** Returns the variables that a definition reads, directly or through other definitions. */
@@ -16,7 +16,7 @@ export interface LawRules {
    */
   conjunctsOfStep?(property: string): readonly string[];
   /** Returns the parts of an invariant, or of such a predicate, if it is quantified over a constant set. */
-  pointwise?(definition: string): LawByElement | undefined;
+  pointwise?(definition: string): InvariantByElement | undefined;
 }
 
 export interface Breach {
@@ -26,12 +26,12 @@ export interface Breach {
 }
 
 /** An invariant or a property: its name in the configuration, and the definition that is evaluated. */
-export interface Law {
+export interface Formula {
   readonly name: string;
   readonly definition: string;
 }
 
-interface Invariant extends Law {
+interface Invariant extends Formula {
   /** Positions of the variables that it reads. */
   readonly reads: readonly number[];
   readonly byElement: ElementwiseCheck | undefined;
@@ -46,24 +46,24 @@ interface Conjunct {
   readonly byElement: ElementwiseCheck | undefined;
 }
 
-interface Property extends Law {
+interface Property extends Formula {
   readonly conjuncts: readonly Conjunct[];
 }
 
 /** Checks the invariants and the properties of steps for each state and step. */
-export class Laws {
+export class Invariants {
   evaluations = 0;
-  readonly #rules: LawRules;
+  readonly #rules: InvariantRules;
   readonly #invariants: readonly Invariant[];
   readonly #properties: readonly Property[];
 
-  constructor(rules: LawRules, invariants: readonly Law[], properties: readonly Law[]) {
+  constructor(rules: InvariantRules, invariants: readonly Formula[], properties: readonly Formula[]) {
     this.#rules = rules;
-    this.#invariants = invariants.map((law) => ({ ...law, ...partsOf(rules, law.definition) }));
-    this.#properties = properties.map((law) => {
-      const names = rules.conjunctsOfStep?.(law.definition) ?? [];
+    this.#invariants = invariants.map((invariant) => ({ ...invariant, ...partsOf(rules, invariant.definition) }));
+    this.#properties = properties.map((invariant) => {
+      const names = rules.conjunctsOfStep?.(invariant.definition) ?? [];
       return {
-        ...law,
+        ...invariant,
         conjuncts: names.map((definition) => ({ definition, ...partsOf(rules, definition), checkedValues: undefined })),
       };
     });
@@ -104,7 +104,7 @@ export class Laws {
    * for other such steps with the same values. If the evaluation fails, returns false, and the property itself must be
    * evaluated.
    */
-  #allHold(law: string, conjuncts: readonly Conjunct[], before: State, after: State): boolean {
+  #allHold(invariant: string, conjuncts: readonly Conjunct[], before: State, after: State): boolean {
     for (const conjunct of conjuncts) {
       const { definition, reads, checkedValues, byElement } = conjunct;
       const still = unchanged(reads, before, after);
@@ -115,7 +115,7 @@ export class Laws {
       )
         continue;
       const byParts = byElement !== undefined && this.#isTrue(() => byElement.holdsOfStep(before, after));
-      if (!byParts && this.#evaluate(law, () => this.#rules.holdsAction(definition, before, after)) !== undefined)
+      if (!byParts && this.#evaluate(invariant, () => this.#rules.holdsAction(definition, before, after)) !== undefined)
         return false;
       if (still) conjunct.checkedValues = reads.map((index) => after.values[index] as Value);
     }
@@ -134,12 +134,12 @@ export class Laws {
     }
   }
 
-  #evaluate(law: string, evaluate: () => boolean): Breach | undefined {
+  #evaluate(invariant: string, evaluate: () => boolean): Breach | undefined {
     this.evaluations++;
     try {
-      return evaluate() ? undefined : { law };
+      return evaluate() ? undefined : { law: invariant };
     } catch (error) {
-      if (error instanceof TlaError) return { law, error };
+      if (error instanceof TlaError) return { law: invariant, error };
       throw error;
     }
   }
@@ -150,12 +150,14 @@ function unchanged(reads: readonly number[], before: State, after: State): boole
   return true;
 }
 
-function partsOf(rules: LawRules, definition: string): Pick<Invariant, "reads" | "byElement"> {
+function partsOf(rules: InvariantRules, definition: string): Pick<Invariant, "reads" | "byElement"> {
   const reads = new Set(rules.readSet(definition));
-  const law = rules.pointwise?.(definition);
+  const invariant = rules.pointwise?.(definition);
   return {
     reads: rules.variables.flatMap((variable, index) => (reads.has(variable) ? [index] : [])),
     byElement:
-      law === undefined ? undefined : new ElementwiseCheck(law, (variable) => rules.variables.indexOf(variable)),
+      invariant === undefined
+        ? undefined
+        : new ElementwiseCheck(invariant, (variable) => rules.variables.indexOf(variable)),
   };
 }

@@ -2,11 +2,11 @@ import type { State } from "../../tla/search/state.ts";
 import { FunctionValue, type Value } from "../../tla/values/value-kinds.ts";
 import type { TracedConsensus, TraceLine, TraceStamp } from "../../trace/event.ts";
 import { isShard } from "../../trace/group-names.ts";
-import type { BrokenLaw } from "../verdict.ts";
+import type { BrokenInvariant } from "../verdict.ts";
 import { brokenAgreement } from "./broken-agreement.ts";
-import { brokenDiskLaw } from "./broken-disk-law.ts";
+import { brokenDiskInvariant } from "./broken-disk-invariant.ts";
 import { brokenGuard } from "./broken-guard.ts";
-import { brokenImageLaw } from "./broken-image-law.ts";
+import { brokenImageInvariant } from "./broken-image-invariant.ts";
 import { brokenMembership } from "./broken-membership.ts";
 import { Facts, field } from "./state-facts.ts";
 
@@ -16,11 +16,11 @@ import { Facts, field } from "./state-facts.ts";
  * alone must explain the rejection. `state` is the state before the line, or after it if an invariant is violated.
  * `conjunct` is the false conjunct before which the most others were true.
  */
-export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenLaw | undefined {
+export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): BrokenInvariant | undefined {
   const ofGuard =
     brokenMembership(line, conjunct) ??
-    brokenImageLaw(line, conjunct) ??
-    brokenDiskLaw(line, conjunct) ??
+    brokenImageInvariant(line, conjunct) ??
+    brokenDiskInvariant(line, conjunct) ??
     brokenGuard(line, new Facts(state), conjunct);
   // The state of a shard counts indexes from its founding, so its facts do not fit those of the line.
   if (ofGuard !== undefined || isShard(line.group)) return ofGuard;
@@ -40,7 +40,7 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
     case "ReportVm":
       return ["starting", "running", "paused"].includes(line.observed) ? owners(line, facts) : undefined;
     case "EndSurvivor":
-      return law(
+      return invariant(
         "AssertionsWereTrue",
         `${line.node} still ran \`${line.vm}\`, although an operator had confirmed that it was off: ${JSON.stringify(line.asserted)}`,
       );
@@ -53,7 +53,10 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
       const { node, round } = line;
       const isIn = (ack: Value | undefined): boolean => Number(field(ack, "number")) >= round;
       const known = list(new Set([node, ...facts.keys("readAcks", node, isIn)]));
-      return law("ReadsAreFresh", `${node} answers a read, and only ${known} can be known to take it for the leader`);
+      return invariant(
+        "ReadsAreFresh",
+        `${node} answers a read, and only ${known} can be known to take it for the leader`,
+      );
     }
     case "BecomeLeader":
       return leads(line, facts, noQuorum);
@@ -61,7 +64,7 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
       const { node, from, messageTerm } = line;
       const before = facts.at("currentTerm", node) === messageTerm ? facts.at("votedFor", node) : undefined;
       if (!line.granted || typeof before !== "string" || before === "" || before === from) return undefined;
-      return law("OneLeaderPerTerm", `in term ${messageTerm} ${node} votes for ${before} and for ${from}`);
+      return invariant("OneLeaderPerTerm", `in term ${messageTerm} ${node} votes for ${before} and for ${from}`);
     }
     case "AdvanceCommitIndex":
       return commits(line, facts, noQuorum);
@@ -69,7 +72,7 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
       const needed = Math.ceil((line.leaseMs * (1000 + line.driftPermille)) / 1000) + line.killBudgetMs;
       if (line.asserted !== "" || line.silentMs >= Math.max(needed, line.failoverAfterMs)) return undefined;
       const waited = `${line.node} calls the lease of ${line.worker} expired after ${line.silentMs} ms`;
-      return law(
+      return invariant(
         "AtMostOneOwnerRunning",
         `${waited}, and its VMs may run for ${Math.max(needed, line.failoverAfterMs)} ms`,
       );
@@ -79,17 +82,23 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
   }
 }
 
-function owners(line: TraceLine & { readonly vm: string; readonly uuid: string }, facts: Facts): BrokenLaw | undefined {
+function owners(
+  line: TraceLine & { readonly vm: string; readonly uuid: string },
+  facts: Facts,
+): BrokenInvariant | undefined {
   const { node, vm, uuid } = line;
   const others = facts.runners(uuid).filter((server) => server !== node);
-  if (others.length > 0) return law("AtMostOneOwnerRunning", `${list(new Set([node, ...others]))} run \`${vm}\``);
+  if (others.length > 0) return invariant("AtMostOneOwnerRunning", `${list(new Set([node, ...others]))} run \`${vm}\``);
   const owner = facts.ownerOf(node, vm);
   if (owner !== undefined && owner !== node)
-    return law("AtMostOneOwnerRunning", `\`${vm}\` belongs to ${owner === "" ? "nobody" : owner}, and ${node} runs it`);
+    return invariant(
+      "AtMostOneOwnerRunning",
+      `\`${vm}\` belongs to ${owner === "" ? "nobody" : owner}, and ${node} runs it`,
+    );
   const lease = facts.at("ownLease", node);
   const isOver = Number(field(lease, "epoch")) > 0 && field(lease, "held") === false;
   if (facts.at("holding", node) !== 0 && !isOver) return undefined;
-  return law("AtMostOneOwnerRunning", `${node} runs \`${vm}\` and holds no lease`);
+  return invariant("AtMostOneOwnerRunning", `${node} runs \`${vm}\` and holds no lease`);
 }
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
@@ -98,74 +107,93 @@ function startedAgain(
   { node, vm, uuid, generation }: Step<"LaunchVm">,
   facts: Facts,
   conjunct: string,
-): BrokenLaw | undefined {
+): BrokenInvariant | undefined {
   if (facts.hasBegun(uuid, generation))
-    return law(
+    return invariant(
       "AttemptRunsOnce",
       `${node} starts \`${vm}\` again in generation ${generation}, an attempt that has run`,
     );
   if (!/finished|\.seen # generation/.test(conjunct)) return undefined;
-  return law("NoVmChangeWithoutCommit", `${node} starts \`${vm}\` again in generation ${generation}, without an entry`);
+  return invariant(
+    "NoVmChangeWithoutCommit",
+    `${node} starts \`${vm}\` again in generation ${generation}, without an entry`,
+  );
 }
 
-function leads({ node, term }: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenLaw | undefined {
+function leads(
+  { node, term }: TraceStamp & TracedConsensus,
+  facts: Facts,
+  noQuorum: boolean,
+): BrokenInvariant | undefined {
   const others = facts.leadersOf(term).filter((server) => server !== node);
-  if (others.length > 0) return law("OneLeaderPerTerm", `${list(new Set([node, ...others]))} lead term ${term}`);
+  if (others.length > 0) return invariant("OneLeaderPerTerm", `${list(new Set([node, ...others]))} lead term ${term}`);
   if (!noQuorum) return undefined;
   const votes = new Set([...facts.nodes("votes", node), node]);
-  return law("OneLeaderPerTerm", `${node} leads term ${term} with the votes of ${list(votes)} only`);
+  return invariant("OneLeaderPerTerm", `${node} leads term ${term} with the votes of ${list(votes)} only`);
 }
 
-function commits(line: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenLaw | undefined {
+function commits(line: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenInvariant | undefined {
   const { node, commitIndex } = line;
   const log = facts.at("log", node);
   if (log instanceof FunctionValue && log.size < commitIndex)
-    return law("CommittedAgrees", `${node} commits entry ${commitIndex}, and its log ends with entry ${log.size}`);
+    return invariant(
+      "CommittedAgrees",
+      `${node} commits entry ${commitIndex}, and its log ends with entry ${log.size}`,
+    );
   if (!noQuorum) return undefined;
   const holders = list(new Set([node, ...facts.keys("matchIndex", node, (index) => Number(index) >= commitIndex)]));
-  return law("LeaderHasCommitted", `${node} commits entry ${commitIndex}, which only ${holders} can be known to have`);
+  return invariant(
+    "LeaderHasCommitted",
+    `${node} commits entry ${commitIndex}, which only ${holders} can be known to have`,
+  );
 }
 
 /** Describes persistent data that is missing after a restart. */
-function forgotten(line: Step<"Restart">, facts: Facts): BrokenLaw | undefined {
+function forgotten(line: Step<"Restart">, facts: Facts): BrokenInvariant | undefined {
   const { node, term, votedFor, lastLogIndex } = line;
   const disk = facts.at("durable", node);
   const oldTerm = field(disk, "term");
   const vote = field(disk, "votedFor");
   const log = field(disk, "log");
   if (Number(oldTerm) > term)
-    return law("DurableTermNeverFalls", `${node} had term ${String(oldTerm)}, and has ${term}`);
+    return invariant("DurableTermNeverFalls", `${node} had term ${String(oldTerm)}, and has ${term}`);
   if (oldTerm === term && typeof vote === "string" && vote !== "" && vote !== votedFor) {
     const now = votedFor === "" ? "nobody" : votedFor;
-    return law(
+    return invariant(
       "DurableVoteIsKept",
       `in term ${term} ${node} had voted for ${vote}, and has voted for ${now} after a restart`,
     );
   }
   if (!(log instanceof FunctionValue) || log.size <= lastLogIndex) return undefined;
-  return law("CommittedAgrees", `${node} had ${log.size} entries on its disk, and has ${lastLogIndex} after a restart`);
+  return invariant(
+    "CommittedAgrees",
+    `${node} had ${log.size} entries on its disk, and has ${lastLogIndex} after a restart`,
+  );
 }
 
-function applied(line: Step<"Apply">, facts: Facts): BrokenLaw | undefined {
+function applied(line: Step<"Apply">, facts: Facts): BrokenInvariant | undefined {
   const { node, index, digests, vmChanges } = line;
   const committed = Number(facts.at("commitIndex", node));
   if (index > committed)
-    return law(
+    return invariant(
       "NoVmChangeWithoutCommit",
       `${node} applies entry ${index}, and knows of ${committed} that are committed`,
     );
   for (const { index: at, digest } of digests) {
     const first = facts.of("digests", at);
     if (first !== undefined && first !== digest)
-      return law("VmsAgree", `at entry ${at} the state of ${node} is not that of the nodes which applied it before`);
+      return invariant(
+        "VmsAgree",
+        `at entry ${at} the state of ${node} is not that of the nodes which applied it before`,
+      );
   }
   for (const { index: at, vm, toDesired, toObserved } of vmChanges) {
     const entry = facts.entry(node, at);
     if (entry !== undefined && field(entry, "kind") !== "vm")
-      return law("NoVmChangeWithoutCommit", `${node} changes \`${vm}\` at entry ${at}, which is not about a VM`);
+      return invariant("NoVmChangeWithoutCommit", `${node} changes \`${vm}\` at entry ${at}, which is not about a VM`);
     const op = field(field(entry, "command"), "op");
     if (op === "vm-create" && toObserved !== "pending")
-      return law(
+      return invariant(
         "NoVmChangeWithoutCommit",
         `entry ${at} creates \`${vm}\`, and ${node} makes it ${toDesired} and ${toObserved}`,
       );
@@ -173,6 +201,6 @@ function applied(line: Step<"Apply">, facts: Facts): BrokenLaw | undefined {
   return undefined;
 }
 
-const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
+const invariant = (name: string, facts: string): BrokenInvariant => ({ law: name, facts });
 
 const list = (nodes: ReadonlySet<string>): string => [...nodes].join(" and ");

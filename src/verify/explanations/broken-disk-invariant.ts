@@ -2,12 +2,14 @@
 
 import type { TracedDiskChange, TraceLine } from "../../trace/event.ts";
 import type { TracedDisk } from "../../trace/lines/traced-disk.ts";
-import type { BrokenLaw } from "../verdict.ts";
+import type { BrokenInvariant } from "../verdict.ts";
 
 /** `conjunct` is the false conjunct before which the most others were true. */
-export function brokenDiskLaw(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+export function brokenDiskInvariant(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply")
-    return line.diskChanges?.map((one) => lostByChange(one) ?? exposedByChange(one)).find((law) => law !== undefined);
+    return line.diskChanges
+      ?.map((one) => lostByChange(one) ?? exposedByChange(one))
+      .find((invariant) => invariant !== undefined);
   if (/Stamp|WentBack|WentOn|found\b|StandingAt/.test(conjunct)) return ignoredStamp(line);
   if (!("vm" in line) || !/View\(|MayWrite|c\.state|c\.since/.test(conjunct)) return undefined;
   const { node } = line;
@@ -29,7 +31,7 @@ export function brokenDiskLaw(line: TraceLine, conjunct: string): BrokenLaw | un
   }
 }
 
-function ignoredStamp(line: TraceLine): BrokenLaw | undefined {
+function ignoredStamp(line: TraceLine): BrokenInvariant | undefined {
   if (line.event === "OpenDisk")
     return { law: "NoStaleStart", facts: `${line.node} opens the disk of \`${line.vm}\` without its recorded stamp` };
   if (line.event !== "SyncCopy") return undefined;
@@ -39,7 +41,7 @@ function ignoredStamp(line: TraceLine): BrokenLaw | undefined {
     : { law: "InSyncHasFlushed", facts: `${line.node} sends only the latest changes to ${copy}` };
 }
 
-function lostByChange({ index, op, since, before, after }: TracedDiskChange): BrokenLaw | undefined {
+function lostByChange({ index, op, since, before, after }: TracedDiskChange): BrokenInvariant | undefined {
   const there = before.copies.find(({ node }) => node === after.home);
   const isWhole = there?.state === "in-sync" || (before.arrived && before.target === after.home);
   if (before.state === "made" && ![before.home, ""].includes(after.home) && !isWhole)
@@ -55,7 +57,7 @@ function lostByChange({ index, op, since, before, after }: TracedDiskChange): Br
 }
 
 /** Finds a copy that a later resync may overwrite, although it may be newer than the disk of its VM. */
-function exposedByChange({ index, before, after }: TracedDiskChange): BrokenLaw | undefined {
+function exposedByChange({ index, before, after }: TracedDiskChange): BrokenInvariant | undefined {
   const stateIn = (disk: TracedDisk, node: string): string => disk.copies.find((it) => it.node === node)?.state ?? "";
   const syncedAt = (node: string): number => before.synced?.find((it) => it.node === node)?.index ?? NaN;
   const isStart = before.state === "given-up" && after.home !== before.home && after.synced !== undefined;

@@ -1,8 +1,8 @@
 /** The section with each invariant, and how often the checked steps could have broken it. */
 
-import { lawTable } from "../../verify/law-table.ts";
-import { lawWords, stepWords } from "../../verify/explanations/law-words.ts";
-import { overdueTexts, unconfirmedLaws } from "../../verify/overdue-guests.ts";
+import { invariantTable } from "../../verify/invariant-table.ts";
+import { invariantWords, stepWords } from "../../verify/explanations/invariant-words.ts";
+import { overdueTexts, unconfirmedInvariants } from "../../verify/overdue-guests.ts";
 import type { Exercised, Verdict } from "../../verify/verdict.ts";
 import { asSentence, counted, digits } from "../../web/sentence.ts";
 import type { Findings } from "./findings.ts";
@@ -31,24 +31,24 @@ const topics = {
   shards: ["Shards", "A cluster can divide its key-value store into shards. A batch changes several keys at once."],
 } as const;
 
-function topicOf(law: string): keyof typeof topics {
-  const { isOfShards = false, isAboutVms = false, needs } = lawTable.get(law) ?? {};
+function topicOf(invariant: string): keyof typeof topics {
+  const { isOfShards = false, isAboutVms = false, needs } = invariantTable.get(invariant) ?? {};
   if (isOfShards || needs === "shardSteps") return "shards";
   if (needs === "disks" || needs === "images") return needs;
   return isAboutVms ? "vms" : "agreement";
 }
 
-export function lawSection({ verdict }: Findings): Markup {
+export function invariantSection({ verdict }: Findings): Markup {
   const exercised = verdict.kind === "rejected" ? undefined : verdict.exercised;
   if (exercised === undefined)
     return section("laws", "Invariants", paragraph("The check did not reach the end, so it confirms no invariant."));
-  const laws = Object.keys(exercised);
-  const held = laws.filter((law) => exercised[law] !== 0).length;
+  const invariants = Object.keys(exercised);
+  const held = invariants.filter((invariant) => exercised[invariant] !== 0).length;
   return section(
     "laws",
     "Invariants",
     paragraph(
-      markup`<b>The checked steps exercised ${held} of ${counted(laws.length, "invariant")}.</b> `,
+      markup`<b>The checked steps exercised ${held} of ${counted(invariants.length, "invariant")}.</b> `,
       "A step exercises an invariant if it could have broken it. About an invariant that was not exercised, this export shows ",
       "nothing. Each node counts separately, so a change that three nodes apply counts three times.",
     ),
@@ -58,25 +58,25 @@ export function lawSection({ verdict }: Findings): Markup {
 
 function topicRows(exercised: Exercised, verdict: Verdict): Content {
   return Object.entries(topics).map(([topic, [title, terms]]) => {
-    const laws = Object.entries(exercised).filter(([law]) => topicOf(law) === topic);
-    const sorted = [...laws.filter(([, count]) => count > 0), ...laws.filter(([, count]) => count === 0)];
-    const rows = sorted.map((entry) => lawRow(entry, verdict));
+    const invariants = Object.entries(exercised).filter(([invariant]) => topicOf(invariant) === topic);
+    const sorted = [...invariants.filter(([, count]) => count > 0), ...invariants.filter(([, count]) => count === 0)];
+    const rows = sorted.map((entry) => invariantRow(entry, verdict));
     const heading = markup`<tr><th colspan="3" scope="rowgroup"><h3>${title}</h3>${paragraph(terms)}</th></tr>`;
-    return laws.length > 0 && markup`<tbody>${heading}${rows}</tbody>`;
+    return invariants.length > 0 && markup`<tbody>${heading}${rows}</tbody>`;
   });
 }
 
-function lawRow([law, count]: readonly [string, number], verdict: Verdict): Markup {
-  const words = lawWords(law).replace(/^./, (first) => first.toUpperCase());
-  const [one, several] = stepWords(law);
-  if (unconfirmedLaws(verdict).includes(law)) {
+function invariantRow([invariant, count]: readonly [string, number], verdict: Verdict): Markup {
+  const words = invariantWords(invariant).replace(/^./, (first) => first.toUpperCase());
+  const [one, several] = stepWords(invariant);
+  if (unconfirmedInvariants(verdict).includes(invariant)) {
     const reasons = overdueTexts(verdict).map((text) => asSentence(text));
-    return row(words, markup`<b>not confirmed.</b> ${reasons.join(" ")}`, quiet(code(law)));
+    return row(words, markup`<b>not confirmed.</b> ${reasons.join(" ")}`, quiet(code(invariant)));
   }
-  if (count === 0) return row(quiet(words), quiet("not exercised"), quiet(code(law)));
+  if (count === 0) return row(quiet(words), quiet("not exercised"), quiet(code(invariant)));
   return row(
     words,
     markup`<b class="held">held</b> in ${digits(count)} ${count === 1 ? one : several}`,
-    quiet(code(law)),
+    quiet(code(invariant)),
   );
 }

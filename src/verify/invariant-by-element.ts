@@ -10,7 +10,7 @@ import { LargeFunction } from "../tla/values/mapping.ts";
 import { imagesAt, type Value } from "../tla/values/values.ts";
 
 /** `\A x \in S : P`, or `\A x, y \in S : P`. */
-export interface LawByElement {
+export interface InvariantByElement {
   readonly elements: readonly Value[];
   /** Number of bound variables of P: 1 or 2. */
   readonly names: number;
@@ -31,7 +31,7 @@ type Images = readonly (readonly Value[])[];
 type CheckedImages = (readonly Value[] | undefined)[];
 
 export class ElementwiseCheck {
-  readonly #law: LawByElement;
+  readonly #invariant: InvariantByElement;
   readonly #at: readonly number[];
   readonly #whole: readonly number[];
   #checkedImages: CheckedImages = [];
@@ -39,10 +39,10 @@ export class ElementwiseCheck {
   /** The images of an element for which P was true, by the largest table among them. */
   readonly #trueFor = new WeakMap<LargeFunction, readonly Value[]>();
 
-  constructor(law: LawByElement, indexOf: (variable: string) => number) {
-    this.#law = law;
-    this.#at = [...law.at].map(indexOf);
-    this.#whole = [...law.whole].map(indexOf);
+  constructor(invariant: InvariantByElement, indexOf: (variable: string) => number) {
+    this.#invariant = invariant;
+    this.#at = [...invariant.at].map(indexOf);
+    this.#whole = [...invariant.whole].map(indexOf);
   }
 
   /**
@@ -54,7 +54,7 @@ export class ElementwiseCheck {
     const old = this.#images(before);
     const now = this.#images(after);
     if (old === undefined || now === undefined) return false;
-    const { elements } = this.#law;
+    const { elements } = this.#invariant;
     for (let index = 0; index < elements.length; index += 1) {
       if (!isSame(old, now, index) && !this.#holdsAt(index, now, after)) return false;
     }
@@ -63,7 +63,7 @@ export class ElementwiseCheck {
 
   /** Nodes reach the same tables one after another, and P is evaluated only for the first of them. */
   #holdsAt(index: number, now: Images, after: State): boolean {
-    const { elements, names, readsOnlyImages } = this.#law;
+    const { elements, names, readsOnlyImages } = this.#invariant;
     const table = names === 1 && readsOnlyImages ? largestTable(now, index) : undefined;
     if (table === undefined) return this.#holdsForElement(elements[index] as Value, after);
     const own = now.map((images) => images[index] as Value);
@@ -74,10 +74,10 @@ export class ElementwiseCheck {
   }
 
   #holdsForElement(one: Value, after: State): boolean {
-    const law = this.#law;
-    if (law.names === 1) return law.holds([one], after);
-    return law.elements.every(
-      (other) => law.holds([one, other], after) && (other === one || law.holds([other, one], after)),
+    const invariant = this.#invariant;
+    if (invariant.names === 1) return invariant.holds([one], after);
+    return invariant.elements.every(
+      (other) => invariant.holds([one, other], after) && (other === one || invariant.holds([other, one], after)),
     );
   }
 
@@ -86,16 +86,16 @@ export class ElementwiseCheck {
    * it.
    */
   holdsOfStep(before: State, after: State): boolean {
-    if (this.#law.names !== 1 || !this.#isWholeUnchanged(before, after)) return false;
+    if (this.#invariant.names !== 1 || !this.#isWholeUnchanged(before, after)) return false;
     const old = this.#images(before);
     const now = this.#images(after);
     if (old === undefined || now === undefined) return false;
     this.#clearIfChanged(after);
-    const { elements } = this.#law;
+    const { elements } = this.#invariant;
     for (let index = 0; index < elements.length; index += 1) {
       const still = isSame(old, now, index);
       if (still && this.#wasChecked(now, index)) continue;
-      if (!this.#law.holds([elements[index] as Value], before, after)) return false;
+      if (!this.#invariant.holds([elements[index] as Value], before, after)) return false;
       if (still) this.#checkedImages[index] = now.map((images) => images[index] as Value);
     }
     return true;
@@ -124,7 +124,7 @@ export class ElementwiseCheck {
   #images({ values }: State): Images | undefined {
     const images: (readonly Value[])[] = [];
     for (const index of this.#at) {
-      const found = imagesAt(values[index] as Value, this.#law.elements);
+      const found = imagesAt(values[index] as Value, this.#invariant.elements);
       if (found === undefined) return undefined;
       images.push(found);
     }

@@ -1,6 +1,6 @@
 /**
  * What each invariant means in plain words, and which steps could break it. An invariant of the specification that is
- * missing here is checked and reported all the same: see `law-words.ts` and `coverage.ts`.
+ * missing here is checked and reported all the same: see `invariant-words.ts` and `coverage.ts`.
  */
 
 import type { TraceLine } from "../trace/event.ts";
@@ -16,7 +16,7 @@ import {
   writesTwoCopies,
 } from "./step-tests.ts";
 
-export interface LawEntry {
+export interface InvariantEntry {
   readonly words: string;
   /** What a counted step is called: one, and several. */
   readonly steps: readonly [string, string];
@@ -37,7 +37,7 @@ export interface LawEntry {
   readonly isOfShards?: true;
 }
 
-const ofConsensus: Readonly<Record<string, LawEntry>> = {
+const ofConsensus: Readonly<Record<string, InvariantEntry>> = {
   OneLeaderPerTerm: {
     words: "one leader per term",
     steps: ["election", "elections"],
@@ -99,7 +99,7 @@ const ofConsensus: Readonly<Record<string, LawEntry>> = {
   },
 };
 
-const ofVms: Readonly<Record<string, LawEntry>> = {
+const ofVms: Readonly<Record<string, InvariantEntry>> = {
   NoVmChangeWithoutCommit: {
     words: "no VM changes without a committed entry",
     steps: ["applied change", "applied changes"],
@@ -179,7 +179,7 @@ const ofVms: Readonly<Record<string, LawEntry>> = {
   },
 };
 
-const ofState: Readonly<Record<string, LawEntry>> = {
+const ofState: Readonly<Record<string, InvariantEntry>> = {
   VmsAgree: {
     words: "all nodes have the same state after the same entry",
     steps: ["comparison", "comparisons"],
@@ -201,7 +201,7 @@ const ofState: Readonly<Record<string, LawEntry>> = {
   },
 };
 
-const ofDisks: Readonly<Record<string, LawEntry>> = {
+const ofDisks: Readonly<Record<string, InvariantEntry>> = {
   NoStaleStart: {
     words: "no guest starts from a stale disk",
     steps: ["opening of a disk", "openings of disks"],
@@ -240,7 +240,7 @@ const ofDisks: Readonly<Record<string, LawEntry>> = {
   },
 };
 
-const ofImages: Readonly<Record<string, LawEntry>> = {
+const ofImages: Readonly<Record<string, InvariantEntry>> = {
   OneWriter: {
     words: "an image in Ceph never has two writers",
     steps: ["admission of a writer", "admissions of writers"],
@@ -270,7 +270,7 @@ const ofImages: Readonly<Record<string, LawEntry>> = {
 };
 
 const splits = ["step of a split", "steps of splits"] as const;
-const ofShards: Readonly<Record<string, LawEntry>> = {
+const ofShards: Readonly<Record<string, InvariantEntry>> = {
   OneHome: { words: "one shard serves a key", steps: splits, events: ["PartKeys", "Recover", "OpenShard"] },
   NothingLost: { words: "no key is lost when it moves", steps: splits, events: ["OpenShard", "DropKeys"] },
   AppliedOnce: {
@@ -287,12 +287,15 @@ const ofShards: Readonly<Record<string, LawEntry>> = {
   NoLockForEver: { words: "a batch that has ended holds no lock", steps: ["batch", "batches"], events: ["EndBatch"] },
 };
 
-function all(laws: Readonly<Record<string, LawEntry>>, common: Partial<LawEntry> = {}): [string, LawEntry][] {
-  return Object.entries(laws).map(([law, entry]) => [law, { ...common, ...entry }]);
+function all(
+  invariants: Readonly<Record<string, InvariantEntry>>,
+  common: Partial<InvariantEntry> = {},
+): [string, InvariantEntry][] {
+  return Object.entries(invariants).map(([invariant, entry]) => [invariant, { ...common, ...entry }]);
 }
 
 /** Reports list the invariants in this order. */
-export const lawTable: ReadonlyMap<string, LawEntry> = new Map([
+export const invariantTable: ReadonlyMap<string, InvariantEntry> = new Map([
   ...all(ofConsensus),
   ...all(ofVms, { isAboutVms: true }),
   ...all(ofState),

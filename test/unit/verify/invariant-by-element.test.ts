@@ -2,8 +2,8 @@ import { expect, test, vi } from "vitest";
 import { seededRandom } from "../../../src/raft/random.ts";
 import type { Specification, State } from "../../../src/tla/specification.ts";
 import { functionFrom, record, setOf, type Value } from "../../../src/tla/values/values.ts";
-import type { LawByElement } from "../../../src/verify/law-by-element.ts";
-import { Laws, type LawRules } from "../../../src/verify/laws.ts";
+import type { InvariantByElement } from "../../../src/verify/invariant-by-element.ts";
+import { Invariants, type InvariantRules } from "../../../src/verify/invariants.ts";
 import { specify } from "../tla/specify.ts";
 
 const units = `
@@ -38,10 +38,15 @@ const invariants = [
 const properties = ["Grows", "Kept"];
 
 /** Returns the rules of the specification. If `elementwise` is false, every law is evaluated as a whole. */
-function rulesOf(specification: Specification, elementwise: boolean): LawRules {
-  const pointwise = (definition: string): LawByElement | undefined => {
-    const law = specification.pointwise(definition);
-    return law && { ...law, holds: (elements, state, after) => specification.holdsOf(law, elements, state, after) };
+function rulesOf(specification: Specification, elementwise: boolean): InvariantRules {
+  const pointwise = (definition: string): InvariantByElement | undefined => {
+    const invariant = specification.pointwise(definition);
+    return (
+      invariant && {
+        ...invariant,
+        holds: (elements, state, after) => specification.holdsOf(invariant, elements, state, after),
+      }
+    );
   };
   return {
     variables: specification.variables,
@@ -58,7 +63,7 @@ const named = (names: readonly string[]) => names.map((name) => ({ name, definit
 /** Walks through random states that differ at one or two elements, and counts the steps that violate the law. */
 function walk(
   servers: readonly string[],
-  law: string,
+  invariant: string,
   seed: number,
 ): { readonly broken: number; readonly kept: number } {
   const constants = new Map<string, Value>([
@@ -67,10 +72,10 @@ function walk(
   ]);
   const specification = specify(units, {}, { constants });
   const [one, other] = [true, false].map((elementwise) => {
-    return new Laws(
+    return new Invariants(
       rulesOf(specification, elementwise),
-      named(invariants.filter((name) => name === law)),
-      named(properties.filter((name) => name === law)),
+      named(invariants.filter((name) => name === invariant)),
+      named(properties.filter((name) => name === invariant)),
     );
   });
   const random = seededRandom(seed);
@@ -98,7 +103,7 @@ function walk(
     const after = specification.state(next);
     const found = one!.breach(state, after);
     const wanted = other!.breach(state, after);
-    expect({ law: found?.law, error: found?.error?.message }, `${law}, seed ${seed}, step ${step}`).toEqual({
+    expect({ law: found?.law, error: found?.error?.message }, `${invariant}, seed ${seed}, step ${step}`).toEqual({
       law: wanted?.law,
       error: wanted?.error?.message,
     });
@@ -112,11 +117,11 @@ function walk(
   return counts;
 }
 
-test.for([...invariants, ...properties])("%s has the same result for single servers as for all", (law) => {
+test.for([...invariants, ...properties])("%s has the same result for single servers as for all", (invariant) => {
   const sums = { broken: 0, kept: 0 };
   for (const servers of [["n1", "n2", "n3"], Array.from({ length: 24 }, (_, at) => `n${at}`)]) {
     for (const seed of [1, 2]) {
-      const { broken, kept } = walk(servers, law, seed);
+      const { broken, kept } = walk(servers, invariant, seed);
       sums.broken += broken;
       sums.kept += kept;
     }
@@ -136,8 +141,8 @@ test("the laws about servers are evaluated for each server", () => {
     },
   );
   const parts = (name: string) => {
-    const law = specification.pointwise(name);
-    return law && { names: law.names, at: [...law.at].sort(), whole: [...law.whole].sort() };
+    const invariant = specification.pointwise(name);
+    return invariant && { names: invariant.names, at: [...invariant.at].sort(), whole: [...invariant.whole].sort() };
   };
   expect(parts("Ordered")).toEqual({ names: 1, at: ["a", "b"], whole: [] });
   expect(parts("Behind")).toEqual(parts("Ordered"));
@@ -169,20 +174,20 @@ test("an invariant is evaluated once for servers with the same tables", () => {
 });
 
 /** Each server in turn sets `k1` in its own large table. `other` is `b` of the second server. */
-function withLargeTables(law: string, other: number) {
+function withLargeTables(invariant: string, other: number) {
   const text = `CONSTANT Server
 VARIABLES a, b
-Small == \\A i \\in Server : ${law}
+Small == \\A i \\in Server : ${invariant}
 Set(i) == a' = [a EXCEPT ![i].k1 = 1] /\\ UNCHANGED b`;
   const specification = specify(text, {}, { constants: new Map([["Server", setOf(["n1", "n2"])]]) });
-  const laws = new Laws(rulesOf(specification, true), named(["Small"]), []);
+  const formulas = new Invariants(rulesOf(specification, true), named(["Small"]), []);
   const table = () => functionFrom(Array.from({ length: 100 }, (_, at) => [`k${at}`, 0]));
   const first = { a: record({ n1: table(), n2: table() }), b: record({ n1: 1, n2: other }) };
   let state = specification.state(new Map(Object.entries(first)));
   const breachAfter = (server: string) => {
     const before = state;
     state = specification.generated().step("Set", 1)(before, [server])!;
-    return laws.breach(before, state)?.law;
+    return formulas.breach(before, state)?.law;
   };
   return { breachAfter, specification };
 }

@@ -1,8 +1,8 @@
-import { lawTable } from "../law-table.ts";
+import { invariantTable } from "../invariant-table.ts";
 
 /** Returns what an invariant says in plain words. Without an entry in the table, these are the words of its name. */
-export function lawWords(law: string): string {
-  return lawTable.get(law)?.words ?? wordsOfName(law);
+export function invariantWords(invariant: string): string {
+  return invariantTable.get(invariant)?.words ?? wordsOfName(invariant);
 }
 
 /** Splits a name of the specification: `NoVmRunsTwice` becomes "no VM runs twice". */
@@ -12,6 +12,6 @@ export function wordsOfName(name: string): string {
 }
 
 /** Returns what one step that exercises the invariant is called, and what several are. */
-export function stepWords(law: string): readonly [string, string] {
-  return lawTable.get(law)?.steps ?? ["step", "steps"];
+export function stepWords(invariant: string): readonly [string, string] {
+  return invariantTable.get(invariant)?.steps ?? ["step", "steps"];
 }

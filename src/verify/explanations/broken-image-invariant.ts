@@ -1,7 +1,7 @@
 /** Names the invariant behind a condition of `Images.tla`. */
 
 import type { TraceLine } from "../../trace/event.ts";
-import type { BrokenLaw } from "../verdict.ts";
+import type { BrokenInvariant } from "../verdict.ts";
 
 /** By the name that `Broken` in the specification gives to the condition. */
 const ofEntries: Readonly<Record<string, readonly [law: string, does: string]>> = {
@@ -13,13 +13,13 @@ const ofEntries: Readonly<Record<string, readonly [law: string, does: string]>> 
 };
 
 /** `conjunct` is the false conjunct before which the most others were true. */
-export function brokenImageLaw(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+export function brokenImageInvariant(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply") {
     const entry = `an entry up to ${line.index}`;
     if (conjunct.includes("ImagesAgree"))
       return { law: "VmsAgree", facts: `${line.node} and another node differ in what ${entry} does in Ceph` };
-    const [law, does] = ofEntries[/"(\w+)" \\notin outcome\.broken/.exec(conjunct)?.[1] ?? ""] ?? [];
-    return law === undefined ? undefined : { law, facts: `${entry} ${does}` };
+    const [invariant, does] = ofEntries[/"(\w+)" \\notin outcome\.broken/.exec(conjunct)?.[1] ?? ""] ?? [];
+    return invariant === undefined ? undefined : { law: invariant, facts: `${entry} ${does}` };
   }
   if (!("vm" in line)) return undefined;
   const { node } = line;
