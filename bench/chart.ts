@@ -39,7 +39,7 @@ export interface Chart {
 const width = 560;
 const height = 360;
 const legendRow = 18;
-const room = { left: 78, right: 24, bottom: 52 } as const;
+const margin = { left: 78, right: 24, bottom: 52 } as const;
 /** Colours for light and dark mode. Lines can also be distinguished by their marks. */
 const colours = [
   ["#0b5fa5", "#58a6ff"],
@@ -92,7 +92,7 @@ class PlotArea {
   readonly xs: Scale;
   readonly ys: Scale;
   readonly top: number;
-  readonly bottom = height - room.bottom;
+  readonly bottom = height - margin.bottom;
 
   constructor(xs: Scale, ys: Scale, lines: number) {
     this.xs = xs;
@@ -102,8 +102,8 @@ class PlotArea {
 
   /** A margin keeps the marks of the outermost values off the frame. */
   x(value: number): number {
-    const inner = width - room.left - room.right - 32;
-    return round(room.left + 16 + this.xs.at(value) * inner);
+    const inner = width - margin.left - margin.right - 32;
+    return round(margin.left + 16 + this.xs.at(value) * inner);
   }
 
   y(value: number): number {
@@ -124,7 +124,7 @@ function horizontals({ label, format = plainNumber }: Axis, area: PlotArea): rea
   const title = `<text transform="translate(18 ${middle}) rotate(-90)" text-anchor="middle">${escapeXml(label)}</text>`;
   const lines = area.ys.ticks.map((tick) => {
     const y = area.y(tick);
-    return `<line class="grid" x1="${room.left}" y1="${y}" x2="${width - room.right}" y2="${y}"/>${text(room.left - 8, round(y + 4), format(tick), "end")}`;
+    return `<line class="grid" x1="${margin.left}" y1="${y}" x2="${width - margin.right}" y2="${y}"/>${text(margin.left - 8, round(y + 4), format(tick), "end")}`;
   });
   return [...lines, title];
 }
@@ -135,8 +135,8 @@ function verticals({ label, format = plainNumber }: Axis, area: PlotArea): reado
     const x = area.x(tick);
     return `<line class="axis" x1="${x}" y1="${bottom}" x2="${x}" y2="${bottom + 5}"/>${text(x, bottom + 20, format(tick), "middle")}`;
   });
-  const frame = `<line class="axis" x1="${room.left}" y1="${bottom}" x2="${width - room.right}" y2="${bottom}"/>`;
-  return [frame, ...markers, text(round((room.left + width - room.right) / 2), height - 10, label, "middle")];
+  const frame = `<line class="axis" x1="${margin.left}" y1="${bottom}" x2="${width - margin.right}" y2="${bottom}"/>`;
+  return [frame, ...markers, text(round((margin.left + width - margin.right) / 2), height - 10, label, "middle")];
 }
 
 function drawLine({ name, points, dashed = false, colour }: Line, at: number, area: PlotArea): readonly string[] {
@@ -159,7 +159,7 @@ function drawLine({ name, points, dashed = false, colour }: Line, at: number, ar
 
 /** Draws a name in the legend above the chart, which has two names per row. */
 function legend(name: string, style: string, at: number, colour: number, dashed: boolean): readonly string[] {
-  const x = room.left + (at % 2) * 236;
+  const x = margin.left + (at % 2) * 236;
   const y = 42 + legendRow * Math.floor(at / 2);
   return [
     `<line class="${style}" x1="${x}" y1="${y}" x2="${x + 26}" y2="${y}"/>`,

@@ -76,7 +76,7 @@ export async function runJob(
   );
   const slot = new BackupSlot({ daemon, job, clusterId, progress, confirm, store, meter });
   if (test !== undefined && job.vm !== null) await deleteFormerCopy(daemon, job.key);
-  const outcome = await slot.test(await slot.backUpWithRoom());
+  const outcome = await slot.test(await slot.backUpFreeingSpace());
   // Delete older files only if the new backup and all that it needs of its bases were just verified.
   if (outcome.good.verifiedMs !== outcome.good.takenMs) return outcome;
   try {
@@ -140,17 +140,17 @@ class BackupSlot {
   }
 
   /** If the target is full, it deletes what has expired already, such as after a smaller `--keep`, and tries again. */
-  async backUpWithRoom(): Promise<Written> {
+  async backUpFreeingSpace(): Promise<Written> {
     const { job } = this.#parts;
     try {
       return await this.#backUp();
     } catch (error) {
-      if (!isFullTarget(error) || !(await this.#makeRoom())) throwNamed(error, job);
+      if (!isFullTarget(error) || !(await this.#freeUpSpace())) throwNamed(error, job);
       return this.#backUp().catch((again: unknown) => throwNamed(again, job));
     }
   }
 
-  async #makeRoom(): Promise<boolean> {
+  async #freeUpSpace(): Promise<boolean> {
     const { job } = this.#parts;
     const files = await this.#files.read();
     const lastGood = new Set([basename(job.lastGood?.file ?? "")]);

@@ -16,7 +16,7 @@ import { CauseLines } from "./cause-lines.ts";
 import type { CephChanges } from "./image-lines.ts";
 import { tracesEvidence } from "./level-lines.ts";
 import { tracedRanges } from "./quota-lines.ts";
-import { tracedChange, tracedRoomChanges } from "./traced.ts";
+import { tracedChange, tracedCapacityChanges } from "./traced.ts";
 
 type ApplyLine = Extract<TracedClusterStep, { event: "Apply" }>;
 
@@ -25,7 +25,7 @@ export class AppliedLine {
   readonly #digests: { readonly index: number; readonly digest: string }[] = [];
   readonly #vmChanges: TracedVmChange[] = [];
   readonly #leaseChanges: (TracedLease & { readonly index: number })[] = [];
-  readonly #roomChanges: TracedRoomChange[] = [];
+  readonly #capacityChanges: TracedRoomChange[] = [];
   readonly #diskChanges: TracedDiskChange[] = [];
   readonly #imageChanges: TracedImageChange[] = [];
   readonly #poolChanges: TracedPoolChange[] = [];
@@ -42,12 +42,12 @@ export class AppliedLine {
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
   add(index: number, applied: Applied, machine: MachineState): boolean {
-    const rooms = tracedRoomChanges(index, applied);
+    const capacities = tracedCapacityChanges(index, applied);
     for (const change of applied.vmChanges)
       this.#vmChanges.push({ ...tracedChange(index, change), ...tracedRanges(machine, change) });
     for (const change of applied.leaseChanges) this.#leaseChanges.push({ index, ...change });
-    this.#roomChanges.push(...rooms);
-    return applied.vmChanges.length + applied.leaseChanges.length + rooms.length > 0;
+    this.#capacityChanges.push(...capacities);
+    return applied.vmChanges.length + applied.leaseChanges.length + capacities.length > 0;
   }
 
   /** Entries of any kind may change disks. Returns true if this one did. */
@@ -85,25 +85,25 @@ export class AppliedLine {
 
   /** True when the worker may have to start or stop VMs because of these entries. */
   get vmsChanged(): boolean {
-    return this.#vmChanges.length + this.#leaseChanges.length + this.#roomChanges.length > 0;
+    return this.#vmChanges.length + this.#leaseChanges.length + this.#capacityChanges.length > 0;
   }
 
   /** Workers that may have to act because of these entries. */
   get workers(): ReadonlySet<string> {
     const owners = this.#vmChanges.flatMap(({ owner, move }) => (move === undefined ? [owner] : [owner, move.to]));
-    return new Set([...owners, ...this.#roomChanges.map(({ node }) => node)]);
+    return new Set([...owners, ...this.#capacityChanges.map(({ node }) => node)]);
   }
 
   line(index: number, configurations: ApplyLine["configurations"]): ApplyLine {
     const leases = this.#leaseChanges.length === 0 ? {} : { leaseChanges: this.#leaseChanges };
-    const rooms = this.#roomChanges.length === 0 ? {} : { roomChanges: this.#roomChanges };
+    const capacities = this.#capacityChanges.length === 0 ? {} : { roomChanges: this.#capacityChanges };
     return {
       event: "Apply",
       index,
       digests: this.#digests,
       vmChanges: this.#vmChanges,
       ...leases,
-      ...rooms,
+      ...capacities,
       ...(this.#diskChanges.length === 0 ? {} : { diskChanges: this.#diskChanges }),
       ...(this.#imageChanges.length === 0 ? {} : { imageChanges: this.#imageChanges }),
       ...(this.#poolChanges.length === 0 ? {} : { poolChanges: this.#poolChanges }),

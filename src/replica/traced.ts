@@ -246,7 +246,7 @@ export function isVmCommand({ kind }: Command): boolean {
 }
 
 /** Returns the changes of reservations and offers by one entry. */
-export function tracedRoomChanges(
+export function tracedCapacityChanges(
   index: number,
   { reservationChanges, offerChanges }: Pick<Applied, "reservationChanges" | "offerChanges">,
 ): readonly TracedRoomChange[] {
@@ -307,7 +307,7 @@ export function tracedLeases(machine: MachineState): { readonly leases?: readonl
 export function recoveredVms(machine: MachineState) {
   return listVms(machine).map((vm) => {
     const { spec, uuid, owner, desired, observed, generation, observedGeneration: seen, migration, next } = vm;
-    const room = machine.reservations.get(spec.name)?.state ?? "";
+    const reservation = machine.reservations.get(spec.name)?.state ?? "";
     return {
       vm: spec.name,
       uuid,
@@ -317,7 +317,7 @@ export function recoveredVms(machine: MachineState) {
       generation,
       seen,
       size: { ...tracedSize(spec), ...neededSize({ spec, ...(next && { next }) }) },
-      room,
+      room: reservation,
       ...tracedMove(migration),
       ...tracedBond(bondOf(vm)),
       ...tracedClaims(claimsOf(vm)),

@@ -29,7 +29,7 @@ export interface FailoverNotes {
 export interface DutyLoopOptions {
   readonly policy: FailoverPolicy;
   /** Pause before the next attempt to move a VM for which no worker had room. */
-  readonly noRoomPauseMs: number;
+  readonly noCapacityPauseMs: number;
   readonly replica: Replica;
   readonly requests: LogRequests;
   /** Unique id of the session with which commands are submitted. */
@@ -60,7 +60,7 @@ export class DutyLoop {
 
   constructor(options: DutyLoopOptions) {
     this.#options = options;
-    this.#duties = new LeaderDuties({ policy: options.policy, noRoomPauseMs: options.noRoomPauseMs });
+    this.#duties = new LeaderDuties({ policy: options.policy, noCapacityPauseMs: options.noCapacityPauseMs });
     this.#session = new OwnSession(options.requests, options.sessionId);
   }
 

@@ -3,13 +3,13 @@
  * with every batch would reallocate its table each time.
  */
 
-const firstRoom = 64;
+const initialCapacity = 64;
 /** Ids start again after this number, because larger numbers would be separate objects in V8. */
 const idsInAll = 2 ** 30;
 
 export class OpenAttempts<Item extends { readonly id: number }> {
   /** Its length is a power of two, and at most half of it is used. */
-  #slots: (Item | undefined)[] = new Array<Item | undefined>(firstRoom).fill(undefined);
+  #slots: (Item | undefined)[] = new Array<Item | undefined>(initialCapacity).fill(undefined);
   #size = 0;
   #latestId = 0;
 

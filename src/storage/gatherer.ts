@@ -216,7 +216,7 @@ export class Gatherer {
       return undefined;
     }
     // The file can wait, whereas a full disk would stop the node.
-    if (!(await files.haveRoomFor(database.bytes + file.bytes))) return undefined;
+    if (!(await files.haveSpaceFor(database.bytes + file.bytes))) return undefined;
     const opened = await store.openToGather(group);
     this.#group = group;
     this.#later = new Map();

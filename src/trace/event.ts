@@ -4,14 +4,14 @@
  */
 
 import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./lines/traced-cause.ts";
-import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
+import type { TracedCapacityChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
 import type { TracedImageChange, TracedImageStep, TracedPoolChange } from "./lines/traced-image.ts";
 import type { TracedQuotaChange, TracedRange } from "./lines/traced-quota.ts";
 import type { TracedShardStep, TracedShare } from "./lines/traced-shard.ts";
 import type { Role } from "../raft/message.ts";
 
-export type { TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
+export type { TracedCapacityChange as TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
 export type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
 
 /** Fields of all lines. The lines of a node have consecutive `seq` and increasing `clock`, also across restarts. */
@@ -323,7 +323,7 @@ export type TracedClusterStep =
       /** Changes of leases; absent if there are none. */
       readonly leaseChanges?: readonly (TracedLease & { readonly index: number })[];
       /** Changes of reservations and offers; absent if there are none. */
-      readonly roomChanges?: readonly TracedRoomChange[];
+      readonly roomChanges?: readonly TracedCapacityChange[];
       /** Changes of disks; absent if there are none. */
       readonly diskChanges?: readonly TracedDiskChange[];
       /** Changes of images in Ceph, and the pools there that workers may use from now on; absent if there are none. */

@@ -58,6 +58,6 @@ const leastStepWidth = 24;
 
 /** A line that wraps cannot be overwritten. The state is what changes, so the step is shortened first. */
 function fitted(step: string, state: string, columns: number): string {
-  const room = Math.max(leastStepWidth, columns - 1 - `: ${state}`.length);
-  return shortened(`${shortened(step, room)}: ${state}`, columns - 1);
+  const space = Math.max(leastStepWidth, columns - 1 - `: ${state}`.length);
+  return shortened(`${shortened(step, space)}: ${state}`, columns - 1);
 }

@@ -20,9 +20,9 @@ export async function refresh(answer: Answer, isJson: boolean): Promise<void> {
 
 /** Returns the text that replaces the screen. Lines that do not fit are counted. */
 export function frameOf(lines: readonly string[], notes: readonly string[], height: number): string {
-  const room = Math.max(1, height - notes.length - 1);
-  const isCut = lines.length > room;
-  const shown = isCut ? [...lines.slice(0, room - 1), `… ${lines.length - room + 1} more`] : lines;
+  const space = Math.max(1, height - notes.length - 1);
+  const isCut = lines.length > space;
+  const shown = isCut ? [...lines.slice(0, space - 1), `… ${lines.length - space + 1} more`] : lines;
   const all = [...shown, ...notes].map((line) => `${line}${clearLine}\n`);
   return `${toTheStart}${all.join("")}${clearBelow}`;
 }

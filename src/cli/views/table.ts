@@ -45,12 +45,12 @@ export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly
 const leastWidth = 8;
 
 /**
- * Returns the widths with which a row fits into `room` characters, if possible. The widest columns of text are
+ * Returns the widths with which a row fits into `space` characters, if possible. The widest columns of text are
  * shortened first.
  */
-function fitted<Row>(columns: readonly Column<Row>[], longest: readonly number[], room: number): readonly number[] {
+function fitted<Row>(columns: readonly Column<Row>[], longest: readonly number[], space: number): readonly number[] {
   const widths = [...longest];
-  let excess = widths.reduce((sum, one) => sum + one + 2, -2) - room;
+  let excess = widths.reduce((sum, one) => sum + one + 2, -2) - space;
   for (; excess > 0; excess -= 1) {
     const widest = widths.reduce(
       (best, one, index) =>

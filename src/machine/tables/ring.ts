@@ -1,6 +1,6 @@
 /** A queue in a ring buffer. It creates no garbage once it has reached its maximum length. */
 
-const firstRoom = 64;
+const initialCapacity = 64;
 
 export class Ring<T> {
   readonly #blank: T;
@@ -12,7 +12,7 @@ export class Ring<T> {
   /** `blank` fills the unused places. */
   constructor(blank: T) {
     this.#blank = blank;
-    this.#items = new Array<T>(firstRoom).fill(blank);
+    this.#items = new Array<T>(initialCapacity).fill(blank);
   }
 
   get length(): number {

@@ -21,7 +21,7 @@ export interface LeasesOptions extends Ports<"self" | "replica" | "requests" | "
   readonly failoverCount: FailoverCount;
 }
 
-const noRoomPauseMs = 2_000;
+const noCapacityPauseMs = 2_000;
 /** The wait for the lease of a restart. Without a leader, a longer one would only use up the present lease. */
 const leastRestartWaitMs = 3_000;
 /** With a leader, the grant may be waiting for slow disks. */
@@ -47,7 +47,7 @@ export class Leases {
     };
     this.duties = new DutyLoop({
       policy: config.failover,
-      noRoomPauseMs,
+      noCapacityPauseMs,
       replica,
       requests,
       trace,

@@ -39,7 +39,7 @@ import { preferredRegionOf, regionOf } from "../../machine/decisions/cluster/reg
 import { treeLimitOf } from "../../machine/decisions/kv/tree-limit.ts";
 import { lagOf } from "../requests/freshness.ts";
 import { groupName } from "../../machine/model/kv/shard-layout.ts";
-import { snapshotMibIn } from "../../machine/decisions/placement/pool-room.ts";
+import { snapshotMibIn } from "../../machine/decisions/placement/pool-capacity.ts";
 import { defaultPool, presentPoolOf } from "../../machine/model/disks/pool-record.ts";
 import { isOnCephPool } from "../../machine/state/ceph-volumes.ts";
 import { poolWait, cephPoolOutage } from "./disks/pool-view.ts";

@@ -56,7 +56,7 @@ export class Leases {
     this.#duties = new DutyLoop({
       ...shellPorts(node, "duties"),
       policy,
-      noRoomPauseMs: 0,
+      noCapacityPauseMs: 0,
       replica,
       trace,
       count: { noteExpiry: () => {}, noteMove: () => {}, passTime: () => {} },

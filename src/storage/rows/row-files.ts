@@ -35,7 +35,7 @@ export class RowFiles {
   }
 
   /** True when the disk has room for `bytes`, and for as many that others write at the same time. */
-  async haveRoomFor(bytes: number): Promise<boolean> {
+  async haveSpaceFor(bytes: number): Promise<boolean> {
     const { bavail, bsize } = await statfs(this.#directory);
     return bavail * bsize > 2 * bytes;
   }

@@ -20,7 +20,7 @@ export function memoryForStates(most: number): readonly SharedArrayBuffer[] {
 }
 
 /** Returns the number of states that this memory can certainly hold. */
-export function roomIn(memory: readonly SharedArrayBuffer[]): number {
+export function capacityOf(memory: readonly SharedArrayBuffer[]): number {
   return (memory.at(-1)!.byteLength / bytesPerSlot) * 0.75;
 }
 

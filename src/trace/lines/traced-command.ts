@@ -82,7 +82,7 @@ export interface TracedSize {
  * The effect of an applied entry on the reservation of a VM (`released` means that it was deleted), or on the resources
  * that a worker offers (then `vm` is `""`).
  */
-export type TracedRoomChange = { readonly index: number } & (
+export type TracedCapacityChange = { readonly index: number } & (
   | { readonly vm: string; readonly node: string; readonly generation: number; readonly state: string }
   | { readonly vm: ""; readonly node: string; readonly cpus: number; readonly memoryMib: number }
 );

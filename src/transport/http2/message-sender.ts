@@ -32,7 +32,7 @@ export class MessageSender {
     if ("parts" in message) return this.#writePortion(message, onFlushed);
     if (!Buffer.isBuffer(message)) return this.#writeParts(message, onFlushed);
     const length = prefixBytes + message.length;
-    if (this.#waiting.length > 0 || length > this.#room()) return this.#writeParts([message], onFlushed);
+    if (this.#waiting.length > 0 || length > this.#space()) return this.#writeParts([message], onFlushed);
     this.#reduceWindows(length);
     this.#writer.write(messageFrames(this.#stream, message));
     if (onFlushed !== undefined) this.#writer.whenFlushed(onFlushed);
@@ -59,7 +59,7 @@ export class MessageSender {
     this.#ended = undefined;
   }
 
-  #room(): number {
+  #space(): number {
     return Math.min(this.#writer.window, this.#writer.streamWindow + this.#widened);
   }
 
@@ -70,7 +70,7 @@ export class MessageSender {
 
   #sendWaiting(): void {
     for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
-      const length = Math.min(this.#room(), first.left, this.#writer.largestFrame);
+      const length = Math.min(this.#space(), first.left, this.#writer.largestFrame);
       if (length <= 0) return this.#writer.wait(this.#goOn);
       this.#reduceWindows(length);
       this.#writer.write(headOf(length, frameType.data, 0, this.#stream));
@@ -127,14 +127,14 @@ function writePrefix(into: Buffer, at: number, length: number): number {
 function messageFrames(stream: number, message: Buffer): Buffer {
   const length = prefixBytes + message.length;
   const frames = Buffer.allocUnsafe(length + headBytes * Math.ceil(length / recordPayload));
-  let room = Math.min(length, recordPayload);
-  let at = writePrefix(frames, writeHead(frames, 0, room, frameType.data, 0, stream), message.length);
-  room -= prefixBytes;
+  let space = Math.min(length, recordPayload);
+  let at = writePrefix(frames, writeHead(frames, 0, space, frameType.data, 0, stream), message.length);
+  space -= prefixBytes;
   for (let sent = 0; ;) {
-    at += message.copy(frames, at, sent, sent + room);
-    sent += room;
+    at += message.copy(frames, at, sent, sent + space);
+    sent += space;
     if (sent >= message.length) return frames;
-    room = Math.min(message.length - sent, recordPayload);
-    at = writeHead(frames, at, room, frameType.data, 0, stream);
+    space = Math.min(message.length - sent, recordPayload);
+    at = writeHead(frames, at, space, frameType.data, 0, stream);
   }
 }

@@ -59,7 +59,7 @@ export class Relay {
    * Bytes of data that grpc-js accepts on the whole connection. The client has a larger window, so frames that exceed
    * this value wait in `held`.
    */
-  #room = firstWindow;
+  #window = firstWindow;
   #buffered: Buffer[] = [];
 
   /** `inject` passes the connection to grpc-js. `ended` is called after each stream that ends. */
@@ -163,8 +163,8 @@ export class Relay {
   #forwardBuffered(): void {
     for (let frame = this.#buffered[0]; frame !== undefined; frame = this.#buffered[0]) {
       const length = frame[3] === frameType.data ? frame.length - headBytes : 0;
-      if (length > this.#room) return;
-      this.#room -= length;
+      if (length > this.#window) return;
+      this.#window -= length;
       this.#buffered.shift();
       this.#push(frame);
     }
@@ -191,7 +191,7 @@ export class Relay {
       this.#push(frameOf(frameType.ping, flag.ack, 0, bytes.subarray(at, end)));
     else if (type === frameType.windowUpdate) {
       // grpc-js has read this much of the client's data.
-      this.#room += bytes.readUInt32BE(at);
+      this.#window += bytes.readUInt32BE(at);
       this.#writer.write(frame);
       this.#forwardBuffered();
     }

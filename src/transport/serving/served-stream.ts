@@ -33,7 +33,7 @@ export async function serveStream<Message>(
   try {
     for await (const message of parts.messages) {
       if (over || call.cancelled) return;
-      if (!call.write(message) && !(await hasRoom(call, parts.readerTimeoutMs))) throw tooSlow(parts);
+      if (!call.write(message) && !(await hasSpace(call, parts.readerTimeoutMs))) throw tooSlow(parts);
     }
     if (!over) call.end();
   } catch (error) {
@@ -45,7 +45,7 @@ export async function serveStream<Message>(
 }
 
 /** Resolves to true when there is room in the buffer or the call has ended, and to false after a timeout. */
-function hasRoom(call: ServerWritableStream<Buffer, unknown>, readerTimeoutMs: number): Promise<boolean> {
+function hasSpace(call: ServerWritableStream<Buffer, unknown>, readerTimeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const settle = (value: boolean) => (): void => {
       clearTimeout(timer);

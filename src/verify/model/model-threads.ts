@@ -1,6 +1,6 @@
 import type { Worker } from "node:worker_threads";
 import type { ShownViolation } from "../../tla/search/counterexample.ts";
-import { memoryForStates, roomIn } from "../../tla/search/shared-states.ts";
+import { memoryForStates, capacityOf } from "../../tla/search/shared-states.ts";
 import type { ModelSource } from "../model-source.ts";
 import { startThread } from "../start-thread.ts";
 import type { ThreadOrder, ThreadReport } from "./model-thread.ts";
@@ -30,7 +30,7 @@ export async function exploreInThreads(
     { length: threads },
     (_, index) => new Thread({ source, states, flags, index, count: threads }),
   );
-  const limit = Math.min(maxStates, roomIn(states));
+  const limit = Math.min(maxStates, capacityOf(states));
   const watch = (): void => {
     const progress = total(team);
     onProgress(progress);

@@ -84,7 +84,7 @@ export class ImageStore {
       if (offset !== here || end === here) return here;
       if (end > blob.bytes)
         throw new UserError("INVALID_ARGUMENT", `sha256:${blob.sha256}: the piece is longer than the rest of the file`);
-      if (here === 0) await this.#makeRoom(blob.bytes);
+      if (here === 0) await this.#freeUpSpace(blob.bytes);
       await this.#write(blob.sha256, here, [data]);
       if (zeros > 0) await truncate(this.#partial(blob.sha256), end);
       return end === blob.bytes ? this.#complete(blob) : end;
@@ -104,7 +104,7 @@ export class ImageStore {
     return this.#queues.run(blob.sha256, async () => {
       if (!force && (await this.has(blob))) return;
       let here = await this.#begun(blob);
-      await this.#makeRoom(blob.bytes - here);
+      await this.#freeUpSpace(blob.bytes - here);
       onBytes(here);
       const counted = async function* (): AsyncGenerator<Uint8Array> {
         for await (const piece of from(here)) {
@@ -163,7 +163,7 @@ export class ImageStore {
     return join(this.#directory, "partial", named(sha256));
   }
 
-  async #makeRoom(bytes: number): Promise<void> {
+  async #freeUpSpace(bytes: number): Promise<void> {
     await mkdir(join(this.#directory, "blobs"), { recursive: true, mode: 0o700 });
     await mkdir(join(this.#directory, "partial"), { recursive: true, mode: 0o700 });
     const { bavail, bsize } = await statfs(this.#directory);

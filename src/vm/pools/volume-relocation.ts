@@ -53,7 +53,7 @@ export async function relocateVolume(dir: RunDir, pool: string | null, options: 
   const files = await filesOf(dir);
   if (pool !== null) await dir.pools?.confirm(pool);
   const neededBytes = files.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
-  if ((await freeAt(pool ?? dir.path)) < neededBytes + sparedBytes) throw noRoom(pool ?? dir.path);
+  if ((await freeAt(pool ?? dir.path)) < neededBytes + sparedBytes) throw noSpace(pool ?? dir.path);
   await writeFile(join(dir.path, markerFile), "", { mode: 0o600 });
   await syncDirectory(dir.path);
   try {
@@ -62,7 +62,7 @@ export async function relocateVolume(dir: RunDir, pool: string | null, options: 
     await switchLink(dir, pool, files, options.signal);
   } catch (error) {
     await endRelocation(dir).catch(ignore("POOL_UNAVAILABLE")); // the mark stays, so it is tried again
-    throw isDiskFull(error) ? noRoom(pool ?? dir.path) : error;
+    throw isDiskFull(error) ? noSpace(pool ?? dir.path) : error;
   }
   await endRelocation(dir);
 }
@@ -127,11 +127,11 @@ async function copyFiles(dir: RunDir, draft: string, files: readonly MovedFile[]
 async function copyOne(from: string, to: string, { mtimeMs }: MovedFile, options: RelocationOptions): Promise<void> {
   if (from.endsWith(".json")) await copyFile(from, to);
   else {
-    const requireRoom = async (bytes: number): Promise<void> => {
-      if ((await freeAt(dirname(to))) < bytes + sparedBytes) throw noRoom(dirname(to));
+    const requireSpace = async (bytes: number): Promise<void> => {
+      if ((await freeAt(dirname(to))) < bytes + sparedBytes) throw noSpace(dirname(to));
     };
     const source = await openOfflineView(from, () => false);
-    await copyViewToFile(source, to, { ...options, requireRoom }).finally(() => source.release());
+    await copyViewToFile(source, to, { ...options, requireSpace }).finally(() => source.release());
   }
   await withFile(to, "r+", async (file) => {
     // The middle of the millisecond, so that no rounding changes it.
@@ -160,7 +160,7 @@ async function switchLink(dir: RunDir, pool: string | null, copied: readonly Mov
   else renameSync(at(nextLink), at(poolLink));
 }
 
-function noRoom(directory: string): UserError {
+function noSpace(directory: string): UserError {
   return new UserError("DISK_FULL", `the disks and their snapshots do not fit into ${directory}`, {
     next: "Free up space there, or choose another pool.",
   });

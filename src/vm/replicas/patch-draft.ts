@@ -15,7 +15,7 @@ import type { Chunk, Section } from "../../system/disk-section.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { chunkBytes, ChunkReader } from "../volumes/chunk-reader.ts";
 import { chunkRecordBytes, clusterBytes, writeChunk, writeEmptyImage } from "./patch-files.ts";
-import { commitPatch, patchDirectory, patchFiles, removeDraft, requirePatchRoom } from "./volume-patch.ts";
+import { commitPatch, patchDirectory, patchFiles, removeDraft, requirePatchSpace } from "./volume-patch.ts";
 import { confirmSize, hashSection, type ReceiveOptions, SectionFetcher } from "../volumes/volume-transfer.ts";
 
 /** Number of chunks after which the draft is synced, and the free space is checked. */
@@ -114,7 +114,7 @@ export class PatchDraft {
   /** Makes durable what has arrived. Throws if a write is lost, or if no room would be left to apply the chunks. */
   async check(): Promise<void> {
     await this.#sync();
-    await requirePatchRoom(this.#volume, this.#chunksEnd);
+    await requirePatchSpace(this.#volume, this.#chunksEnd);
   }
 
   #sync(): Promise<void> {

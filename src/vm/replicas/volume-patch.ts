@@ -97,13 +97,13 @@ export function commitPatch(volume: string, marker: PatchMarker, requireOwnFile:
     const writtenBytes = await measure(volume, marker);
     if (marker.chunks + marker.blocks === 0 && marker.formerBytes === marker.bytes) return;
     // Each write may need a new block, in a hole or on a file system that never overwrites.
-    await requirePatchRoom(volume, writtenBytes);
+    await requirePatchSpace(volume, writtenBytes);
     await writeWhole(join(patchDirectory(volume), markerFile), JSON.stringify(marker), "durable");
     await apply(volume, marker);
   });
 }
 
-export async function requirePatchRoom(volume: string, bytes: number): Promise<void> {
+export async function requirePatchSpace(volume: string, bytes: number): Promise<void> {
   if ((await freeAt(dirname(volume))) >= bytes + sparedBytes) return;
   const mib = Math.ceil((bytes + sparedBytes) / chunkBytes);
   throw new UserError(

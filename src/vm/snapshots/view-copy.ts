@@ -20,7 +20,7 @@ export type OnBytes = (bytes: number, total: number) => void;
 export interface ViewCopyOptions {
   readonly onBytes: OnBytes;
   /** Throws if a file system has no room for `bytes` more. */
-  readonly requireRoom: (bytes: number) => Promise<void>;
+  readonly requireSpace: (bytes: number) => Promise<void>;
   /** Ends the copy with an error. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -41,7 +41,7 @@ export async function copyViewToFile(volume: PointInTimeView, path: string, opti
 async function copyData(
   volume: PointInTimeView,
   file: Awaited<ReturnType<typeof open>>,
-  { onBytes, requireRoom, signal }: ViewCopyOptions,
+  { onBytes, requireSpace, signal }: ViewCopyOptions,
 ): Promise<void> {
   const { bytes } = volume;
   await file.truncate(bytes);
@@ -54,7 +54,7 @@ async function copyData(
     if (!isZero(data)) {
       if (unsyncedBytes >= sectionBytes) {
         await file.datasync();
-        await requireRoom(Math.min(bytes - index * chunkBytes, sectionBytes));
+        await requireSpace(Math.min(bytes - index * chunkBytes, sectionBytes));
         unsyncedBytes = 0;
       }
       await writeAll(file, data, index * chunkBytes);

@@ -51,7 +51,7 @@ export interface VolumeSnapshot {
   readonly description?: SnapshotDescription | undefined;
 }
 
-export type CopyOptions = Omit<ViewCopyOptions, "requireRoom">;
+export type CopyOptions = Omit<ViewCopyOptions, "requireSpace">;
 
 /** A snapshot that another worker sends. */
 export interface SnapshotSource extends Omit<VolumeSnapshot, "name">, Pick<ReceiveOptions, "ask"> {}
@@ -277,11 +277,11 @@ export async function copyForVolume(dir: RunDir, volume: PointInTimeView, option
   await makeFolder(dir);
   await removeRemains(dir);
   const path = join(snapshotFolder(dir), `${randomUUID()}.copy`);
-  const requireRoom = async (bytes: number): Promise<void> => {
+  const requireSpace = async (bytes: number): Promise<void> => {
     if ((await freeAt(snapshotFolder(dir))) < sparedBytes + bytes) throw diskFull();
   };
   await completeCopy(path, async () => {
-    await copyViewToFile(volume, path, { ...options, requireRoom });
+    await copyViewToFile(volume, path, { ...options, requireSpace });
     options.signal?.throwIfAborted();
   });
   return path;

@@ -91,10 +91,10 @@ export class IncomingVolume {
     await mkdir(draft.path, { mode: 0o700 });
     try {
       await makeVolumeDirectory(draft, basename(dir.path));
-      const requireRoomFor = async (more: number) => requireRoom(await freeBytes(volumeDirectory(draft)), more);
-      await requireRoomFor(dataBytes);
+      const requireSpaceFor = async (more: number) => requireSpace(await freeBytes(volumeDirectory(draft)), more);
+      await requireSpaceFor(dataBytes);
       const path = volumePath(draft);
-      const isFilled = await fill(path, wanted, requireRoomFor);
+      const isFilled = await fill(path, wanted, requireSpaceFor);
       if (!isFilled) await createSparse(path, bytes);
       return new IncomingVolume(dir, await open(path, "r+"), wanted, isFilled);
     } catch (error) {
@@ -110,7 +110,7 @@ export class IncomingVolume {
     try {
       // Check the free space repeatedly, because the amount of data is not always known in advance.
       if (this.#unsyncedBytes === 0)
-        requireRoom(await this.#freeBytes(volumeDirectory(this.#draft)), Math.min(this.bytes, syncEveryBytes));
+        requireSpace(await this.#freeBytes(volumeDirectory(this.#draft)), Math.min(this.bytes, syncEveryBytes));
       if (this.#completion !== null) throw new UserError("WRONG_STATE", "the disk is complete, and takes no more data");
       await writeAll(this.#file, data, place * chunkBytes);
       this.#unsyncedBytes += data.length;
@@ -194,14 +194,14 @@ export function requireAllChunks(received: number, sent: number): void {
 async function fill(
   path: string,
   { like, copying, fetching }: NewVolume,
-  requireRoom: ViewCopyOptions["requireRoom"],
+  requireSpace: ViewCopyOptions["requireSpace"],
 ): Promise<boolean> {
   if (fetching !== undefined) {
     await receiveVolume({ path, other: otherWorker, ...fetching });
     return true;
   }
   if (like === undefined) return false;
-  if (copying !== undefined) await copyViewToFile(like, path, { ...copying, requireRoom });
+  if (copying !== undefined) await copyViewToFile(like, path, { ...copying, requireSpace });
   else if ((await like.reflinkTo?.(path)) !== true) return false;
   else await like.check();
   return true;
@@ -228,7 +228,7 @@ export async function removeIncomingVolumes(parent: string, pool: string | null 
   for (const draft of drafts) if (poolOf(draft) === pool) await removeDraft(draft);
 }
 
-function requireRoom(freeBytes: number, bytes: number): void {
+function requireSpace(freeBytes: number, bytes: number): void {
   const free = freeBytes - sparedBytes;
   if (free < bytes) throw diskFull(`${mebibytes(bytes)} MiB are needed, ${mebibytes(free)} MiB are free`);
 }

@@ -236,7 +236,7 @@ class IncompleteCopy {
     if (size !== this.#total) await this.#file.truncate(this.#total);
     const chunks = Math.ceil(this.#total / chunkBytes);
     const fetcher = new SectionFetcher(this.#options.ask, this.#total);
-    await this.#checkRoom();
+    await this.#checkSpace();
     while (this.#done < chunks) await this.#receiveSection(fetcher, chunks, size === 0);
     await this.#syncing;
     await this.#file.sync();
@@ -260,7 +260,7 @@ class IncompleteCopy {
     const store = (chunk: Chunk): Promise<void> => this.#store(chunk, here);
     await fetcher.fetch(known, store, async (wanted) => {
       await this.#copyFromOlder(wanted, here);
-      await this.#checkRoom();
+      await this.#checkSpace();
       this.#done = wanted.until;
       this.#options.onProgress?.(this.progress);
     });
@@ -310,7 +310,7 @@ class IncompleteCopy {
     }
   }
 
-  async #checkRoom(): Promise<void> {
+  async #checkSpace(): Promise<void> {
     const free = this.#options.freeBytes ?? (() => freeAt(dirname(this.#options.path)));
     if ((await free()) < sparedBytes) throw new UserError("DISK_FULL", "too little free space is left");
   }

@@ -146,7 +146,7 @@ export function MoveDialog({ page: { row, group, sharedPool } }: { page: Workloa
   const live = wish === null ? canLive : wish === "live";
   // If there is no plan, the cluster chooses the worker.
   const isReady = plan === null ? error !== null : to !== "" && (canLive || !live);
-  const noRoom = plan !== null && to === "" ? `No other worker can take ${name}` : "";
+  const noCapacity = plan !== null && to === "" ? `No other worker can take ${name}` : "";
   return (
     <CallDialog
       title={`Move ${name} from ${worker}`}
@@ -155,7 +155,7 @@ export function MoveDialog({ page: { row, group, sharedPool } }: { page: Workloa
       isReady={isReady}
       fields={{ name, to, live }}
       command={["vm", "migrate", name, ...(to === "" ? [] : ["--to", to]), ...(live ? ["--live"] : [])]}
-      notes={<PlanNotes plan={{ refusal: error?.message ?? (plan?.refusal || noRoom), notes: [] }} />}
+      notes={<PlanNotes plan={{ refusal: error?.message ?? (plan?.refusal || noCapacity), notes: [] }} />}
     >
       <WorkerChoice title="To" workers={workers} chosen={to} onChoose={pick} />
       {group !== "stopped" && (

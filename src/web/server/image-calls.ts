@@ -18,7 +18,7 @@ import { imagesData } from "../views/images.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { JobResult } from "./jobs.ts";
 import { requireRole } from "./required-role.ts";
-import { receiveUpload, requireRoom } from "./uploads.ts";
+import { receiveUpload, requireSpace } from "./uploads.ts";
 import { says } from "../../machine/texts/phrase-match.ts";
 
 export function catalogueOrProblem(): { readonly rows: readonly CatalogueRow[]; readonly problem: string } {
@@ -90,7 +90,7 @@ async function upload(parts: CallParts): Promise<object> {
   const bytes = fields.count("bytes");
   const digest = digestIn(parts);
   const settings = { ...(await settingsFor(parts, parseName(fields.text("name"), "image"))), original };
-  await requireRoom(original, bytes);
+  await requireSpace(original, bytes);
   return jobs.start({
     title: `Upload of ${settings.name}`,
     mayCancel: true,

@@ -19,7 +19,7 @@ const stallMs = 120_000;
 /** Disk space that an upload must leave free for other programs. */
 const spareBytes = 256 * 1024 * 1024;
 
-export async function requireRoom(file: string, bytes: number): Promise<void> {
+export async function requireSpace(file: string, bytes: number): Promise<void> {
   if (bytes === 0) throw new UserError("INVALID_ARGUMENT", `${file} is empty`, { next: "Choose another file." });
   const { bavail, bsize } = await statfs(scratchParent());
   const free = Math.max(0, bavail * bsize - spareBytes);

@@ -64,7 +64,7 @@ function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
     return { headline: "The cluster has no leader", lead: "You see the last reports of the workers." };
   const { headline, isWell, rest } = vmSummary(state);
   if (state.lost !== null) return { headline: "The cluster does not answer", lead: `The last state was: ${headline}.` };
-  if (state.workloads.vm.all.length === 0) return { headline, lead: roomText(state) };
+  if (state.workloads.vm.all.length === 0) return { headline, lead: capacityText(state) };
   const lead = [...rest, riskText(state)].filter(Boolean).join(" ");
   const silent = isWell ? silentMembers(state).map(({ name }) => name) : [];
   const backups = (state.warnings ?? []).filter(({ topic }) => topic === "backups").length;
@@ -83,7 +83,7 @@ function readyWorkers(state: ClusterState): ClusterState["workers"] {
   );
 }
 
-function roomText(state: ClusterState): string {
+function capacityText(state: ClusterState): string {
   const ready = readyWorkers(state);
   if (state.workers.length === 0) return "No node takes VMs yet. Run `blixard worker register` on one.";
   const memory = formatMebibytes(ready.reduce((sum, { freeMemoryMib }) => sum + freeMemoryMib, 0));

@@ -36,14 +36,14 @@ import { ValidationDuty } from "./validation-duty.ts";
 export interface LeaderDutiesOptions {
   readonly policy: FailoverPolicy;
   /** Time after which the leader tries again to place a VM for which there was no room. */
-  readonly noRoomPauseMs: number;
+  readonly noCapacityPauseMs: number;
 }
 
 /** The pauses before a command that the state has refused is submitted again. */
 const refusalPause = { firstMs: 100, lastMs: 300_000 };
 
 export class LeaderDuties {
-  readonly #noRoomPauseMs: number;
+  readonly #noCapacityPauseMs: number;
   readonly #leases: LeaseBook;
   readonly #reservations: ReservationBook;
   /**
@@ -57,9 +57,9 @@ export class LeaderDuties {
   readonly #validation = new ValidationDuty();
   #pass = 0;
 
-  constructor({ policy, noRoomPauseMs }: LeaderDutiesOptions) {
+  constructor({ policy, noCapacityPauseMs }: LeaderDutiesOptions) {
     const pace = new Pace(policy.movesPerMinute);
-    this.#noRoomPauseMs = noRoomPauseMs;
+    this.#noCapacityPauseMs = noCapacityPauseMs;
     this.#leases = new LeaseBook(policy, pace);
     this.#reservations = new ReservationBook(pace);
   }
@@ -140,7 +140,7 @@ export class LeaderDuties {
     // No command of a duty depends on the time.
     if (validateCommand(machine, command, 0) === undefined) return false;
     // Thousands of VMs may wait for room, and each dry run examines all workers.
-    if (command.kind === "vm-reassign") this.#busyUntilMs.set(about, nowMs + this.#noRoomPauseMs);
+    if (command.kind === "vm-reassign") this.#busyUntilMs.set(about, nowMs + this.#noCapacityPauseMs);
     return true;
   }
 
@@ -230,7 +230,7 @@ export class LeaderDuties {
     }
     const { name: vm, from } = command;
     if (reply.ok) return [log("info", "a VM moves to another worker", { vm, from })];
-    this.#busyUntilMs.set(about, nowMs + this.#noRoomPauseMs);
+    this.#busyUntilMs.set(about, nowMs + this.#noCapacityPauseMs);
     return [log("warn", "no worker has capacity for a VM", { vm, from, code: reply.code, reason: reply.message })];
   }
 }

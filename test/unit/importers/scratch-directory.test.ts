@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
 import { withRawDisk } from "../../../src/importers/disk-image.ts";
-import { requireRoom } from "../../../src/web/server/uploads.ts";
+import { requireSpace } from "../../../src/web/server/uploads.ts";
 import { bootDisk } from "../../system/boot-disk.ts";
 
 let root: string;
@@ -26,7 +26,7 @@ const directoryOfConversion = () => withRawDisk(join(root, "disk.gz"), async ({ 
 test("disks are converted and uploaded in /var/tmp, because /tmp may be memory", async () => {
   vi.stubEnv("TMPDIR", undefined);
   expect(await directoryOfConversion()).toBe("/var/tmp");
-  await expect(requireRoom("huge.iso", 2 ** 60)).rejects.toThrow("and /var/tmp has free space for");
+  await expect(requireSpace("huge.iso", 2 ** 60)).rejects.toThrow("and /var/tmp has free space for");
 });
 
 test("TMPDIR names another place", async () => {

@@ -35,7 +35,7 @@ test.for(["EAGAIN", "EINVAL"])(
     expect(readdirSync(directory)).toEqual(["disk.raw"]);
     const view = await openOfflineView(disk, () => false);
     const copy = join(directory, "copy");
-    await copyViewToFile(view, copy, { onBytes: () => undefined, requireRoom: async () => undefined });
+    await copyViewToFile(view, copy, { onBytes: () => undefined, requireSpace: async () => undefined });
     await view.release();
     expect(readFileSync(copy).equals(readFileSync(disk))).toBe(true);
   },

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { errorOf } from "../../../src/web/server/actions.ts";
 import { Jobs } from "../../../src/web/server/jobs.ts";
-import { addPiece, receiveUpload, requireRoom } from "../../../src/web/server/uploads.ts";
+import { addPiece, receiveUpload, requireSpace } from "../../../src/web/server/uploads.ts";
 
 const newJobs = () => new Jobs((thrown) => errorOf(thrown, false));
 
@@ -51,6 +51,6 @@ test("a user has four jobs at a time, and an upload without pieces ends", async 
 });
 
 test("an empty file and one without room are refused before anything is sent", async () => {
-  await expect(requireRoom("a.img", 0)).rejects.toThrow("a.img is empty");
-  await expect(requireRoom("a.img", 2 ** 52)).rejects.toMatchObject({ code: "DISK_FULL" });
+  await expect(requireSpace("a.img", 0)).rejects.toThrow("a.img is empty");
+  await expect(requireSpace("a.img", 2 ** 52)).rejects.toMatchObject({ code: "DISK_FULL" });
 });

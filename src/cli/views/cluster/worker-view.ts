@@ -13,7 +13,7 @@ import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { unlessHidden, withHiddenAsNull } from "../hidden-fields.ts";
 import { kvmNotes, workerWithoutKvm } from "./kvm-view.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "../listing.ts";
-import { renderRoomTaken } from "../vms/reservation-view.ts";
+import { renderCapacityTaken } from "../vms/reservation-view.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { renderFields } from "../table.ts";
 import { stayingSnapshots } from "../../../client/snapshots/snapshot-notes.ts";
@@ -82,7 +82,7 @@ export function workerStatus(node: string, response: WorkerListResponse, taken: 
     json: { ...workerJson(worker), reservations, freshness: freshnessJson(freshness) },
     notes: freshnessNotes(freshness),
     text: (paint) =>
-      [renderFields(fieldsOf(worker), paint), ...renderRoomTaken(worker.nodeId, reservations, paint)].join("\n"),
+      [renderFields(fieldsOf(worker), paint), ...renderCapacityTaken(worker.nodeId, reservations, paint)].join("\n"),
   };
 }
 

@@ -38,7 +38,7 @@ export function reservationList({ reservations, freshness }: ReservationListResp
 }
 
 /** Returns the reservations on worker `node` as text with a heading. Empty if there are none. */
-export function renderRoomTaken(
+export function renderCapacityTaken(
   node: string,
   reservations: readonly ReservationView[],
   paint: Paint,

@@ -110,7 +110,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["ended", exitWords(vm.exit)],
     ...programFields(run),
     ["restart", restart === undefined ? "never" : restartText(restart, attempts)],
-    ...roomFields(vm),
+    ...capacityFields(vm),
     ["labels", labels.join(", ") || null],
     ["uuid", vm.uuid],
     ["generation", vm.generation],
@@ -128,7 +128,7 @@ export function programFields(run: Program): readonly (readonly [string, Cell])[
   ];
 }
 
-export function roomFields({ cpus, memoryMib }: VmView): readonly (readonly [string, Cell])[] {
+export function capacityFields({ cpus, memoryMib }: VmView): readonly (readonly [string, Cell])[] {
   return [["reserved", `${counted(cpus, "CPU")}, ${formatMebibytes(memoryMib)} memory`]];
 }
 

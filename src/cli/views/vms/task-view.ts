@@ -8,7 +8,7 @@ import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "../listing.ts";
 import type { Tone } from "../../terminal/paint.ts";
 import { printable, shortened } from "../../../client/values/printable.ts";
-import { programFields, programText, roomFields, serviceJson } from "./service-view.ts";
+import { programFields, programText, capacityFields, serviceJson } from "./service-view.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { type Cell, renderFields } from "../table.ts";
 import { waitingCell } from "./vm-view.ts";
@@ -117,7 +117,7 @@ function fieldsOf(task: VmView): readonly (readonly [string, Cell])[] {
     ...programFields(run),
     ["timeout", `${formatDuration(timeoutMs)} an attempt`],
     ["next attempt", retries],
-    ...roomFields(task),
+    ...capacityFields(task),
     ["uuid", task.uuid],
     ["changed", `index ${task.changedIndex}`],
   ];

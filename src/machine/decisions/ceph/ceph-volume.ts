@@ -19,7 +19,7 @@ import { isConfirmed, cephVolumeOf } from "../../state/ceph-volumes.ts";
 import { clusterKey, type MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { decideLayout } from "./image-disks.ts";
-import { unassignedCephMib } from "../placement/pool-room.ts";
+import { unassignedCephMib } from "../placement/pool-capacity.ts";
 import { accessRefusal, cephWrite, fencingEpochRefusal } from "./writers.ts";
 
 type Of<K extends CephVolumeCommand["kind"]> = Extract<CephVolumeCommand, { kind: K }>;

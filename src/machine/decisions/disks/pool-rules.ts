@@ -15,7 +15,7 @@ import { withRows } from "../../state/forecast.ts";
 import { getVmByUuid, secondCopyOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
-import { poolLack, poolUnavailable, unassignedMib } from "../placement/pool-room.ts";
+import { poolLack, poolUnavailable, unassignedMib } from "../placement/pool-capacity.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
 
 type MoveCommand = Extract<VmCommand, { kind: "vm-migrate" | "vm-carry" }>;
@@ -83,11 +83,11 @@ function storageRefusal(state: MachineState, command: Command, before: VmRecord,
   for (const worker of nodes.flatMap((node) => (node == null ? [] : (state.workers.get(node) ?? [])))) {
     if (poolOnWorker(state, before, worker.node) === storage) continue;
     const freeMib = Math.max(0, unassignedMib(state, worker, storage));
-    const lacksRoom = freeMib < usedMib(vm.spec);
+    const lacksSpace = freeMib < usedMib(vm.spec);
     const lack =
       poolLack(state, worker, storage) ??
       poolUnavailable(worker, storage) ??
-      (lacksRoom ? phrase("lacks-room", phrase("free-in-pool", freeMib, usedMib(vm.spec), storage)) : null);
+      (lacksSpace ? phrase("lacks-room", phrase("free-in-pool", freeMib, usedMib(vm.spec), storage)) : null);
     if (lack !== null) return refuse("NO_CAPACITY", "storage-without-place", name, storage, worker.name, lack);
   }
   return null;

@@ -107,7 +107,7 @@ export function copyWritesFor(
  * If the decision enlarges the disks of a VM, reserves the additional space on the replica's worker. Returns a refusal
  * if that worker lacks the space.
  */
-export function withCopyRoom(state: MachineState, decision: Decision): Decision {
+export function withCopyCapacity(state: MachineState, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;
   const vm = decision.writes.find((write) => write.table === "vm")?.record;
   const copy = vm == null || !wantsSecondCopy(vm.spec) ? undefined : secondCopyOf(state, vm.uuid);

@@ -24,7 +24,7 @@ import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import { copyInSync, getVmByUuid, isAlive, workerName } from "../../state/query.ts";
 import { copyRefusal } from "./copy-guard.ts";
 import { chooseSource } from "./data-loss.ts";
-import { decideSecondCopy, exclude, withCopyRoom } from "./second-copy.ts";
+import { decideSecondCopy, exclude, withCopyCapacity } from "./second-copy.ts";
 import { droppedStampWrites, stampWrites } from "./stamps.ts";
 import { presentPoolOf } from "../../model/disks/pool-record.ts";
 
@@ -39,13 +39,13 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
     case "volume-give-up":
       return decideGiveUp(state, command, index);
     case "volume-add":
-      return withCopyRoom(state, decideAddition(state, command, index));
+      return withCopyCapacity(state, decideAddition(state, command, index));
     case "volume-attach":
       return decideAttachment(state, command, index);
     case "volume-delete":
       return decideDeletion(state, command, index);
     case "volume-grow":
-      return withCopyRoom(state, decideGrow(state, command, index));
+      return withCopyCapacity(state, decideGrow(state, command, index));
     case "volume-found":
       return decideFound(state, command, index);
     case "volume-forget":

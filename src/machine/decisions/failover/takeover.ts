@@ -15,7 +15,7 @@ import { equipmentMissing, tooSmall } from "../placement/placement.ts";
 import { firmwareMissing } from "../vms/processor.ts";
 import { storageOf } from "../../model/disks/pool-record.ts";
 import { copyKey } from "../../model/disks/volume-record.ts";
-import { poolUnavailable } from "../placement/pool-room.ts";
+import { poolUnavailable } from "../placement/pool-capacity.ts";
 
 /** Returns the image that `node` must fetch before the VM can boot there. A VM that has its disk may need none. */
 export function missingImage(state: MachineState, vm: VmRecord, node: NodeId): ImageRecord | undefined {

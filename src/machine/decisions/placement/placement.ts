@@ -24,7 +24,7 @@ import { phrase } from "../../texts/wording.ts";
 import { copyKey, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { overlayMissing } from "../networks/network-addresses.ts";
 import { presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
-import { poolLack, poolUnavailable, unassignedMib } from "./pool-room.ts";
+import { poolLack, poolUnavailable, unassignedMib } from "./pool-capacity.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
 import { awaitsPowerCut, runningValidation } from "../../state/validation.ts";
 import { isEmptied } from "../../model/placement/drain-record.ts";
@@ -362,10 +362,10 @@ export function lacking(
   const lacks: Phrase[] = [];
   if (spec.cpus > cpus) lacks.push(phrase("free-cpus", Math.max(0, cpus), spec.cpus));
   if (spec.memoryMib > memoryMib) lacks.push(phrase("free-memory", Math.max(0, memoryMib), spec.memoryMib));
-  const room = [Math.max(0, diskMib), spec.diskMib] as const;
+  const capacity = [Math.max(0, diskMib), spec.diskMib] as const;
   if (spec.diskMib > diskMib)
     lacks.push(
-      spec.storage === undefined ? phrase("free-disk", ...room) : phrase("free-in-pool", ...room, spec.storage),
+      spec.storage === undefined ? phrase("free-disk", ...capacity) : phrase("free-in-pool", ...capacity, spec.storage),
     );
   return lacks.length === 0 ? null : phrase("lacks-room", ...lacks);
 }

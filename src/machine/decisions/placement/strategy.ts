@@ -23,7 +23,7 @@ export interface Able {
   readonly words: Phrase;
 }
 
-type Room = Pick<Able, "score" | "vms">;
+type Capacity = Pick<Able, "score" | "vms">;
 type Ranked = Pick<Able, "rank" | "words">;
 
 /**
@@ -51,14 +51,14 @@ export class Ranking {
   }
 
   /** `risk`: how many more VMs could not fail over than with the safest worker; see `failover-risk.ts`. */
-  rank(worker: WorkerRecord, capacity: Room, risk = 0): Ranked {
+  rank(worker: WorkerRecord, capacity: Capacity, risk = 0): Ranked {
     const unmet = this.#affinity.unmet(worker.node);
     const { label = 0, rank, words } = this.#ranked(worker, capacity);
     const wished = unmet === 0 ? words : phrase("rank-unmet", words, unmet);
     return { rank: [unmet, label, risk, ...rank], words: risk === 0 ? wished : phrase("rank-risk", wished, risk) };
   }
 
-  #ranked(worker: WorkerRecord, { score, vms }: Room): Ranked & { readonly label?: number } {
+  #ranked(worker: WorkerRecord, { score, vms }: Capacity): Ranked & { readonly label?: number } {
     const { strategy, label = "" } = this.#policy;
     const capacity = phrase("rank-room", score, vms);
     switch (strategy) {

@@ -23,7 +23,7 @@ import { hasVolume } from "../../model/disks/volume-record.ts";
 import { differingSettings, type SettingName } from "../../model/vms/vm-settings.ts";
 import { rootDisk, withNvramBehind } from "../../model/disks/volume-layout.ts";
 import { addressWrites } from "../networks/network-addresses.ts";
-import { withCopyRoom } from "../disks/second-copy.ts";
+import { withCopyCapacity } from "../disks/second-copy.ts";
 import { packageMissing, pcProblem } from "./pc.ts";
 import { needsNvram } from "../../model/vms/pc-settings.ts";
 import { copyOfSpec } from "./vm-spec.ts";
@@ -40,7 +40,7 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const emptied = command.eject === true ? withoutIso(state, vm) : vm;
   const changed = "accepted" in emptied ? emptied : withPatch(state, emptied, command);
   if ("accepted" in changed) return changed;
-  const problem = imageProblem(state, changed) ?? roomProblem(state, vm, changed);
+  const problem = imageProblem(state, changed) ?? capacityProblem(state, vm, changed);
   if (problem !== null) return problem;
   const fitted = withWantedDisks(state, changed, command);
   const revived = "accepted" in fitted ? fitted : withRevivals(vm, fitted, command.revived ?? []);
@@ -53,7 +53,7 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   if (needed !== null) return needed;
   const networks = addressWrites(state, withNextSettings(record).spec);
   const write = { table: "vm", key: name, record } as const;
-  return withCopyRoom(state, accept(answerFor(record, true), write, ...networks, ...events));
+  return withCopyCapacity(state, accept(answerFor(record, true), write, ...networks, ...events));
 }
 
 /** Returns the VM with the requested settings, for its present process or for the next one. */
@@ -118,7 +118,7 @@ function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
 }
 
 /** Returns why the worker lacks capacity for the VM's larger size, or null. A stopped VM has no reservation. */
-function roomProblem(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
+function capacityProblem(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
   const worker = state.workers.get(before.owner);
   if (worker === undefined) return null;
   const was = neededSize(before);

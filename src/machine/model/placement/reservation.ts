@@ -82,13 +82,13 @@ export function reservationOf(
   const { name } = spec;
   const { cpus, memoryMib } = neededSize(vm);
   const to = vm.migration?.live === true ? vm.migration.to : null;
-  const sameRoom = before?.uuid === uuid && before.node === node;
+  const sameReservation = before?.uuid === uuid && before.node === node;
   const sameSize = before?.cpus === cpus && before.memoryMib === memoryMib;
-  if (sameRoom && sameSize && before.to === to && before.generation === generation && before.state === state)
+  if (sameReservation && sameSize && before.to === to && before.generation === generation && before.state === state)
     return before;
   // An attempt of a task has its own time limit, which the worker enforces.
   const ttlMs = state === "held" && vm.desired === "running" && !isTask(vm) ? startWithinMs(spec) : null;
-  const sinceIndex = sameRoom ? before.sinceIndex : index;
+  const sinceIndex = sameReservation ? before.sinceIndex : index;
   return {
     vm: name,
     uuid,

@@ -1,7 +1,7 @@
 /** Handlers for storage pools. */
 
 import { atNode, UserError } from "../../../base/errors.ts";
-import { poolUsers } from "../../../machine/decisions/placement/pool-room.ts";
+import { poolUsers } from "../../../machine/decisions/placement/pool-capacity.ts";
 import { storageLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { addedPools, defaultPool, mostPools, poolOn } from "../../../machine/model/disks/pool-record.ts";

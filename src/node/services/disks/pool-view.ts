@@ -6,7 +6,7 @@ import {
   poolUnavailable,
   unassignedMib,
   unassignedCephMib,
-} from "../../../machine/decisions/placement/pool-room.ts";
+} from "../../../machine/decisions/placement/pool-capacity.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import { addedPools, defaultPool, isFilling, poolOn, presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
@@ -63,8 +63,8 @@ export function cephPoolView(machine: MachineState, name: Name): Init<PoolView> 
 }
 
 function ofCluster(machine: MachineState, { name, cephPool, sizeMib, isUnconfirmed }: CephPoolRecord) {
-  const room = { sizeMib, unassignedMib: Math.max(0, unassignedCephMib(machine, name)) };
-  return { name, kind: "ceph", path: cephPool, state: isUnconfirmed === true ? "unconfirmed" : "unknown", ...room };
+  const space = { sizeMib, unassignedMib: Math.max(0, unassignedCephMib(machine, name)) };
+  return { name, kind: "ceph", path: cephPool, state: isUnconfirmed === true ? "unconfirmed" : "unknown", ...space };
 }
 
 function onWorker(machine: MachineState, pool: CephPoolRecord, worker: WorkerRecord): Init<PoolView> {

@@ -142,7 +142,7 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
   );
   report("blixard_cluster_vms_without_copy", {}, unprotected.length);
   reportBackups(machine, report);
-  reportRoom(listWorkers(machine), report);
+  reportCapacity(listWorkers(machine), report);
 }
 
 function reportBackups({ backups }: MachineState, report: Report): void {
@@ -165,13 +165,13 @@ function copyStates(machine: MachineState, vms: readonly VmRecord[]): Readonly<R
   return states;
 }
 
-interface WorkerRoom {
+interface WorkerCapacity {
   readonly worker: Pick<WorkerView["worker"], "memoryMib" | "cpus">;
   readonly usage: Pick<WorkerView["usage"], "memoryMib" | "cpus">;
 }
 
-export function reportRoom(workers: readonly WorkerRoom[], report: Report): void {
-  const sum = (valueOf: (view: WorkerRoom) => number): number =>
+export function reportCapacity(workers: readonly WorkerCapacity[], report: Report): void {
+  const sum = (valueOf: (view: WorkerCapacity) => number): number =>
     workers.reduce((total, view) => total + valueOf(view), 0);
   const memory = sum(({ worker }) => worker.memoryMib);
   const reserved = sum(({ usage }) => usage.memoryMib);

@@ -5,7 +5,7 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { snapshotMibIn, unassignedMib } from "../../../machine/decisions/placement/pool-room.ts";
+import { snapshotMibIn, unassignedMib } from "../../../machine/decisions/placement/pool-capacity.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, VmRecord } from "../../../machine/model/records.ts";
 import { usedMib } from "../../../machine/model/disks/volume-layout.ts";

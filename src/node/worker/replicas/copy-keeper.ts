@@ -148,7 +148,7 @@ export class CopyKeeper {
     const { uuid, bytes, usedBytes } = request;
     const server = new CopyServer(runs.of(uuid));
     const order = { bytes, usedBytes, changedBytes: 0, compare: fetch };
-    await this.#withRoom(request, async () => {
+    await this.#withSpace(request, async () => {
       if (!this.#mayPatch(request) || !(await server.fillByPatch(order))) await server.fill(fetch);
     });
     return this.#stampFilled(request);
@@ -160,18 +160,18 @@ export class CopyKeeper {
     const { uuid, base, bytes, usedBytes, changedBytes, isNew } = request;
     const server = new CopyServer(runs.of(uuid));
     const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyEndpoint };
-    const patch = this.#mayPatch(request) ? await this.#withRoom(request, () => server.startPatch(order)) : null;
+    const patch = this.#mayPatch(request) ? await this.#withSpace(request, () => server.startPatch(order)) : null;
     if (patch === "compare") return { needsComparison: true };
     const isPatch = patch !== null;
     const fetchData = levelOf(this.#options.machine()) >= sparseSectionLevel ? fetch : undefined;
-    const target = patch ?? (await this.#withRoom(request, () => server.start({ ...order, fetchData }, over)));
+    const target = patch ?? (await this.#withSpace(request, () => server.start({ ...order, fetchData }, over)));
     const from = target.base === "" ? "nothing" : isNew ? "comparison" : isPatch ? "changes" : "duplicate";
     log.info("a replica is being filled", { uuid, from, into: isPatch ? "patch" : "new file" });
     return { link, ...target, isPatch };
   }
 
   /** Runs `fill`. On a full disk, deletes the version that a scrub has kept, but only after `volume acknowledge`. */
-  async #withRoom<T>({ uuid, usedBytes }: LinkCopyRequest, fill: () => Promise<T>): Promise<T> {
+  async #withSpace<T>({ uuid, usedBytes }: LinkCopyRequest, fill: () => Promise<T>): Promise<T> {
     const { machine, self, runs } = this.#options;
     try {
       return await fill();

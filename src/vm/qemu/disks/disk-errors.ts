@@ -17,7 +17,7 @@ import { volumeDirectory } from "../../volumes/volume-directory.ts";
 
 const retryMs = { full: 1_000, failed: 10_000 } as const;
 /** The guest is resumed once this much space is free. */
-const leastRoomBytes = 16 * 1024 * 1024;
+const leastFreeBytes = 16 * 1024 * 1024;
 /** A disk that is full for this long counts as permanently full. */
 const staysFullMs = 30_000;
 /** Errors that are less than this far apart form one series. */
@@ -91,7 +91,7 @@ export class DiskErrors {
       this.#pause.add("disk-error");
       const isFull = await this.#assess();
       await delay(isFull ? retryMs.full : retryMs.failed, undefined, { ref: false });
-      if ((isFull && !(await this.#hasRoom())) || this.#closed) continue;
+      if ((isFull && !(await this.#hasSpace())) || this.#closed) continue;
       this.#pause.end("retry");
       if (await this.#pause.resumeIfFree((command) => this.#qmp.attempt(command))) this.#trouble.retries += 1;
     }
@@ -109,7 +109,7 @@ export class DiskErrors {
       return false;
     }
     const wasFull = this.#wasFull ?? (await this.#isFull());
-    if (wasFull && !(await this.#hasRoom())) trouble.retries = 0;
+    if (wasFull && !(await this.#hasSpace())) trouble.retries = 0;
     const isFull = wasFull && trouble.retries < mostFutileRetries;
     if (isFull) this.#fault = nowMs - trouble.sinceMs >= staysFullMs ? "full" : null;
     else this.#fault = trouble.retries > 0 ? "failed" : null;
@@ -124,10 +124,10 @@ export class DiskErrors {
     return devices.some((device) => device["io-status"] === "nospace");
   }
 
-  async #hasRoom(): Promise<boolean> {
+  async #hasSpace(): Promise<boolean> {
     try {
       const { bavail, bsize } = await statfs(volumeDirectory(this.#dir));
-      return bavail * bsize >= leastRoomBytes;
+      return bavail * bsize >= leastFreeBytes;
     } catch (error) {
       if (!isError(error, "POOL_UNAVAILABLE")) logUnexpected(error);
       return false;

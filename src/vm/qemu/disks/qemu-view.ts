@@ -33,7 +33,7 @@ const device = "/machine/peripheral/disk";
 /** Socket of the NBD server in the run directory. */
 export const viewSocket = "held.sock";
 const files = { copies: "held.raw", socket: viewSocket } as const;
-const roomCheckMs = 100;
+const spaceCheckMs = 100;
 /** QEMU refuses to remove a node until the last request of its export has ended. */
 const removal = { attempts: 50, pauseMs: 100 } as const;
 /**
@@ -78,7 +78,7 @@ class QemuView {
 
   /** Adds the filter beside the volume. */
   async prepare(): Promise<void> {
-    if (!(await this.#hasRoom())) throw noRoom();
+    if (!(await this.#hasSpace())) throw noSpace();
     const { size } = await stat(volumePath(this.#dir));
     const path = join(volumeDirectory(this.#dir), files.copies);
     this.#files.push(await open(volumePath(this.#dir), "r"));
@@ -127,17 +127,17 @@ class QemuView {
       return released;
     };
     let isChecking = false;
-    const checkRoom = async (): Promise<void> => {
+    const checkSpace = async (): Promise<void> => {
       if (isChecking) return; // a pool may hang
       isChecking = true;
-      if (await this.#hasRoom().finally(() => (isChecking = false))) return;
+      if (await this.#hasSpace().finally(() => (isChecking = false))) return;
       isGivenUp = true;
       await release();
     };
     // If this fails, the reader learns it when it releases the volume.
-    const timer = setInterval(() => void checkRoom().catch(ignore("POOL_UNAVAILABLE")), roomCheckMs);
+    const timer = setInterval(() => void checkSpace().catch(ignore("POOL_UNAVAILABLE")), spaceCheckMs);
     const explain = (error: unknown): never => {
-      throw isGivenUp ? noRoom() : error;
+      throw isGivenUp ? noSpace() : error;
     };
     const nextData = nextDataBy(new Holes((from) => this.#findHoles(reader, from)));
     return {
@@ -171,7 +171,7 @@ class QemuView {
     await rm(join(this.#dir.path, files.socket), { force: true });
   }
 
-  async #hasRoom(): Promise<boolean> {
+  async #hasSpace(): Promise<boolean> {
     return (await freeAt(volumeDirectory(this.#dir))) >= sparedBytes;
   }
 }
@@ -204,7 +204,7 @@ async function attach(qmp: Qmp, node: string): Promise<void> {
     await qmp.must("qom-set", { path: device, property: "drive", value: node });
 }
 
-function noRoom(): UserError {
+function noSpace(): UserError {
   return new UserError(
     "DRIVER_FAILED",
     "the worker has no free space for what the VM overwrites while its disk is read",

@@ -27,7 +27,7 @@ import { kill } from "../../confinement/confined-user.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
-import { patchProgress, removeDraft, requirePatchRoom } from "../../replicas/volume-patch.ts";
+import { patchProgress, removeDraft, requirePatchSpace } from "../../replicas/volume-patch.ts";
 import { otherNamesOfVolume } from "../../snapshots/volume-snapshots.ts";
 import { inspectVolume, noteSize, installVolume } from "../../volumes/volume-integrity.ts";
 import {
@@ -149,7 +149,7 @@ export class CopyServer {
     if (nlink !== 1 || size > bytes || isMostlyNew) return null;
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     try {
-      await requirePatchRoom(volume, 2 * Math.min(changedBytes, usedBytes));
+      await requirePatchSpace(volume, 2 * Math.min(changedBytes, usedBytes));
       const draft = await PatchDraft.begin(volume, bytes);
       drafts.set(this.#dir.path, { link, draft });
       if (compare !== undefined) await rm(this.#base, { force: true }).then(() => draft.compare(compare));

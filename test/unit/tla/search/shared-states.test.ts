@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memoryForStates, roomIn, SharedStates } from "../../../../src/tla/search/shared-states.ts";
+import { memoryForStates, capacityOf, SharedStates } from "../../../../src/tla/search/shared-states.ts";
 
 const bytesPerSlot = 8;
 
@@ -34,5 +34,5 @@ test("the allocated memory depends on the expected number of states", () => {
   expect(memoryForStates(1000)).toHaveLength(1);
   expect(memoryForStates(Number.POSITIVE_INFINITY).length).toBeGreaterThan(1);
   for (const most of [1, 500_000, 5_000_000])
-    expect(roomIn(memoryForStates(most))).toBeGreaterThanOrEqual(Math.min(most, 700_000));
+    expect(capacityOf(memoryForStates(most))).toBeGreaterThanOrEqual(Math.min(most, 700_000));
 });

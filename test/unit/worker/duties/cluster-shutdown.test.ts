@@ -27,7 +27,7 @@ let duties: LeaderDuties;
 let nowMs: number;
 let alive: readonly string[];
 
-const newLeader = (): LeaderDuties => new LeaderDuties({ policy, noRoomPauseMs: 2_000 });
+const newLeader = (): LeaderDuties => new LeaderDuties({ policy, noCapacityPauseMs: 2_000 });
 
 beforeEach(() => {
   cluster = new DrainedCluster();

@@ -30,7 +30,7 @@ let renewal: PendingRenewal;
 
 beforeEach(() => {
   log = MachineLog.started();
-  duties = new LeaderDuties({ policy, noRoomPauseMs: 2_000 });
+  duties = new LeaderDuties({ policy, noCapacityPauseMs: 2_000 });
   raft = { role: "Leader", leader: "a", currentTerm: 1, termStartIndex: 1 };
   submissions = [];
   for (const node of workers) {
@@ -216,7 +216,7 @@ function submissionTimes(fromMs: number, toMs: number): readonly number[] {
 }
 
 test("a VM without room is placed after growing pauses, but soon after there is room", () => {
-  duties = new LeaderDuties({ policy: { ...policy, movesPerMinute: 120 }, noRoomPauseMs: 2_000 });
+  duties = new LeaderDuties({ policy: { ...policy, movesPerMinute: 120 }, noCapacityPauseMs: 2_000 });
   log.accept(worker("b", { memoryMib: 4_096 }));
   log.accept(create("big", { node: "b", memoryMib: 2_048 }));
   log.accept(report("big", "running", 1, { node: "b" }));

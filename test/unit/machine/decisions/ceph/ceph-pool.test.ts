@@ -1,7 +1,7 @@
 /** Pools in Ceph in the replicated state, and what a recovery does to them (row D7). */
 
 import { describe, expect, test } from "vitest";
-import { unassignedCephMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
+import { unassignedCephMib } from "../../../../../src/machine/decisions/placement/pool-capacity.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { levels } from "../../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";

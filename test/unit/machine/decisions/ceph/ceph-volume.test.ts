@@ -8,7 +8,7 @@ import { planFailover } from "../../../../../src/machine/decisions/failover/fail
 import { surveyFailovers } from "../../../../../src/machine/decisions/failover/failover-survey.ts";
 import { volumeWait } from "../../../../../src/machine/decisions/disks/local-volume.ts";
 import { pendingMigrations } from "../../../../../src/machine/decisions/migrations/migration.ts";
-import { unassignedCephMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
+import { unassignedCephMib } from "../../../../../src/machine/decisions/placement/pool-capacity.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { listCopies } from "../../../../../src/machine/state/query.ts";
 import { Pace } from "../../../../../src/worker/duties/pace.ts";

@@ -1,7 +1,7 @@
 /** Pools in the replicated state: placement, the room of each pool, and where volumes and copies are (row D7). */
 
 import { expect, test } from "vitest";
-import { poolUsers, unassignedMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
+import { poolUsers, unassignedMib } from "../../../../../src/machine/decisions/placement/pool-capacity.ts";
 import { isProtected } from "../../../../../src/machine/decisions/failover/takeover.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { storageLevel } from "../../../../../src/machine/model/level.ts";

@@ -5,7 +5,11 @@ import { expect, test } from "vitest";
 import { listWorkers } from "../../../../../src/machine/state/query.ts";
 import { reportCheck } from "../../../../../src/metrics/check-report.ts";
 import { Registry } from "../../../../../src/metrics/registry.ts";
-import { reportFailovers, reportRoom, spareVoters } from "../../../../../src/node/services/monitoring/state-report.ts";
+import {
+  reportFailovers,
+  reportCapacity,
+  spareVoters,
+} from "../../../../../src/node/services/monitoring/state-report.ts";
 import { BlockedFailoverSurveys } from "../../../../../src/node/services/workers/blocked-failovers.ts";
 import { defaultRaftOptions } from "../../../../../src/raft/state.ts";
 import { newProgress } from "../../../../../src/raft/progress.ts";
@@ -74,7 +78,7 @@ test.each([
     worker: { memoryMib, cpus: 2 },
     usage: { memoryMib: at === 0 ? reserved : 0, cpus: 1 },
   }));
-  expect(linesOf((report) => reportRoom(workers, report))).toContain(
+  expect(linesOf((report) => reportCapacity(workers, report))).toContain(
     `blixard_cluster_spare_memory_bytes ${spare * 2 ** 20}`,
   );
 });
@@ -86,7 +90,7 @@ function scraper({ log: { state } }: FailoverCluster): (atMs: number) => Promise
   return async (atMs) => {
     nowMs = atMs;
     const lines = linesOf((report) => {
-      reportRoom(listWorkers(state), report);
+      reportCapacity(listWorkers(state), report);
       reportFailovers(state, surveys, report);
     });
     await setImmediate();

@@ -12,11 +12,11 @@ import { openQemuView } from "../../../../../src/vm/qemu/disks/qemu-view.ts";
 import { Qmp } from "../../../../../src/vm/qemu/qmp-commands.ts";
 
 const bytes = 4 * 1024 * 1024;
-const room = vi.hoisted(() => ({ bytes: Infinity }));
+const space = vi.hoisted(() => ({ bytes: Infinity }));
 
 vi.mock("../../../../../src/vm/volumes/volume-transfer.ts", async (original) => ({
   ...(await original<typeof copyOfDisk>()),
-  freeAt: async () => room.bytes,
+  freeAt: async () => space.bytes,
 }));
 
 /** A run directory, and a QEMU that sends zeros. `nodes` are its block nodes, `commands` those that it got. */
@@ -28,7 +28,7 @@ function runningVm(disk = "top", nodes: readonly string[] = ["top"]) {
   /** Resolves when the first request is left without an answer. */
   const hang = (): Promise<void> => new Promise((resolve) => (onIgnored = resolve));
   onTestFinished(() => {
-    room.bytes = Infinity;
+    space.bytes = Infinity;
     server.close();
     rmSync(path, { recursive: true, force: true });
   });
@@ -78,7 +78,7 @@ test("a held disk is released before the log of the daemon runs out of space", a
   const disk = await openQemuView(vm, vm.qmp, (take) => take());
   expect(await disk.read(0, bytes)).toHaveLength(1024 * 1024);
   expect(vm.drive()).toBe("held-filter");
-  room.bytes = sparedBytes - 1;
+  space.bytes = sparedBytes - 1;
   await vi.waitFor(() => expect(vm.drive()).toBe("top"));
   await expect(disk.read(1, bytes)).rejects.toThrow("no free space for what the VM overwrites");
   const deleted = (): number => vm.commands.filter((command) => command === "blockdev-del").length;
@@ -99,7 +99,7 @@ test("several disks are held at once, by the node between them and their volume"
 
 test("the disk of a running VM is not held if there is too little space", async () => {
   const vm = runningVm();
-  room.bytes = sparedBytes - 1;
+  space.bytes = sparedBytes - 1;
   const capture = vi.fn<(take: () => Promise<void>) => Promise<void>>();
   await expect(openQemuView(vm, vm.qmp, capture)).rejects.toThrow("no free space for what the VM overwrites");
   expect(capture).not.toHaveBeenCalled();
