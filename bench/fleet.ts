@@ -80,7 +80,7 @@ async function secondsOf(node: TestNode, words: readonly string[]): Promise<numb
   return median(times);
 }
 
-/** Returns how many seconds the permanent check is behind, or its state if it does not follow. */
+/** Returns how many seconds continuous verification is behind, or its state if it does not follow. */
 async function checkLag(fleet: Fleet): Promise<number | string> {
   const { voter } = await fleet.byRole();
   const statuses = await Promise.all(voter.map((node) => node.ask(({ cluster }) => cluster.nodeStatus({}))));
@@ -98,7 +98,7 @@ async function measureVms(fleet: Fleet, vms: number, note: Note): Promise<void> 
   let lag = await checkLag(fleet);
   for (let tries = 0; tries < 20 && typeof lag === "string"; tries++)
     lag = await delay(2_000).then(() => checkLag(fleet));
-  note("the permanent check is behind, s", lag);
+  note("continuous verification is behind, s", lag);
   const began = { ms: performance.now(), cpuSeconds: machineCpuSeconds() };
   await fleet.loseRack();
   note("dead quarter: VMs", (await fleet.down()).length, 0);
@@ -122,7 +122,7 @@ async function measure(daemons: number): Promise<ReadonlyMap<string, string>> {
   const lastWill = guardProcessesIn(directory);
   try {
     const fleet = new Fleet(new Cluster(directory));
-    // Test nodes postpone the permanent check. This restores its default.
+    // Test nodes postpone continuous verification. This restores its default.
     const environment = { BLIXARD_CHECK_AFTER: "1m" };
     await fleet.form(daemons, 2 * vmsEach + 1, { environment, ...(values.program && { program: values.program }) });
     note("a join, s", median(fleet.joinsMs.slice(-repeats)) / 1_000, 2);

@@ -218,10 +218,6 @@ export interface AddressReport {
   readonly addresses: readonly string[];
 }
 
-/**
- * Commands about volumes of VMs and their disks; see `volume-record.ts`. They change nothing that the specification of
- * VMs tracks.
- */
 /** What the owner `node` says about the replica. `since` is its `sinceIndex`, or 0 if there is none. */
 export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; readonly node: NodeId } & (
   | { readonly kind: "volume-place"; readonly since: number }
@@ -229,6 +225,10 @@ export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; re
   | { readonly kind: "volume-exclude"; readonly reason: string; readonly stamps?: StampReport }
 );
 
+/**
+ * Commands about volumes of VMs and their disks; see `volume-record.ts`. They change nothing that the specification of
+ * VMs tracks.
+ */
 export type VolumeCommand =
   | SecondCopyCommand
   | ReplaceCommand

@@ -29,7 +29,6 @@ export function initialized({ clusterId, nodeId }: InitializeResponse): Answer {
 }
 
 /** Prints only the token on stdout, so that scripts can read it. */
-
 export function tokenCreated(name: string, made: CreateTokenResponse): Answer {
   const { token, expiresAtMs } = made;
   const expiresAt = new Date(expiresAtMs).toISOString();

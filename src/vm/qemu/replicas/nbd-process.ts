@@ -27,8 +27,8 @@ import { writeKey } from "./link-key.ts";
 import { option } from "../qemu-arguments.ts";
 
 export const program = "qemu-nbd";
-/** `endPoll` starts fast, because a live-migrated guest stays paused until the server has ended. */
 const startPollMs = 20;
+/** Starts fast, because a live-migrated guest stays paused until the server has ended. */
 const endPoll = { firstMs: 2, lastMs: 200, factor: 1.1 };
 /**
  * A pre-shared key of QEMU is bound to SHA-256, which rules out AES-256 in TLS 1.3. GnuTLS would then choose ChaCha20,
