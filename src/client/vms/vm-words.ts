@@ -25,7 +25,7 @@ const choices: Readonly<Record<Placement["strategy"], string>> = {
   manual: "chosen by a user",
   "most-available": "chosen for its free memory",
   "bin-pack": "chosen to fill one worker after the other",
-  "round-robin": "chosen by round-robin",
+  "round-robin": "chosen by round robin",
   spread: "chosen to keep similar VMs apart",
   locality: "chosen with a preference for a label",
 };

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { UserError } from "../../base/errors.ts";
+import { groupBy } from "../../base/lists.ts";
 import { isError, recover, tryOr } from "../../system/expected-errors.ts";
 import type { TraceHeader, TraceLine } from "../event.ts";
 import { TraceFault } from "../fault.ts";
@@ -83,7 +84,7 @@ export function findRuns(paths: readonly string[]): readonly TraceRun[] {
 }
 
 export function findFiles(paths: readonly string[]): FoundFiles {
-  const runs = new Map<string | undefined, string[]>();
+  const traces: { readonly path: string; readonly marked: string | undefined }[] = [];
   const unread = new Set<string>();
   const seen = new Set<string>();
   for (const { path, marked, isTrace } of paths.flatMap((named) => [...walk(named, periodAround(named), true)])) {
@@ -94,14 +95,13 @@ export function findFiles(paths: readonly string[]): FoundFiles {
     const real = inEitherForm(path, (found) => realpathSync(found));
     if (seen.has(real)) continue;
     seen.add(real);
-    const files = runs.get(marked);
-    if (files === undefined) runs.set(marked, [path]);
-    else files.push(path);
+    traces.push({ path, marked });
   }
   return {
-    runs: [...runs].map(([marked, files]) =>
-      marked === undefined ? { root: paths.join(" "), files } : { root: marked, files, isMarked: true },
-    ),
+    runs: [...groupBy(traces, ({ marked }) => marked)].map(([marked, ofRun]) => {
+      const files = ofRun.map(({ path }) => path);
+      return marked === undefined ? { root: paths.join(" "), files } : { root: marked, files, isMarked: true };
+    }),
     unread: [...unread],
   };
 }

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 
+import { groupBy } from "../../../base/lists.ts";
 import { defaultPool, poolOn, presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { getVmByUuid, isAlive, workerName } from "../../../machine/state/query.ts";
@@ -34,13 +35,7 @@ export function foundDiskView(machine: MachineState, disk: LeftDisk): FoundDisk 
 
 /** Returns a sentence for each kind of disks of each node. */
 export function leftDiskNotes(machine: MachineState, disks: readonly LeftDisk[], pool: AskedPool): readonly string[] {
-  const groups = new Map<string, [LeftDisk, ...LeftDisk[]]>();
-  for (const disk of disks) {
-    const key = `${disk.parent.directory} ${disk.state}`;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [disk]);
-    else group.push(disk);
-  }
+  const groups = groupBy(disks, ({ parent, state }) => `${parent.directory} ${state}`);
   return [...groups.values()].map((group) => noteOn(machine, group, pool));
 }
 

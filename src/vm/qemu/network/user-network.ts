@@ -15,7 +15,7 @@ import { hangMs } from "../../../base/time-limits.ts";
 import { guardSupport } from "../../guard.ts";
 import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
 import { reachesLoopback } from "./filter-trial.ts";
-import { ToolError, toolPath } from "../../network/tools.ts";
+import { ToolError } from "../../network/tools.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */
 const guestGroup = 65525;
@@ -241,8 +241,9 @@ function list(): Promise<string> {
 }
 
 function nft(args: readonly string[], input = ""): Promise<string> {
+  const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
   return new Promise((resolve, reject) => {
-    const child = execFile("nft", args, { timeout: hangMs, env: { PATH: toolPath } }, (error, stdout, stderr) => {
+    const child = execFile("nft", args, { timeout: hangMs, env: { PATH } }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const isAbsent = (error as NodeJS.ErrnoException).code === "ENOENT";
       reject(

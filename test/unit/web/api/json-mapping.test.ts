@@ -39,6 +39,8 @@ function jsonOf(message: string): fc.Arbitrary<object> {
   const fields = mapping.fieldsOf(message).filter(({ name }) => withheldValues[`${message}.${name}`] === undefined);
   const isWhole = (json: Record<string, unknown>): boolean =>
     fields.every(({ name }) => {
+      // A random text may be the name of a field, and a message cannot both hide a field and have it.
+      if (Array.isArray(json["hidden"]) && json["hidden"].includes(name)) return false;
       const { needs } = dependentFields[`${message}.${name}`] ?? {};
       return needs === undefined || isGiven(json[needs]);
     });
