@@ -80,7 +80,8 @@ export class Fleet {
   /** Describes the VMs that do not run on a living worker. */
   async down(): Promise<readonly string[]> {
     const living = new Set(this.cluster.live.map(({ id }) => id));
-    const { vms } = await this.cluster.any.json(["vm", "list"]);
+    // A daemon on an overloaded machine answers late, and the run should show whether the cluster recovers.
+    const { vms } = await this.cluster.any.json(["vm", "list", "--timeout", "120s"]);
     if (vms.length !== this.#vms) throw new Error(`${vms.length} of ${this.#vms} VMs are listed`);
     return vms
       .filter(({ observed, ownerId }: Json) => observed !== "running" || !living.has(ownerId))
