@@ -74,7 +74,7 @@ async function secondsOf(node: TestNode, words: readonly string[]): Promise<numb
   const times: number[] = [];
   while (times.length < repeats) {
     const { status, tookMs } = await node.process(words);
-    if (status !== 0) return `exit ${status}`;
+    if (status !== 0) return `exit ${status} after ${(tookMs / 1_000).toFixed(2)}`;
     times.push(tookMs / 1_000);
   }
   return median(times);
