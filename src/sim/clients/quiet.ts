@@ -4,8 +4,8 @@
  */
 
 import { digest, type MachineState } from "../../machine/state/state.ts";
-import { getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
-import { isGivingWay, staysAtWorker } from "../../machine/decisions/disks/local-volume.ts";
+import { copyInSync, getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
+import { isGivingWay, mayHaveData, staysAtWorker } from "../../machine/decisions/disks/local-volume.ts";
 import { isFree, pendingMigrations } from "../../machine/decisions/migrations/migration.ts";
 import { startProblem } from "../../machine/decisions/placement/placement.ts";
 import { requiredAction } from "../../machine/state/required-actions.ts";
@@ -192,6 +192,7 @@ function cannotMove(world: World, machine: MachineState, name: string): boolean 
   if (vm === undefined) return false;
   if (machine.former.has(vm.owner) && !machine.leases.has(vm.owner)) return true;
   if (isFree(vm) && isGivingWay(vm) && staysAtWorker(vm)) return startProblem(machine, vm) !== null;
+  if (isGivingWay(vm) && mayHaveData(vm) && copyInSync(machine, vm) === undefined) return machine.former.has(vm.owner);
   const disk = vm.migration?.disk;
   const holders = disk === undefined ? [] : disk.state === "complete" ? [vm.owner, disk.to] : [vm.owner];
   return holders.length > 0 && !memberNodes(world).some(({ id }) => holders.includes(id));

@@ -92,3 +92,8 @@ describe("the same seed gives the same trace", () => {
     }
   });
 });
+
+test("a preempted VM may wait for its only disk on a removed worker", async () => {
+  const load = { clients: 40, thinkMs: 50, vmShare: 0.1, programShare: 0.3, networkShare: 0.4, scarce: true };
+  await expectValidRun({ seed: 879371877, nodes: 4, seconds: 6, faults: "swarm", pace: 0.5, leases: true, ...load });
+});
