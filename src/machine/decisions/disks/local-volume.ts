@@ -48,14 +48,20 @@ export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
   if (isStartBlocked(state, vm) && requiredAction(vm) === "start" && !isExpired(state, vm.owner))
     return `the newest disk, which ${worker} may not have after the recovery`;
-  if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `capacity on ${worker}, to which it is pinned` : null;
-  if (isGivingWay(vm)) return `capacity on ${worker}, which holds its disk`;
+  const hasFailed = isExpired(state, vm.owner);
+  const why = state.former.has(vm.owner) ? "was removed from the cluster" : "does not answer";
+  if (!mayHaveData(vm)) {
+    if (!isBound(vm) || !isGivingWay(vm)) return null;
+    return hasFailed
+      ? `${worker}, to which it is pinned and which ${why}`
+      : `capacity on ${worker}, to which it is pinned`;
+  }
+  if (!hasFailed) return isGivingWay(vm) ? `capacity on ${worker}, which holds its disk` : null;
   const isToRun = vm.desired === "running" || (vm.migration?.disk?.state === "copying" && vm.migration.restart);
-  if (!isToRun || !isExpired(state, vm.owner)) return null;
+  if (!isToRun && !isGivingWay(vm)) return null;
   const copy = copyInSync(state, vm);
   if (copy !== undefined)
     return `worker ${state.workers.get(copy.node)?.name ?? copy.node} to take over with its copy of the disk`;
-  const why = state.former.has(vm.owner) ? "was removed from the cluster" : "does not answer";
   return `${worker}, which holds its disk and ${why}`;
 }
 

@@ -53,6 +53,14 @@ test("a drain moves no VM with a disk", () => {
 });
 
 describe("a preempted VM with a disk", () => {
+  test("waits for its worker, not for capacity, when that has failed", () => {
+    running("db", 8, { memoryMib: 1_024, priority: 1 });
+    log.accept(create("urgent", { node: "n1", memoryMib: 1_024, priority: 5, preempt: true }));
+    pendingMigrations(log.state).forEach((command) => log.run(command));
+    loseWorker();
+    expect(volumeWait(log.state, vm("db"))).toBe("worker n1, which holds its disk and does not answer");
+  });
+
   test("starts again at the worker of its disk when there is room", () => {
     running("db", 8, { memoryMib: 1_024, priority: 1 });
     log.accept(create("urgent", { node: "n1", memoryMib: 1_024, priority: 5, preempt: true }));
