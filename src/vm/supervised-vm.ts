@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { assert } from "../base/assert.ts";
+import { phrase, textOf } from "../machine/texts/wording.ts";
 import { fallBack, ignore } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import type { Sighting, VmExit } from "../machine/model/records.ts";
@@ -423,10 +424,10 @@ export class SupervisedVm implements VmHandle {
     const { name } = this.identity;
     const line = await lastConsoleLine(this.#dir);
     const error = await driverError(this.#dir);
-    const heard = this.blocked ?? (line === null ? "its console is empty" : `last console line: ${line}`);
+    const heard = this.blocked ?? (line === null ? "its console is empty" : textOf(phrase("console-line", line)));
     const text = `${titleOf(name)} ${what}; ${heard}${error === null ? "" : `; driver: ${error}`}`;
     return new UserError("DRIVER_FAILED", text, {
-      next: `Read the whole console with: blixard ${kindOf(name)} logs ${shortName(name)}`,
+      next: textOf(phrase("read-console", kindOf(name), shortName(name))),
     });
   }
 

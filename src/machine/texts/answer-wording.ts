@@ -33,6 +33,10 @@ export const answerWordings = {
     return `${fact}; cloud-init reads that only at the first boot, and not after a restart. Make the change in the guest, too${logins}`;
   },
 
+  /** Both end up in the stored failure of a VM, from which `former-texts.ts` removes them. */
+  "console-line": (line: string) => `last console line: ${line}`,
+  "read-console": (kind: string, name: string) => `Read the whole console with: blixard ${kind} logs ${name}`,
+
   "check-waits": (what: string) => `waiting for ${what}`,
   /** Trace lines have no timestamps, so a check cannot tell the age of those from before its start. */
   "check-catches-up": () => "catching up with the lines from before its start",

@@ -4,7 +4,14 @@ import { expect, test } from "vitest";
 import { anotherVm } from "../../../../src/base/workload-name.ts";
 import { epochBegunBy } from "../../../../src/event-log/notes.ts";
 import type { ShownEvent } from "../../../../src/machine/state/events.ts";
-import { causeIn, hideWorkloads, matchText, rightsIn } from "../../../../src/machine/texts/former-texts.ts";
+import {
+  causeIn,
+  hideWorkloads,
+  matchText,
+  rightsIn,
+  withoutConsoleLine,
+  withoutLogsAdvice,
+} from "../../../../src/machine/texts/former-texts.ts";
 import { inOwnWords, received, says } from "../../../../src/machine/texts/phrase-match.ts";
 import { phrase, phrasedError, textOf, type WordingName } from "../../../../src/machine/texts/wording.ts";
 import { fromStatus, toStatus } from "../../../../src/transport/status.ts";
@@ -97,4 +104,11 @@ test.each([
   { notes: ["…; cloud-init reads that only at the first boot, and not after a restart", "it stays"] },
 ])("a front end replaces the daemon's warning about the first boot: %j", (plan) => {
   expect(withFirstBootNote(plan, "VM a", ["ssh_key"])).toEqual([expect.stringContaining("ssh_key"), "it stays"]);
+});
+
+test("the output of a guest and the advice of its driver are found in a failure, as drivers word them today", () => {
+  const message = textOf(phrase("clauses", "VM db was not ready", phrase("console-line", "SECRET")));
+  const failure = textOf(phrase("advised", message, phrase("read-console", "vm", "db")));
+  expect(withoutConsoleLine(failure, "…")).not.toContain("SECRET");
+  expect(withoutLogsAdvice(failure)).toBe(message);
 });
