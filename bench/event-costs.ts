@@ -1,5 +1,5 @@
 /**
- * What ordinary events read and write, as a share of the data of one idle VM with a second copy:
+ * What ordinary events read and write, as a share of the data of one idle VM with a replica:
  * `npm run bench -- events --gib 1,10`. Each worker has its own file system on a loop device, whose counters are read
  * after the page cache was emptied. `--fs` is ext4, xfs or btrfs. `--directory` needs three times the data. Needs root.
  * Fails if an event misses its goal.

@@ -1,6 +1,6 @@
 /**
  * CPU time of placement, of the dry run of a failover and of the check of all workers, in a large state:
- * `npm run bench -- capacity --workers 100 --vms 10000`. Half of the VMs have a second copy, and the others no disk.
+ * `npm run bench -- capacity --workers 100 --vms 10000`. Half of the VMs have a replica, and the others no disk.
  */
 
 import { parseArgs } from "node:util";
@@ -40,7 +40,7 @@ for (let at = 0; at < vms; at++) {
   });
 }
 
-// The workers shrink around their VMs. Placement could not foresee that, so at 90 % second copies lack capacity.
+// The workers shrink around their VMs. Placement could not foresee that, so at 90 % replicas lack capacity.
 for (const share of [0.5, 0.9]) {
   for (const [node, { memoryMib }] of state.usage) cluster.offer(node, Math.ceil(memoryMib / share), cpus);
   // As many workers as `cluster health` asks for.

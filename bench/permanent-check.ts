@@ -1,4 +1,4 @@
-/** Measures how far the permanent check of three daemons falls behind one client that writes at full speed. */
+/** Measures how far continuous verification of three daemons falls behind one client that writes at full speed. */
 
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -54,13 +54,13 @@ export async function measurePermanentCheck(directory: string, log: (text: strin
       const linesPerSecond = ((after.lines - before.lines) / elapsedMs) * 1000;
       const idle = ((after.idleMs ?? NaN) - (before.idleMs ?? NaN)) / elapsedMs;
       log(
-        `${(after.behindMs / 1000).toFixed(1)} s behind  (permanent check after ${round * seconds} s: ` +
+        `${(after.behindMs / 1000).toFixed(1)} s behind  (continuous verification after ${round * seconds} s: ` +
           `${operationsPerSecond.toFixed(0)} writes/s, ${linesPerSecond.toFixed(0)} lines/s checked, ` +
           `${idle.toFixed(2)} CPUs idle)`,
       );
       before = after;
     }
-    log(`the permanent check ${before.behindMs <= mostBehindMs ? "follows" : "does NOT follow"} the client`);
+    log(`continuous verification ${before.behindMs <= mostBehindMs ? "follows" : "does NOT follow"} the client`);
   } finally {
     await generator.stop();
     await cluster.stop();

@@ -1,5 +1,5 @@
 /**
- * What a second copy costs, with real daemons and microVMs: `npm run bench -- copy --rounds 5`. Two equal guests, one
+ * What a replica costs, with real daemons and microVMs: `npm run bench -- copy --rounds 5`. Two equal guests, one
  * of them with a copy, do the same work in turn. Then the VM moves to its copy, the copy fails, and at last the machine
  * of the VM. `--only writes,move,copy,soon,machine` selects among these parts.
  */

@@ -3,7 +3,7 @@
  * trace that one thread checks against `spec/`, also for the first and last tenth; the distinct states per minute of
  * several models; and the speed of a trace specification that was written for a model checker. Each has a process of
  * its own. CPU seconds are printed too, because other work may run on the machine. `vms` measures a change of
- * one VM among many, `follow` the permanent check of a real cluster, and `former` the speed beside that of the last
+ * one VM among many, `follow` continuous verification of a real cluster, and `former` the speed beside that of the last
  * release.
  */
 

@@ -62,7 +62,7 @@ export default class Events extends DaemonCommand {
           "INVALID_ARGUMENT",
           "a period cannot be combined with --since, --position, --epoch or --follow",
           {
-            next: "Give either --from and --to, or a place in the log.",
+            next: "Give either --from and --to, or a position in the log.",
           },
         );
       const request = { ...parsePeriod(flags.from, flags.to, Date.now()), kinds: wanted, by };

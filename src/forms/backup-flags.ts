@@ -23,11 +23,11 @@ export function parseTarget(text: string): string {
     });
   const isUrl = /^\w+:\/\//.test(text);
   if (!isUrl && (/^(?:[^/]*:|\\\\)/.test(text) || (text.startsWith("//") && !existsSync(text))))
-    throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor a place in S3, but names a server", {
+    throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor an S3 URL, but names a server", {
       next: "Mount the share on every worker, and give the path of its mount point.",
     });
   if (text !== "" && !isUrl) return resolve(plain);
-  throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor a place in S3", {
+  throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor an S3 URL", {
     next: "Give a path, or s3://BUCKET/PREFIX of letters, digits, '.', '_' and '-'.",
   });
 }

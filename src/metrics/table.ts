@@ -244,7 +244,7 @@ export const sections = {
       type: "gauge",
       from: "cluster",
       labels: {},
-      help: "Memory of all workers but the largest, minus the reserved memory. This sum does not say whether each VM would find a place. Only with two workers or more.",
+      help: "Memory of all workers but the largest, minus the reserved memory. This sum does not say whether each VM would fit on a worker. Only with two workers or more.",
     },
     blixard_cluster_failover_blocked: {
       type: "gauge",

@@ -103,7 +103,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     { ...polled("the samples for graphs", usage), close: unlessFailed(() => usage.stop()) },
     { ...polled("the networks of VMs", networks), close: unlessFailed(() => networks.stop()) },
     // Starts early, to protect the adopted image files before the image cleanup begins.
-    { ...polled("the brought disks", brought), start: () => brought.maintain() },
+    { ...polled("the adopted disks", brought), start: () => brought.maintain() },
     {
       name: "the last writes",
       start: () => loop.start(),

@@ -30,7 +30,7 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
   failover: [(it) => `${it} fails over`, (it) => `the failover of ${it} is over`, "events"],
   "failover-blocked": [
     (it) => `if worker ${it} fails, no other worker can take over some of its VMs`,
-    (it) => `the VMs of worker ${it} no longer lack a place for a failover`,
+    (it) => `the VMs of worker ${it} no longer lack capacity for a failover`,
     "cluster health",
   ],
   "vm-failed": [(it) => `${it} has crashed, or cannot start`, (it) => `${it} runs again, or is stopped`, "events"],

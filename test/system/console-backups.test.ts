@@ -62,7 +62,7 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     const tab = await open(wide, "/backups");
     await beginSchedule(tab, "nightly", "db", "share");
     await tab.press("Create");
-    await tab.sees("The target is neither an absolute path nor a place in S3", "dialog");
+    await tab.sees("The target is neither an absolute path nor an S3 URL", "dialog");
     await tick(tab, "mail");
     await tab.fill("Target", target);
     await tick(tab, "The directory is on a disk of each worker");

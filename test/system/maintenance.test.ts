@@ -99,7 +99,7 @@ step("a command runs once on each machine, also if its daemon dies and the quoru
   const first = cluster.node(await eventually(() => linesOf("ran")[0], waitMs, "the first command runs"));
   expect(first).not.toBe(leader);
   expectRefusal(await maintain("--run", "true", "--if-not-live", "shutdown"), 6, "CONFLICT", /is in progress/);
-  expectRefusal(await n1.cli(["worker", "undrain", first.name]), 6, "CONFLICT", /has its turn/);
+  expectRefusal(await n1.cli(["worker", "undrain", first.name]), 6, "CONFLICT", /is under maintenance/);
   expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/a round of maintenance is in progress: n. \(1 of 3\)/);
   await Promise.all([first.kill9(), leader.kill9()]);
   writeFileSync(file("go"), "");

@@ -4,10 +4,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
 import { failureOf } from "../../src/cli/session/failure.ts";
-import { eventWords, standardDetails } from "../../src/client/vms/vm-words.ts";
+import { eventWords, standardDetails, waitingWords } from "../../src/client/vms/vm-words.ts";
 import { inStandardWords } from "../../src/machine/texts/phrase-match.ts";
 import { standardWordings } from "../../src/machine/texts/standard-wording.ts";
-import { phrase, standardText, textOf } from "../../src/machine/texts/wording.ts";
+import { phrase, standardText, textOf, worded } from "../../src/machine/texts/wording.ts";
 import { readComments } from "../../src/web/api/proto-comments.ts";
 import { refusalText } from "../../src/web/views/refusal-text.ts";
 import { childrenOf, nameIn, parseModule, type SyntaxNode } from "../syntax-tree.ts";
@@ -138,4 +138,10 @@ test.each([
   ],
 ])("an event of the history gets the standard words without its phrase: %s", (text, words) => {
   expect(standardDetails({ kind: "vm", text, phrase: "" })).toBe(words);
+});
+
+test("a VM that waits for a preemption keeps on the wire the words by which 0.4.0 hides names", () => {
+  const details = worded("waiting", phrase("waits-for-preemption", "low", "batch"), 8);
+  expect(details.waiting).toBe("waits until low, batch made way");
+  expect(waitingWords(details)).toBe("waits for the preemption of low, batch");
 });

@@ -213,7 +213,8 @@ function moving(vm: VmView, name: string): CheckResult<never> {
 
 function stateOf(vm: VmView, name: string): string {
   const doing = vm.doing === "" ? "" : `: ${vm.doing}`;
-  return `${titleOf(name)} is ${vm.observed} on ${vm.ownerName || vm.ownerId}, wanted ${vm.desired}${doing}`;
+  const goal = vm.desired === vm.observed ? "" : `, wanted ${vm.desired}`;
+  return `${titleOf(name)} is ${vm.observed} on ${vm.ownerName || vm.ownerId}${goal}${doing}`;
 }
 
 function ended(vm: VmView, name: string): UserError {

@@ -3,7 +3,7 @@
 import type { Placement, VmExit } from "../../machine/model/records.ts";
 import { exitText, parsed } from "./vm-details.ts";
 import type { Phrase } from "../../base/phrase.ts";
-import { inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { inOwnWords, inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { causeIn } from "../../machine/texts/former-texts.ts";
 
@@ -47,8 +47,20 @@ export function exitWords(exit: string): string | null {
 
 /** Says why a worker was chosen. A failover to the replica is recorded as `manual`, like a user's choice. */
 export function choiceText(strategy: string, hasDisk: boolean): string {
-  if (strategy === "manual" && hasDisk) return `${choices.manual}, or because it has the disk`;
+  if (strategy === "manual" && hasDisk) return `${choices.manual}, or because it already had a copy of the disk`;
   return Object.hasOwn(choices, strategy) ? choices[strategy as Placement["strategy"]] : `chosen by ${strategy}`;
+}
+
+/** On the wire, this text keeps the words by which release 0.4.0 hides the names of other projects. */
+const preemptionWording = {
+  "waits-for-preemption": (...vms: string[]) => `waits for the preemption of ${vms.join(", ")}`,
+};
+
+/** Says why a workload waits, from the details of its view. */
+export function waitingWords(
+  details: { readonly waiting?: string; readonly waitingPhrase?: string } | null,
+): string | undefined {
+  return details?.waiting && inOwnWords(details.waiting, details.waitingPhrase, preemptionWording);
 }
 
 /** Returns the details of an event about a workload, such as `placed by manual, wanted running`, in plain words. */
@@ -73,7 +85,7 @@ export function standardDetails({ kind, text, phrase }: Pick<ClusterEvent, "kind
 function storedPhrase(text: string): Phrase | undefined {
   const cause = causeIn(text);
   if (cause !== undefined) return ["asked-for", cause];
-  for (const name of ["copy-placed", "copy-brought", "disk-failed"] as const) {
+  for (const name of ["copy-placed", "copy-brought", "disk-brought", "disk-failed"] as const) {
     const [whole, ...values] = matchPhrase(text, name) ?? [];
     if (whole !== undefined) return [name, ...values];
   }

@@ -12,7 +12,7 @@ export const maintenanceWordings = {
     "no round of maintenance is in progress; `blixard cluster maintain --status` shows the last one",
   "round-changed": (round: number) => `the round of maintenance of entry ${round} is not at this step any more`,
   "worker-in-round": (worker: string) =>
-    `worker ${worker} has its turn in a round of maintenance; wait for it, or end the round with \`blixard cluster maintain --stop\``,
+    `worker ${worker} is under maintenance; wait for it, or end the round with \`blixard cluster maintain --stop\``,
   "round-begun": (machines: string, run: string | null, reboots: number) =>
     `${[run === null ? "" : `run ${JSON.stringify(run)}`, reboots === 1 ? "reboot" : ""].filter(Boolean).join(" and ")} on ${machines}`,
   "cluster-shut-down": () =>

@@ -27,6 +27,10 @@ export const standardWordings = {
   // Rows of level 1 store these.
   "no-room-to-start": (vm: string, worker: string, node: string, why: string) =>
     `${titleOf(vm)} cannot be started on worker ${worker} (${node}): it ${why}; a stopped VM reserves no CPUs or memory; migrate it to another worker`,
+  "no-worker": (vm: string) => `no worker is registered, so ${titleOf(vm)} cannot be placed`,
+  "preempted-without-place": (by: string, why: string) => `was preempted by ${by} and fits on no other worker: ${why}`,
+  "start-unconfirmed-without-place": (unconfirmed: string, why: string) =>
+    `${unconfirmed}, and it fits on no other worker: ${why}`,
   "rank-turn": (turn: number) => `position ${turn} in the round-robin`,
   "rank-unmet": (rank: string, unmet: number) => `${rank}, with ${counted(unmet, "unmet preference")}`,
   "vm-moving-live": (vm: string) => `${titleOf(vm)} cannot be paused during its live migration`,
@@ -45,6 +49,7 @@ export const standardWordings = {
   "copy-placed": (worker: string) => `worker ${worker} gets the replica of its disk`,
   "disk-failed": (fault: string, worker: string) =>
     `its disk ${fault === "full" ? "stays full" : "fails"}, so it restarts from its replica on worker ${worker}`,
+  "disk-brought": (worker: string) => `it continues with its disk, which ${worker} has adopted`,
   "copy-brought": (worker: string) =>
     `it continues with its replica on ${worker}. No remaining log says that this replica was out of sync`,
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -64,7 +64,7 @@ export const volumeWordings = {
   "former-is-member": (node: string) =>
     `node ${node} is still a member, so no other node can bring its disks. Remove it with \`blixard cluster remove ${node} --keep-disks\``,
   "former-has-successor": (node: string, successor: string) =>
-    `node ${successor} has brought the disks of node ${node} already`,
+    `node ${successor} has adopted the disks of node ${node} already`,
   "disks-brought": (name: string, node: string) => `it has the disks of the former member ${name}, ${node}`,
   "disk-brought": (worker: string) => `it goes on with its disk, which ${worker} has brought`,
   "copy-brought": (worker: string) =>

@@ -23,7 +23,7 @@ async function setSchedule({ fields, session, write }: CallParts): Promise<{ rea
   const name = scheduleIn(fields, "name");
   // A relative path would be resolved in the directory of this process, which means nothing to a worker.
   if (!/^(?:\/[^/]|s3:)/i.test(fields.text("to").trim()))
-    throw new UserError("INVALID_ARGUMENT", "the target is neither an absolute path nor a place in S3", {
+    throw new UserError("INVALID_ARGUMENT", "the target is neither an absolute path nor an S3 URL", {
       next: "Give the path at which all workers have mounted a share, such as /mnt/backups, or s3://BUCKET/PREFIX.",
     });
   const key = { accessKey: fields.text("access-key").trim(), secretKey: fields.text("secret-key").trim() };

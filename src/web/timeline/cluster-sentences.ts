@@ -43,7 +43,7 @@ const sentences: Readonly<Record<string, string>> = {
   "member demoted": "@ loses its vote",
   "member moved": "@ gets another address",
   "member removed": "@ leaves the cluster",
-  "member brought-disks": "@ brings the disks of a former member",
+  "member brought-disks": "@ adopts the disks of a former member",
   "member traces-filling": "@ has little free space for traces",
   "member traces-removed": "@ has no free space for traces",
   "token created": "A join token for @ is created",

@@ -2,7 +2,7 @@
 
 import { formatMebibytes } from "../../client/values/size.ts";
 import { detailsIn } from "../../client/vms/vm-details.ts";
-import { exitWords } from "../../client/vms/vm-words.ts";
+import { exitWords, waitingWords } from "../../client/vms/vm-words.ts";
 import type { PublishedPort, VmRecord } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/networks/nic.ts";
 import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
@@ -195,13 +195,13 @@ function groupOf(word: string): Group {
 }
 
 function stateOf(word: string, group: Group, view: VmView, details: Details): State {
-  const { waiting, health, healthDetail = "", moving } = details;
+  const { health, healthDetail = "", moving } = details;
   if (word === "running" && health === "unhealthy") return { word: health, tone: "bad", reason: healthDetail };
   const tone =
     word === "paused" ? "wait" : ({ running: "good", waiting: "wait", failed: "bad", stopped: "" } as const)[group];
   const ended = group === "failed" ? exitWords(view.exit) : "";
   const reason =
-    waiting ||
+    waitingWords(details) ||
     [jobsText(view), view.doing].filter(Boolean).join(": ") ||
     view.failure ||
     ended ||

@@ -112,6 +112,8 @@ function withStandardWords<View>(view: View): View {
     .replaceAll("no worker has room", "no worker has capacity")
     .replaceAll("has free only", "has capacity for only")
     .replaceAll("it was to move and has no other place", "its migration has found no target")
+    .replaceAll("has no other place", "fits on no other worker")
+    .replaceAll("has no place", "cannot be placed")
     .replaceAll(
       ", since a VM that does not run keeps no room; it can be moved",
       "; a stopped VM reserves no CPUs or memory; migrate it to another worker",

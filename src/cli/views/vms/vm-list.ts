@@ -1,5 +1,6 @@
 /** `vm list`: a table of VMs. The user can choose its columns and rows. */
 
+import { waitingWords } from "../../../client/vms/vm-words.ts";
 import type { VmListResponse, VmView } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";
@@ -111,7 +112,7 @@ function usualTable(vms: readonly VmView[], paint: Paint): string {
 function reasonLines(vms: readonly VmView[], paint: Paint): readonly string[] {
   const waiting = new Map<string, string[]>();
   for (const vm of vms) {
-    const reason = detailsIn<{ readonly waiting?: string }>(vm)?.waiting;
+    const reason = waitingWords(detailsIn(vm));
     if (reason === undefined) continue;
     const names = waiting.get(reason) ?? [];
     names.push(vm.name);

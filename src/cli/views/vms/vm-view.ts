@@ -40,7 +40,7 @@ import { settingText } from "../../../forms/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "../../../client/vms/viewed-settings.ts";
 import { counted } from "../../../base/counted.ts";
 import { parsed } from "../../../client/vms/vm-details.ts";
-import { choiceText, eventWords, exitWords } from "../../../client/vms/vm-words.ts";
+import { choiceText, eventWords, exitWords, waitingWords } from "../../../client/vms/vm-words.ts";
 import type { ShownEvent } from "../../../machine/state/events.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
@@ -213,7 +213,6 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     healthCheck,
     labels = [],
     place,
-    waiting,
     isolated,
     unconfined,
     addresses = [],
@@ -229,7 +228,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["move", moveCell(vm, details)],
     ...vm.jobs.map(({ summary }) => ["job", summary] as const),
     ["health", healthCell(vm)],
-    ["reason", waiting === undefined ? null : { text: waiting, tone: "warning" }],
+    ["reason", waitingCell(vm)],
     ["stalled", details.diskStall === undefined ? null : { text: details.diskStall, tone: "bad" }],
     ["starts", details.startsWithCluster === true ? "with the cluster; see `blixard cluster health`" : null],
     ["advice", vm.advice || null],
@@ -426,7 +425,7 @@ export function addressesCell({ details }: VmView): string | null {
 
 /** Shows why the VM waits. Null if it does not. */
 export function waitingCell({ details }: VmView): Cell {
-  const { waiting } = parsed<VmDetails>(details) ?? {};
+  const waiting = waitingWords(parsed<VmDetails>(details));
   return waiting === undefined ? null : { text: waiting, tone: "warning" };
 }
 

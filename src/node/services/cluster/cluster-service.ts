@@ -350,7 +350,7 @@ function memberChanges(
     async replaceMembers({ leaving, entering }, context) {
       requireCluster(parts);
       if (leaving.length === 0 || entering.length === 0)
-        throw new UserError("INVALID_ARGUMENT", "say who leaves and who takes their place");
+        throw new UserError("INVALID_ARGUMENT", "name the member that leaves and the one that replaces it");
       await recordAccess(parts, context, "cluster-replace", `${leaving.join(", ")} by ${entering.join(", ")}`);
       const { changes } = parts.membership();
       const { index, complete } = await changes.replace(leaving, entering, timeoutOf(context), parts.checkDuty.archive);

@@ -26,11 +26,11 @@ export function formerWorkerAdvice(machine: MachineState, vm: VmRecord): string 
     case "disputed":
       return "the logs of the former workers differ in where it ran last, so you must choose its disk";
     case "missing":
-      return "no former worker has brought a disk that is known to be its newest";
+      return "no former worker has rejoined with a disk that is known to be its newest";
     case undefined:
       return machine.formerWorkers.get(vm.owner)?.successor === undefined
         ? `its data is in vms/${vm.uuid} of the data directory of ${worker}; \`blixard join TOKEN --keep-disks\` on that machine keeps it`
-        : "it is not known whether the disk that was brought is its newest";
+        : "it is not known whether the adopted disk is its newest";
   }
 }
 

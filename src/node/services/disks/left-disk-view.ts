@@ -73,7 +73,7 @@ export function survivingPoolAdvice(machine: MachineState, vm: VmRecord): string
 
 export function deathNote(machine: MachineState, former: NodeId): string {
   const name = machine.workers.get(former)?.name ?? machine.formerWorkers.get(former)?.name ?? former;
-  return `the VMs of ${name} wait until you have brought all its pools, and have declared it dead: \`blixard worker drain ${name} --dead --assert "installed again" --confirm ${name}\``;
+  return `the VMs of ${name} wait until you have added all its pools again, and have declared it dead: \`blixard worker drain ${name} --dead --assert "installed again" --confirm ${name}\``;
 }
 
 function nameOfNode(machine: MachineState, { node, parent, description }: LeftDisk): string {

@@ -73,7 +73,7 @@ export class BroughtDisks {
     if (!isMember(committedConfiguration(replica.raft).configuration, self)) return;
     this.#isReporting = true;
     this.report()
-      .catch((error: unknown) => log.warn("the brought disks are not reported yet", { error: withAdvice(error) }))
+      .catch((error: unknown) => log.warn("the adopted disks are not reported yet", { error: withAdvice(error) }))
       .finally(() => setTimeout(() => (this.#isReporting = false), retryMs).unref());
   }
 

@@ -74,7 +74,7 @@ export class FormerPools {
     void this.#queue
       .run(() => this.#continue())
       .catch((error: unknown) =>
-        log.warn(`the disks in ${join(runs.dataDir, listFile)} are not brought yet`, { error: withAdvice(error) }),
+        log.warn(`the disks in ${join(runs.dataDir, listFile)} are not adopted yet`, { error: withAdvice(error) }),
       )
       .finally(() => setTimeout(() => (this.#isBusy = false), retryMs).unref());
   }

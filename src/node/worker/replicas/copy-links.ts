@@ -141,7 +141,7 @@ export class CopyLinks {
 
   async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<CopyFilled> {
     const worker = this.#nameOf(request.to);
-    const show = (text: string): void => void this.#doing.set(link, `its copy on ${worker} ${text}`);
+    const show = (text: string): void => void this.#doing.set(link, `its replica on ${worker} ${text}`);
     try {
       if (peer === null) throw new UserError("UNREACHABLE", "this node is no member of the cluster");
       const found = await this.#fill(link, peer, request, signal, show);

@@ -76,7 +76,7 @@ export class BitmapExport {
     }
     // Compare with QEMU's own count of dirty bytes, so that the transfer cannot lose a bit unnoticed.
     const [bitmap] = await bitmapsOf(this.#qmp, shown);
-    if (bitmap?.count !== dirtyBytes) throw new Error("QEMU has sent other marks than it has counted");
+    if (bitmap?.count !== dirtyBytes) throw new Error("the dirty bitmap that QEMU has sent differs from its count");
     return bits;
   }
 

@@ -49,7 +49,7 @@ const reasons = {
   sata: "disks on SATA are added and removed when the VM starts",
   scsi: "QEMU would remove a disk on SCSI without asking the guest",
   linked: "a disk with a replica grows when the VM starts, until the cluster is at level 6",
-  noRoom: "another disk is behind it, so its content is copied to a larger place",
+  noRoom: "another disk is behind it, so its content is copied to a larger area of the file",
 } as const;
 
 function withoutPorts(devices: ReadonlySet<string>): string {
