@@ -1,6 +1,6 @@
 /**
- * Compares the speed of `verify` with that of the last release, which has fewer invariants. The programs run at the same
- * time, so that other work on the machine affects them equally, and the ratios are those of lines per CPU second.
+ * Compares the speed of `verify` with that of the last release, which has fewer invariants. The programs run at the
+ * same time, so that other work on the machine affects them equally, and the ratios are those of lines per CPU second.
  */
 
 import { execFile } from "node:child_process";

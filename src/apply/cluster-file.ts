@@ -118,7 +118,7 @@ async function itemOf(file: SettingsFile, [name, settings, node]: Entry, form: I
   return { ...item, secrets: new Map(secrets.map((entry) => [entry[0], readSecret(file, entry)])) };
 }
 
-/** The plan of a VM or a service checks its name. */
+/** Skips VMs and services, whose names are checked when they are planned. */
 function checkName(file: SettingsFile, name: string, kind: ItemKind, node: Node): void {
   try {
     if (kind !== "vm" && kind !== "service") parseName(name, kind);

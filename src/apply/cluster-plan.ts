@@ -94,7 +94,7 @@ export async function applyPlan(
 ): Promise<readonly ShownChange[]> {
   const steps = new Steps(changesIn(plan).filter(isOpen).length);
   for (const change of plan.foundations.filter(isOpen)) await steps.make(change, () => change.make(notify));
-  // All of these are checked and downloaded before the first one changes.
+  // Check all workloads and download their images before changing any of them.
   const prepared: Change[] = [];
   const hasFoundations = plan.foundations.some(isOpen);
   const workloads = hasFoundations ? await steps.check(null, () => replanned(daemon, plan.workloads)) : plan.workloads;

@@ -30,7 +30,7 @@ const { "key-file": _, ...sharedFlags } = scheduleFlags;
 
 type Settings = ReturnType<typeof scheduleRequestOf>["schedule"];
 
-/** YAML would put a number in quotes if it were a text. */
+/** Returns `parallel` as a number, because YAML would quote a numeric string. */
 function wordsOf(schedule: Settings | ScheduleView): Words {
   return { ...scheduleWords(schedule as ScheduleView), ...(schedule.parallel > 0 && { parallel: schedule.parallel }) };
 }
@@ -97,7 +97,7 @@ async function planned(
 function givenSchedule(item: WantedItem, view: ScheduleView | undefined): Settings {
   let schedule: Settings;
   try {
-    // The environment may have the S3 access key of another target.
+    // Ignore the S3 access key in the environment, which may be for another target.
     const noKey = { accessKey: "", secretKey: "" };
     ({ schedule } = scheduleRequestOf({ zone: view?.zone, ...item.flags } as unknown as ScheduleFlags, noKey));
   } catch (error) {

@@ -21,11 +21,11 @@ export interface Wanted {
   readonly request: Init<VmCreateRequest>;
   /** Whether an existing VM should run. Undefined: the file does not say. */
   readonly start: boolean | undefined;
-  /** The VM of this name is renamed, unless one has the new name. */
+  /** `apply` renames the VM with this name, unless a VM already has the new name. */
   readonly formerName: string | undefined;
   /** Whether the cluster lacks its image, which is downloaded before the VM is created. */
   readonly awaitsImage?: boolean;
-  /** Whether its project, image or network changes first, or a workload that it must be near. */
+  /** Whether a dependency changes first: its project, image or network, or a workload that it must be near. */
   readonly awaitsOthers?: boolean;
   /** Notes that do not depend on the plan. */
   readonly remarks?: readonly string[];
@@ -71,7 +71,7 @@ function creationOf(item: Wanted, { refusal }: PlannedCreate): Change {
   return { ...item, action: "create", differences: [], nextStart: [], notes };
 }
 
-/** Returns whether a refusal stays when the changes before this one are made. */
+/** Returns false if the earlier changes of the plan may resolve this refusal. */
 function lasts({ awaitsOthers = false }: Wanted, code: ErrorCode): boolean {
   return !awaitsOthers || !["NOT_FOUND", "NO_CAPACITY"].includes(code);
 }
@@ -104,7 +104,7 @@ async function planFor(daemon: DaemonSession, item: Wanted, name: string): Promi
 function changeOf(item: Wanted, plan: PlannedCreate): Change {
   const { change } = plan;
   const differences: ShownDifference[] = [...(plan.differences ?? []), ...(change?.further ?? [])].filter(
-    // A VM without this setting has a lease.
+    // An absent `failover` setting means `lease`, so this is no difference.
     ({ setting, is, wanted }) => !(setting === "failover" && is === null && wanted === "lease"),
   );
   const fixed = differences.find(({ changeable }) => !changeable);
@@ -164,7 +164,7 @@ export async function makeChange(daemon: DaemonSession, change: Change): Promise
   const set = fields && (await sendSettings(daemon, { ...fields, name }));
   if (differs("start"))
     await daemon.write((asked, id, options) => asked.vm[start ? "start" : "stop"]({ request: id, name }, options));
-  // The plan cannot know what follows for the schedules of backups.
+  // Add the rename's warnings about backup schedules, which the plan cannot predict.
   const warnings = (renamed?.warnings ?? []).map((text) => `warning: ${text}`);
   const made = { ...change, notes: [...new Set([...change.notes, ...warnings, ...(set?.notes ?? [])])] };
   return set === null ? made : { ...made, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };

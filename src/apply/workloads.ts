@@ -70,7 +70,7 @@ function withFirstBoot(item: WantedItem, request: Request, view: VmView | undefi
   const keys = (item.flags[authorizedKeys] ?? []) as readonly string[];
   if (item.secrets.size === 0 && keys.length === 0) return request;
   const flags: Record<string, unknown> = { ...item.flags };
-  // Errors call each text by its key.
+  // The keys of this map appear in error messages as the names of the texts.
   const texts = new Map<string, string>();
   for (const [name, secret] of item.secrets) {
     const value = documentOf(secret);
@@ -105,7 +105,7 @@ function afterNeighbours(wanted: readonly Wanted[]): readonly Wanted[] {
   const seen = new Set<Wanted>();
   const ordered: Wanted[] = [];
   for (const first of wanted) {
-    // A chain of neighbours can be longer than the call stack.
+    // Iterate, because recursion over a long chain of neighbours could overflow the stack.
     const chain = seen.has(first) ? [] : [first];
     for (let item = chain.at(-1); item !== undefined; item = chain.at(-1)) {
       seen.add(item);

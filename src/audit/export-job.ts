@@ -19,7 +19,7 @@ export interface ExportJob extends Pick<ClusterHead, "cluster" | "created" | "gr
   readonly directory: string;
 }
 
-/** A line on its stderr. Its stdout is the export. */
+/** A line on the stderr of the process, which writes the export to stdout. */
 export type ExportNote =
   | { readonly kind: "warning"; readonly text: string }
   | { readonly kind: "failure"; readonly code: ErrorCode; readonly message: string; readonly next?: string };

@@ -23,7 +23,7 @@ import { checkSignature } from "./signature.ts";
 export interface ReadOptions {
   /** Fingerprints of authorities. If there is one, a node of one of them must have signed the export. */
   readonly signers?: readonly string[];
-  /** Gets each record before the end at once, so the caller must discard the results if `readExport` throws. */
+  /** Gets records before the whole file is verified, so the caller must discard them if `readExport` throws. */
   readonly onRecord?: (record: ExportRecord) => void;
 }
 
@@ -59,7 +59,7 @@ function namesAsMember({ members }: ClusterHead, id: string): boolean {
   return members.some(({ node, role }) => node === id && role !== "former");
 }
 
-/** A removed node never joins again with its id. */
+/** Whether the record is the removal of node `id`. A removal is final: the node never rejoins with that id. */
 function isRemovalOf({ kind, body }: ExportRecord, id: string): boolean {
   return kind === "event" && body.kind === "member" && body.what === "removed" && body.node === id;
 }
@@ -149,7 +149,7 @@ class LineOrders {
     const { node, seq } = line;
     const isHeader = line.event === "Header";
     let order = this.#orders.get(node);
-    // `verify` compares the first line with the place in the checkpoint.
+    // With a checkpoint, accept any first line number. `verify` compares it with the position in the checkpoint.
     if (order === undefined) this.#orders.set(node, (order = new NodeOrder(node, this.#hasCheckpoint ? seq - 1 : 0)));
     const gap = isHeader ? this.#gaps.find((one) => one.node === node && one.toSeq === seq - 1) : undefined;
     if (gap !== undefined) order.skip(gap.fromSeq, seq - 1);

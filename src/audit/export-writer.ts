@@ -19,7 +19,7 @@ const checkpointPartLength = 1 << 20;
 const pieceLength = 1 << 16;
 
 export interface ExportContent {
-  /** If it says `redacted`, all content is redacted here. */
+  /** If `head.redacted` is set, the writer redacts all content. */
   readonly head: ClusterHead;
   /** The file of the checkpoint; empty if there is none. */
   readonly checkpoint: string;

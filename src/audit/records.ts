@@ -28,9 +28,9 @@ export interface ClusterHead {
   readonly cluster: { readonly id: string; readonly epoch: number };
   /** From `fromMs` up to, but without, `toMs`. `fromMs` is null if the export begins with the oldest data. */
   readonly period: { readonly fromMs: number | null; readonly toMs: number };
-  /** When the cluster was founded; null if its history does not reach back so far. Former releases do not say. */
+  /** When the cluster was founded; null if its event log does not reach back so far. Former releases omit it. */
   readonly foundedMs?: number | null;
-  /** False if a gap of the history may hide users. Absent in exports of former releases, which have no roles. */
+  /** False if a gap in the event log may hide users. Absent in exports of former releases, which have no roles. */
   readonly hasAllRoles?: boolean;
   /** `by` is the user who asked for the export, and `node` the id of the node that made it. */
   readonly created: { readonly timeMs: number; readonly by: string; readonly node: string };
@@ -71,7 +71,7 @@ export type ExportGap =
       readonly toSeq: number | null;
       readonly reason: string;
     }
-  /** The events of a time. A limit is null if it is not known. */
+  /** The events of a time range. `fromMs` or `toMs` is null if it is unknown. */
   | { readonly of: "events"; readonly fromMs: number | null; readonly toMs: number | null; readonly reason: string }
   | { readonly of: "checkpoint"; readonly reason: string };
 
@@ -83,17 +83,17 @@ export interface ExportAcknowledgement {
   readonly lines: readonly { readonly node: string; readonly seq: number; readonly law: string }[];
 }
 
-/** A time in which a user had one role. It touches the period, and may begin before it. */
+/** A time range in which a user had one role. It overlaps the export's period, and may begin before it. */
 export interface ExportRole {
   readonly user: string;
-  /** `unknown`: the history shows only that the user existed. */
+  /** `unknown`: the event log shows only that the user existed. */
   readonly role: string;
-  /** Empty: the role holds for the whole cluster. */
+  /** Empty: the role applies to the whole cluster. */
   readonly projects: readonly string[];
   readonly fromMs: number;
-  /** The user who has granted the role. Empty for a login by OpenID Connect; null if the history lacks the grant. */
+  /** The user who granted the role. Empty for a login by OpenID Connect; null if the event log lacks the grant. */
   readonly grantedBy: string | null;
-  /** Null if the user had the role until the end of the period. After a `gap`, the history does not show the role. */
+  /** Null if the user had the role until the end of the period. `gap`: the event log has a gap from this time on. */
   readonly end: { readonly timeMs: number; readonly reason: "changed" | "removed" | "gap" } | null;
 }
 

@@ -1,7 +1,6 @@
 /**
- * Derives who had which role during a period. It reads the events about users from the beginning of the history until
- * now, because a role may be granted long before the period. If that event is gone, a later one or the present state
- * names the role.
+ * Derives who had which role during a period. It reads the events about users from the whole event log, because a role
+ * may be granted long before the period. If that event is gone, a later one or the present state names the role.
  */
 
 import type { Rights } from "../machine/texts/rights-text.ts";

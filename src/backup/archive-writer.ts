@@ -107,8 +107,8 @@ export class ArchiveWriter {
   }
 
   /**
-   * Verifies the archive as it is stored, and gives it its final name. `withBases`: it also reads what this one needs
-   * of its bases, as a schedule must before it deletes older archives.
+   * Verifies the stored archive, and gives it its final name. `withBases`: also verify the pieces that come from its
+   * base archives, which a schedule must do before it deletes older archives.
    */
   async finish(progress: ProgressReport, withBases = false): Promise<void> {
     const table = this.#table.encode();

@@ -182,7 +182,7 @@ function noBackup(vm: string, hasOthers: boolean, { at, source }: LookupFlags): 
   });
 }
 
-/** Says which backup a time has chosen. */
+/** Returns the line that tells the user which backup was selected. */
 function chosenLine({ file, zone, takenMs }: ListedBackup): string {
   return `taking the backup of ${timeIn(zone, takenMs)} in ${zone}: ${file}`;
 }

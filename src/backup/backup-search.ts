@@ -53,7 +53,7 @@ export async function findBackups(daemon: () => DaemonSession, flags: SearchFlag
 /** Continues with the other targets if one cannot be read. `vm` is the VM whose files are wanted. */
 export async function searchBackups(daemon: () => DaemonSession, flags: SearchFlags, vm?: string): Promise<Search> {
   if (flags.from !== undefined) return { files: await filesInTarget(flags.from, flags), failures: [] };
-  // Refuses the flags of S3.
+  // Throws if S3 flags are given without `--from`.
   accessOf("", flags);
   return searchSchedules(daemon(), flags, vm);
 }
@@ -113,7 +113,7 @@ export function noSchedule(name: string | undefined): UserError {
   });
 }
 
-/** The store decrypts with `key`, or else with that of the schedule, for which it asks when a file needs it. */
+/** The store decrypts with `key`. Without it, the store fetches the schedule's key when a file needs it. */
 export async function storeOf(daemon: DaemonSession, schedule: ScheduleView, key?: BackupKey): Promise<FileStore> {
   const { name, to, endpoint, region, encrypt, encryptedSinceMs: sinceMs } = schedule;
   const stored = (next: string) =>

@@ -60,7 +60,7 @@ export function isolatedSpec(spec: VmSpec): VmSpec {
 
 export interface TestSessions {
   readonly daemon: DaemonSession;
-  /** Returns the daemon for a wait of this length. */
+  /** Returns a session whose default timeout is `defaultMs`. */
   readonly waiting: (defaultMs: number) => DaemonSession;
   /** Has its own time limit, so that the copy is deleted also after a timeout. */
   readonly cleaning: DaemonSession;

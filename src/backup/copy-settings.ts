@@ -42,7 +42,7 @@ export interface Copy {
   readonly leftOut: readonly LeftOut[];
 }
 
-/** `if-taken`: beside its original, the copy keeps the setting only if the cluster has a place for it. */
+/** If the original exists, `if-beside` drops the setting, and `if-taken` drops it if the cluster would refuse it. */
 type Verdict = "keep" | "drop" | "if-taken" | "if-beside";
 
 interface Rule {
@@ -189,7 +189,7 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
   },
 };
 
-/** Returns the settings of a copy of `original`, which has the name of the copy already. */
+/** Returns the settings of a copy of `original`. The caller has already set `original.name` to the copy's name. */
 export async function copyOf(original: VmSpec, copying: Copying): Promise<Copy> {
   const applying = Object.entries(rules).flatMap(([setting, rule]) =>
     rule === shared || rule.part(original) === "" ? [] : [{ ...rule, setting: setting as SettingName }],
@@ -222,7 +222,7 @@ export async function copyOf(original: VmSpec, copying: Copying): Promise<Copy> 
   return without([...exclusive, ...taken]);
 }
 
-/** Returns the settings with which cloud-init takes a restored VM for the VM `uuid` of its backup. */
+/** Returns settings with which cloud-init treats a restored VM as the backed-up VM `uuid`. */
 export function withIdentity(spec: VmSpec, uuid: string): VmSpec {
   return { ...spec, cloudInit: withOrigin({ hostname: spec.name, ...spec.cloudInit }, originFor(spec, uuid)) };
 }

@@ -9,7 +9,7 @@
  *     length, tag, "blixard-end\n"   authenticates the end, with the length of the content
  *
  * A nonce has the number of the chunk and, in its last byte, the kind of the record. So no record is valid in another
- * place. A chunk repeats its number in clear only so that an error can tell a moved chunk from a changed one.
+ * position. A chunk repeats its number in clear only so that an error can tell a moved chunk from a changed one.
  */
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
@@ -61,7 +61,7 @@ export class FileCipher {
     return this.#seal(kinds.chunk, number, content, nothing);
   }
 
-  /** The caller must compare the number with the place of the chunk. */
+  /** The caller must compare the returned number with the chunk's index. */
   openChunk(record: Buffer): { readonly number: number; readonly content: Buffer } | null {
     return this.#open(kinds.chunk, record, nothing);
   }
@@ -70,7 +70,7 @@ export class FileCipher {
     return Buffer.concat([this.#seal(kinds.end, contentBytes, nothing, nothing), endMarker]);
   }
 
-  /** Returns the length of the content. The caller must check the mark. */
+  /** Returns the length of the content. The caller must check `endMarker`. */
   openEnd(record: Buffer): number | null {
     return this.#open(kinds.end, record.subarray(0, numberBytes + tagBytes), nothing)?.number ?? null;
   }

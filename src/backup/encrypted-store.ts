@@ -26,7 +26,7 @@ export interface Encryption {
 }
 
 const recordBytes = chunkBytes + chunkOverheadBytes;
-/** Room for the label and the end. */
+/** Space reserved for the label and the end record. */
 const frameBytes = 16 * 1024;
 
 /** Without a key, the store stays as it is. */

@@ -127,7 +127,7 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
       const entries: FolderEntry[] = [];
       for (const name of await readdir(folder)) {
         const path = `${folder}/${name}`;
-        // A link may lead nowhere, and another worker may have deleted the file meanwhile.
+        // The entry may be a dangling symlink, or another worker may have deleted the file meanwhile.
         const found =
           (await stat(path).catch(ignore("absent", "ELOOP"))) ?? (await lstat(path).catch(recover(null, "ENOENT")));
         if (found !== null) entries.push({ name, bytes: found.size, isFolder: found.isDirectory() });

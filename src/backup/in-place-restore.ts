@@ -73,7 +73,7 @@ export async function restoreInPlace(
 }
 
 /**
- * Returns a function that maps a MiB of the saved volume to its place in the layout `wanted`, or to null if no disk has
+ * Returns a function that maps a MiB of the saved volume to its index in the layout `wanted`, or to null if no disk has
  * it. A disk that had grown before the backup may still be in a former range (`relocationsOf`).
  */
 function chunkMapping(saved: Volume, savedMib: number, wanted: Volume): (chunkIndex: number) => number | null {

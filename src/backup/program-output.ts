@@ -14,7 +14,7 @@ export function sendToLog(unexpected: string): void {
   process.stderr.write(`${JSON.stringify({ unexpected })}\n`);
 }
 
-/** Resolves when the line has been written. A program whose daemon has gone ends with the end of its stdin. */
+/** Resolves when the line is written. Ignores write errors: if the daemon is gone, EOF on stdin ends the program. */
 export function sendJson(value: unknown): Promise<void> {
   if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined);
   return new Promise((resolve) => process.stdout.write(`${JSON.stringify(value)}\n`, () => resolve()));
@@ -28,7 +28,7 @@ const wording: Wording = {
   otherwise: "See `blixard backup list`.",
 };
 
-/** Returns an error with its advice, for work that a daemon has started: nobody could add a flag to that. */
+/** Formats an error of work that a daemon has started. Advice about flags is dropped, as nobody can pass them. */
 export function failureText(thrown: unknown): string {
   const error = userErrorOf(thrown) ?? systemErrorOf(thrown);
   return withAdvice(error === null ? thrown : withOwnAdvice(error, wording));

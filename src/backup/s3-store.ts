@@ -26,7 +26,7 @@ import { s3FailureOf } from "./s3-failure.ts";
 const mib = 2 ** 20;
 /** Size of the smallest parts of an upload, and of a read that follows another one. */
 const blockBytes = 8 * mib;
-/** These limits make room for 4.8 TiB. */
+/** These limits allow objects of up to 4.8 TiB. */
 const mostParts = 10_000;
 const largestPartBytes = 512 * mib;
 const retryPause = { firstMs: 200, lastMs: 30_000 };
@@ -141,7 +141,7 @@ export class S3Store implements FileStore {
     });
   }
 
-  /** If the answer to the first attempt is lost, the second one finds the object in place of the upload. */
+  /** A retry after a lost response finds no upload. That counts as success if the object has the expected size. */
   async #complete(path: string, id: string, parts: UploadPart[], bytes: number): Promise<void> {
     try {
       await this.#ask("write", path, (key) => this.#client.completeMultipartUpload(key, id, parts));

@@ -4,7 +4,7 @@
  *     db.2026-03-02T01-00-00Z.6f1c09ab.e2d4a7c0.vmbackup      VM, time, start of the uuid of the VM, random
  *     cluster.2026-03-02T01-00-00Z.9a40c7e1.51b3f8d2.backup   the state, with the start of the id of its cluster
  *
- * The random part keeps a worker that has lost its turn from replacing the file of its successor.
+ * The random part keeps a worker that has lost its backup slot from replacing the file of its successor.
  */
 
 import { randomUUID } from "node:crypto";

@@ -9,7 +9,7 @@ import { storeFor } from "./schedule-folder.ts";
 
 export type Target = Pick<ScheduleRecord, "settings" | "encryption">;
 
-/** `wrap` gets the store of the bytes as the target has them. */
+/** `wrap` decorates the raw store, below the encryption. */
 export async function openTarget(
   { settings: { to, s3 }, encryption }: Target,
   options: StoreOptions = {},

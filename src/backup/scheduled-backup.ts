@@ -89,7 +89,7 @@ export async function runJob(
   }
 }
 
-/** Throws the error again; for a full target, one that names it. */
+/** Rethrows `error`. If the target is full, throws an error that names the target instead. */
 function throwNamed(error: unknown, { schedule, settings: { to, s3 } }: BackupJob): never {
   if (!isFullTarget(error)) throw error;
   throw new UserError("DISK_FULL", `the target ${to}${s3 === undefined ? "" : ` at ${s3.endpoint}`} is full`, {
@@ -139,7 +139,7 @@ class BackupSlot {
     this.#files = new SubjectFiles({ store, path: this.#folder, scheduleId, progress }, subject);
   }
 
-  /** If the target is full, it deletes what has expired already, such as after a smaller `--keep`, and tries again. */
+  /** If the target is full, deletes backups that have already expired (as after a smaller `--keep`), and retries. */
   async backUpFreeingSpace(): Promise<Written> {
     const { job } = this.#parts;
     try {

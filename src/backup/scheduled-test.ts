@@ -10,7 +10,7 @@ import type { ProgressReport } from "../client/session/progress.ts";
 
 const aliveEveryMs = 10_000;
 
-/** The name is the same for each attempt of a backup, so the next one finds a test VM that a killed one left. */
+/** All attempts of a backup use the same name, so a retry finds the test VM that a killed attempt left behind. */
 function copyNameOf(key: string): string {
   return `backup-test-${createHash("sha256").update(key).digest("hex").slice(0, 12)}`;
 }

@@ -22,7 +22,7 @@ export async function backUpAll(
       backups.push(await backUpVm(daemon, { vm: name, path: directory, ...options }));
     } catch (thrown) {
       const error = userErrorOf(thrown);
-      // If there is no room for one archive, there is none for the next.
+      // Stop at a full disk, because the next archive would fail, too.
       if (error === null || error.code === "DISK_FULL") throw thrown;
       const isDeleted = error.code === "NOT_FOUND" && (await presentVms(daemon)).every((vm) => vm.uuid !== uuid);
       if (!isDeleted) failed.push({ vm: name, code: error.code, message: error.message });

@@ -210,7 +210,7 @@ class VmReader {
     this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(chunkIndex * pieceBytes, this.#view.bytes));
   }
 
-  /** Returns the piece before which the worker has ended the section. */
+  /** Returns the index of the first piece after the section. The worker decides where the section ends. */
   async #copySection(writer: ArchiveWriter, client: SectionClient, known: Section): Promise<number> {
     const { first } = known;
     const { until, hashes } = await client.fetch(known, async (piece) => {

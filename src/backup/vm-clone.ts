@@ -46,7 +46,7 @@ export async function cloneVm(
   const { vm, name, from, snapshot = "", node, storage, publish, runsUserData, start } = options;
   const source = { name: vm, node: from, snapshot };
   for await (const view of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
-    // An older daemon ignores the field, and holds the present disk.
+    // An older daemon ignores `snapshot`, and returns a point-in-time view of the current disk.
     if (snapshot !== "" && view.snapshot === "")
       throw new UserError("NOT_IMPLEMENTED", "a daemon is too old to clone a snapshot", {
         next: "Upgrade this daemon, and that of the worker with the snapshot.",

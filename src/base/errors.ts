@@ -114,7 +114,7 @@ export class UserError extends Error {
   }
 }
 
-/** Advice for an operator who gives up a data directory. Bound VMs have no deadline, so they would run on unseen. */
+/** Advice for an operator who gives up a data directory. Pinned VMs have no deadline, so they would run on unseen. */
 export const oldDirectoryAdvice =
   "End the VMs of the old directory with `blixard node end-vms`, and keep it: it has their disks.";
 

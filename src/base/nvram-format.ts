@@ -37,7 +37,7 @@ export function convertedVariables(small: Buffer, template: Buffer): Buffer {
   return converted;
 }
 
-/** A state of the TPM, as `swtpm` writes it. New states alternate between two places, so one is always whole. */
+/** A state of the TPM, as `swtpm` writes it. New states alternate between two slots, so one is always whole. */
 export interface TpmRecord {
   readonly sequence: number;
   readonly state: Buffer;

@@ -22,7 +22,7 @@ import { type PeriodTraces, withPeriodTraces } from "./period-traces.ts";
 interface FetchedRoles {
   readonly roles: readonly ExportRole[];
   readonly hasAllRoles: boolean;
-  /** Null if the history does not reach back so far. */
+  /** When the cluster was founded. Null if the event log does not reach back so far. */
   readonly foundedMs: number | null;
 }
 
@@ -67,7 +67,7 @@ async function fetchEventLog(
   const events = await fetchEvents(session, job, join(job.directory, "events.gz"));
   const roles = await fetchRoles(session, job);
   const { foundedMs } = roles;
-  // If the clock of the founder was ahead, an earlier period can have events.
+  // A period before the founding can still have events if the founder's clock was ahead.
   if (foundedMs === null || (job.toMs ?? Infinity) > foundedMs || events.lastMs > 0) return { events, ...roles };
   const founding = new Date(foundedMs).toISOString();
   throw new UserError("INVALID_ARGUMENT", `the period ends before the cluster existed: it was founded at ${founding}`, {
@@ -150,7 +150,7 @@ function gapText(gap: ExportGap, members: readonly ExportMember[]): string {
   }
 }
 
-/** Reads from the whole history what an export says about the time before its period. */
+/** Reads the roles of users and the founding time from the whole event log, because they may precede the period. */
 async function fetchRoles(session: DaemonSession, job: ExportJob): Promise<FetchedRoles> {
   const timeline = new RoleTimeline(job);
   let foundedMs: number | null = null;

@@ -8,7 +8,7 @@ import { notify } from "../cli/terminal/output.ts";
 import { ExportFile } from "../trace/exports/export-file.ts";
 import type { ExportAuditRequest } from "../transport/messages.generated.ts";
 
-/** More than the last two lines of an export have. */
+/** Enough bytes to contain the last two lines of an export. */
 const tailBytes = 16 * 1024;
 
 /** Returns what the export says about itself. After an error, the file does not exist. */
@@ -53,7 +53,7 @@ class ExportEnds {
     const signature = head.signed ? recordIn<ExportSignature>(lines.pop()).body : undefined;
     const { hash, body: counts } = recordIn<ExportCounts>(lines.pop());
     if (signature === undefined) return { head, ...counts, hash, signer: null };
-    // These bytes came from the daemon itself, over a connection that the session has authenticated.
+    // The signer is trusted, because the export came directly from the daemon over an authenticated connection.
     const fingerprint = fingerprintOf(new X509Certificate(Buffer.from(signature.authority, "base64")));
     return { head, ...counts, hash, signer: { node: head.created.node, fingerprint, isTrusted: true } };
   }

@@ -1,4 +1,4 @@
-/** Fetches the events of an export into a file. Their gaps are known only at the end, and stand before them. */
+/** Spools the events of an export to a file: their gaps precede them in the export, but are known only at the end. */
 
 import type { ExportEvent, ExportGap } from "../audit/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";

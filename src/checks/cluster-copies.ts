@@ -168,7 +168,7 @@ export class ClusterCopies implements TraceSource {
     return { node, name, directory, copy, notBeforeMs: 0 };
   }
 
-  /** A round does not wait for a member that was silent before. When it has answered, the next round does. */
+  /** Requests new lines from a member. Does not wait for a member whose last request failed. */
   async #round(member: Member, isWanted: boolean, signal: AbortSignal): Promise<MemberCopy> {
     const { node, name } = member;
     let isComplete = false;

@@ -1,5 +1,5 @@
 /**
- * Keeps what shows a violation: the report, the checkpoint before it and the copies of the traces. After an
+ * Saves the evidence of a violation: the report, the checkpoint before it and the copies of the traces. After an
  * acknowledgement the check writes new checkpoints, and then both the nodes and the check remove older files.
  */
 
@@ -17,8 +17,8 @@ export interface EvidenceDirectories {
 }
 
 /**
- * Returns the directory, or `""` if it cannot be written. One that exists for this line stays as it is. `without` names
- * the members whose last lines are missing.
+ * Returns the evidence directory, or `""` if it cannot be written. Existing evidence for the same line is not
+ * overwritten. `without` names the members whose last lines are missing.
  */
 export function keepEvidence(
   verdict: RejectedVerdict,
@@ -48,12 +48,12 @@ export function keepEvidence(
   }
 }
 
-/** Only the last trace file of a node still grows. The others are linked, and take no more room. */
+/** Copies a directory. Closed trace files are hard-linked to save space; only a node's last file still grows. */
 function keepFiles(from: string, to: string): void {
   mkdirSync(to, { recursive: true, mode: 0o700 });
   const entries = readdirSync(from, { withFileTypes: true }).filter(({ name }) => !name.startsWith("."));
   const traces = entries.map(({ name }) => name).filter(isTraceName);
-  // After 9,999 files, their numbers have more digits.
+  // Sort numerically, because the numbers in the names get more digits after 9,999 files.
   const closed = new Set(traces.sort((one, other) => one.localeCompare(other, "en", { numeric: true })).slice(0, -1));
   for (const entry of entries) {
     const keep = entry.isDirectory() ? keepFiles : closed.has(entry.name) ? linkSync : copyFileSync;

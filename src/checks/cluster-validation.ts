@@ -68,7 +68,7 @@ async function validateAndReport(
   const backup = backupIn(daemon, join(scratch, "backup"));
   const error = await attempt(validate(run, { ...options, backup, checkTraces })).finally(eraseProgress);
   const answer = validationAnswer(run.results, Math.round(performance.now() - startMs));
-  // A cluster that cannot even be validated needs the report most.
+  // Write the report even if the validation ended with an error, because it is most useful then.
   if (options.report !== undefined) {
     const results =
       error instanceof UserError ? { ok: false, error: detailOf(error), checks: run.results } : (answer.json as object);

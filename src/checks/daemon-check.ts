@@ -18,7 +18,7 @@ export function attachToDaemon(): void {
   tryOr(() => writeFileSync("/proc/self/oom_score_adj", "1000"), ignore("absent", "denied"));
 }
 
-/** Removes old copies with lines before `checked`, if they take too much room. */
+/** Removes old trace copies that the checkpoint covers, if the copies take too much disk space. */
 export function shrinkCopies({ copies }: ClusterCopies, checked: Checkpoint): void {
   for (const { node, seq } of checked.nodes) copies.get(node)?.shrink(copiesBytes / copies.size, seq);
 }

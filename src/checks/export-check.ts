@@ -25,7 +25,7 @@ export async function checkExport(path: string, { signer = [], unpack }: ExportC
     unpacking?.finish();
     return checkedAnswer(checked, unpack);
   } catch (error) {
-    // Otherwise `verify` could accept the lines of an export that was refused.
+    // Remove the unpacked lines, so that `verify` cannot accept the lines of a refused export.
     unpacking?.discard();
     throw error;
   }

@@ -94,7 +94,7 @@ export async function follow(options: FollowOptions): Promise<number> {
     interruption = new Interruption(options.timeout);
     const parts = { cluster, copies, continuation, metrics };
     const followed = await check(options, parts, interruption.signal);
-    // The report names these files, and lost lines may exist nowhere else.
+    // Keep the copies after a finding or a gap: the report refers to them, and lost lines may exist nowhere else.
     isEvidence = followed.verdict.kind !== "accepted" || followed.state.gaps.length > 0;
     if (isEvidence && copies !== undefined) notify(`the copies of the traces are kept in ${copies.directory}`);
     return await conclude(followed, options, parts, interruption);

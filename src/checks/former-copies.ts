@@ -1,4 +1,4 @@
-/** Continues the copy of the trace of a former member with what the members hold of it. */
+/** Completes the copy of a former member's trace from the files that the current members store. */
 
 import { join } from "node:path";
 import { extentOf } from "../trace/archive/file-extent.ts";

@@ -49,7 +49,7 @@ export class PeriodFiles {
     );
   }
 
-  /** Takes the files out of the copy that a member has sent of its own trace. */
+  /** Moves the files that a member has sent of its own trace from `directory` into the period. */
   async takeCopy(node: string, directory: string, signal: AbortSignal): Promise<void> {
     for (const file of traceFilesIn(directory)) {
       if (this.#take(node, file, join(directory, file + compressedSuffix))) this.withDamagedEnd.delete(node);

@@ -87,7 +87,7 @@ export async function withPeriodTraces<T>(
   }
 }
 
-/** When the time is over, all members seem silent. That must end as an error, and not as gaps. */
+/** Throws `TIMEOUT` at the time limit. All members seem silent then, which must not be reported as gaps. */
 async function withinLimit<T>(timeoutMs: number | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   if (timeoutMs === undefined) return work(new AbortController().signal);
   const endMs = performance.now() + timeoutMs;

@@ -1,4 +1,4 @@
-/** Lets a command ask the members for the files that they hold, through one daemon. */
+/** Lets a command ask the members for their stored trace files and checkpoints, through one daemon. */
 
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { StoredFileSurvey } from "../trace/archive/stored-file-survey.ts";

@@ -16,11 +16,11 @@ import { type FetchedTraces, withTraces } from "./fetched-traces.ts";
 import { Interruption } from "./interruption.ts";
 
 export interface ExportOptions {
-  /** None: the cluster is asked. */
+  /** If empty, the traces come from the cluster. */
   readonly paths: readonly string[];
   readonly connect: () => DaemonSession;
   readonly timeoutMs: number | undefined;
-  /** A limit is 0 if the period is open there. */
+  /** `fromMs` or `toMs` is 0 if the period is open at that end. */
   readonly period?: { readonly fromMs: number; readonly toMs: number } | undefined;
   readonly specDirectory: string;
   readonly allowTorn: boolean;
@@ -103,7 +103,7 @@ function exportLines(options: ExportOptions, path: string, whyUnsigned: string):
   });
 }
 
-/** This form of an export has neither a checkpoint nor gaps. */
+/** Throws if lines are missing, because an export of trace files can record neither a checkpoint nor gaps. */
 function requireComplete({ nodes, gaps }: MergedTrace): void {
   const hasGap = (id: string): boolean => gaps.some(({ node, toSeq }) => node === id && toSeq !== null);
   const incomplete = nodes.find(({ node, startsAfter }) => startsAfter > 0 || hasGap(node));

@@ -66,7 +66,7 @@ export interface VerificationOptions extends ReportOptions {
 
 /** Number of states on the page. */
 export const statesOnPage = 200;
-/** With less work, a thread does not pay: V8 compiles the checker for each one again. */
+/** Minimum size of traces that justifies another thread, because V8 compiles the checker again in each thread. */
 const bytesForEachThread = 32 << 20;
 
 /** Prints the verdict on stdout, also a rejection. Resolves to the exit status. */

@@ -10,12 +10,12 @@ const spareShare = 0.1;
 /** The kernel counts idle time in steps of 10 ms, so a shorter time would be inexact. */
 const windowMs = 500;
 
-/** All times count from some moment in the past. */
+/** Cumulative times. Only the differences between two measurements are meaningful. */
 export interface ProcessorTimes {
   readonly nowMs: number;
   /** The processor time of this process. */
   readonly ownMs: number;
-  /** The idle time of all processors together. Undefined if it is unknown, or not this process's to use. */
+  /** The idle time of all processors together. Undefined if it is unknown, or if a CPU quota applies. */
   readonly idleMs: number | undefined;
 }
 
@@ -55,7 +55,7 @@ function idleMsIn(stat: string): number | undefined {
   return idle === undefined ? undefined : (Number(idle) + Number(waiting)) * 10;
 }
 
-/** In a control group with a CPU quota, as in a container, the check would use up the time of the daemon. */
+/** Whether a cgroup has a CPU quota, as in a container. Using idle CPUs would then exhaust the daemon's quota. */
 function hasQuota(root: string): boolean {
   const [, own = "/"] = /^0::(\/.*)$/m.exec(readOptionalText(join(root, "proc/self/cgroup"))) ?? [];
   for (let group = own; ; group = dirname(group)) {

@@ -16,7 +16,7 @@ const reasonsToLeave: ReadonlySet<ErrorCode> = new Set([
 
 interface Shared {
   readonly connection: Connection;
-  /** Number of calls that use it. A connection that was left is closed when they have ended. */
+  /** Number of calls in progress. An abandoned connection is closed when this reaches 0. */
   users: number;
 }
 
@@ -26,7 +26,7 @@ export class NodeConnections {
   #attempt = 0;
   #isClosed = false;
 
-  /** `open` connects to the first node that answers, and begins with another one in each turn. */
+  /** `open` connects to the first node that answers. Each `attempt` begins with a different node. */
   constructor(open: (attempt: number) => Connection) {
     this.#open = open;
   }

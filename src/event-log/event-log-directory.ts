@@ -1,5 +1,5 @@
 /**
- * The files of the history. A file never changes, and gets its name when it is durable:
+ * The files of the event log. A file never changes, and gets its name when it is durable:
  *
  *     AFTER-UPTO-FROMMS-TOMS-EPOCH.jsonl.gz    a segment, and the epoch in which this node wrote it
  *     ….damaged, ….lost                        set aside: unreadable, or with entries that a recovery has lost
@@ -43,7 +43,7 @@ export class EventLogDirectory {
     this.path = path;
   }
 
-  /** It writes nothing, so a daemon starts on a full disk. */
+  /** Writes nothing, so that a daemon can start on a full disk. */
   async list(): Promise<Listing> {
     const files: SegmentFile[] = [];
     const damaged: IndexRange[] = [];
@@ -54,7 +54,7 @@ export class EventLogDirectory {
       if (match[6] !== undefined) damaged.push({ after, upTo });
       else files.push({ name, after, upTo, fromMs, toMs, epoch, bytes: (await stat(join(this.path, name))).size });
     }
-    // The other voters have the notes, too.
+    // Missing or damaged notes count as empty, because the other voters have copies.
     const notes = parseNotes(await readFile(join(this.path, notesName), "utf8").catch(fallBack("", "absent")));
     return { files, damaged, notes: notes ?? noNotes };
   }

@@ -1,4 +1,4 @@
-/** Answers one question from the history. It holds a few segments at a time, however long the period is. */
+/** Answers one query of the event log. Only a few segments are in memory at a time, however long the period is. */
 
 import { setImmediate } from "node:timers/promises";
 import { formerNameIn, isNaming } from "../machine/model/vms/life-index.ts";
@@ -33,15 +33,15 @@ export interface ReaderPorts {
   /** Asks the other voters for what this one lacks. It resolves when they have answered, or after a short time. */
   readonly repair: () => Promise<void>;
   readonly isCopying: () => boolean;
-  /** The leader has confirmed that the history has the latest events. */
+  /** The leader has confirmed that the event log has the latest events. */
   readonly isConfirmed: boolean;
   readonly nowMs: number;
   readonly signal: AbortSignal;
 }
 
-/** A name that a script reuses for years is searched only this far back. */
+/** Limits the search for naming events, because a script may reuse one name for years. */
 const mostNamings = 1_000;
-/** So many files are read ahead. The writes of the log need the other threads of the pool. */
+/** Number of files to read ahead. Writes of the Raft log need the other threads of the pool. */
 const filesAhead = 2;
 /** Keeps a message far below the limit of gRPC. */
 const mostEventsInItem = 256;
@@ -73,7 +73,7 @@ export class EventLogReader {
         ordered,
         [...searched].flatMap((one) => presentVm(one) ?? []),
       );
-      // The other names of these VMs lead to their further renames.
+      // Also search the other names of these VMs, to find further renames.
       ids = [...new Set(lives.flatMap(({ spans }) => spans.map(({ name }) => name)))].filter(
         (one) => !searched.has(one),
       );
@@ -223,7 +223,7 @@ class Reads {
   take(segment: KeptSegment, ahead: readonly KeptSegment[]): Promise<readonly ShownEvent[] | null> {
     const read = this.#begin(segment);
     this.#begun = new Map(ahead.map((next) => [next, this.#begin(next)]));
-    // The caller gets an error when it takes that file.
+    // Prevent an unhandled rejection. The caller gets the error when it calls `take` for that segment.
     for (const next of this.#begun.values()) next.catch(reportedElsewhere);
     return read;
   }

@@ -1,11 +1,11 @@
 /**
- * The history of events on one node: segments in the order of the log, which never overlap.
+ * The event log on one node: segments in the order of the log, which never overlap.
  *
  *     deleted │ file │ file │  hole  │ file │ not saved yet │ tail
  *                                                  └─────────────┴── also in the replicated state
  *
  * The replicated state keeps the latest 4,096 events, and is durable. So the tail stays in memory until it is a quarter
- * of that, and after a crash it is read from the state again. No write of the log waits for the history.
+ * of that, and after a crash it is read from the state again. No write of Raft waits for the event log.
  */
 
 import { assert } from "../base/assert.ts";
@@ -36,7 +36,7 @@ export interface EventLogOptions {
 const segmentEvents = eventLimit / 4;
 /** Maximum number of segments kept in memory while writes fail. Other voters have the ones that are dropped. */
 const mostUnsaved = 64;
-/** These errors are about the file. Others, such as a lack of descriptors, say nothing about it. */
+/** Errors that mean a damaged or missing file. Others, such as a lack of file descriptors, do not. */
 const damageCodes: ReadonlySet<unknown> = new Set(["ENOENT", "EIO", "EISDIR", "EBADMSG", "EUCLEAN"]);
 
 export class EventLog {
@@ -222,7 +222,7 @@ export class EventLog {
     if (deleted === null) return;
     this.#notes = { ...this.#notes, deleted };
     this.#segments = this.#segments.filter(({ upTo }) => upTo > deleted.upTo);
-    // The note should be durable first, so that the gap has its reason after a crash. A full disk may refuse it.
+    // Save the note first, so that the gap can be explained after a crash. On a full disk, delete the files anyway.
     await this.#saveNotes().catch(ignore("disk-full"));
     for (const file of files) if (file.upTo <= deleted.upTo) await this.#directory.remove(file);
   }

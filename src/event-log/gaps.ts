@@ -1,4 +1,4 @@
-/** Names the parts of the history that are missing. */
+/** Describes the missing parts of the event log. */
 
 import { latestDeletion, type Notes } from "./notes.ts";
 import { type IndexRange, overlaps, positionAfter, type Segment } from "./segment.ts";

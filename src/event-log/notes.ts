@@ -1,4 +1,4 @@
-/** The facts that outlive the files of the history: recoveries, names of nodes, and which files were deleted. */
+/** Facts that outlive the files of the event log: recoveries, names of nodes, and which files were deleted. */
 
 import type { ShownEvent } from "../machine/state/events.ts";
 import { subjectValue } from "../machine/texts/former-texts.ts";
@@ -43,7 +43,7 @@ export function epochAt({ epochs }: Notes, index: number): number {
   return epochs.findLast((start) => start.index <= index)?.epoch ?? 0;
 }
 
-/** Returns `notes` itself if it has all this already. */
+/** Records the start of an epoch. Returns `notes` itself if that start is already known at least as exactly. */
 export function withEpoch(notes: Notes, start: EpochStart): Notes {
   const known = notes.epochs.find(({ epoch }) => epoch === start.epoch);
   if (known !== undefined && !isMoreExact(start, known)) return notes;

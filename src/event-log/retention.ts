@@ -1,4 +1,4 @@
-/** Decides which files of the history are deleted. Only the oldest go, so a deletion never leaves a hole. */
+/** Decides which files of the event log to delete. The oldest come first, so a deletion never leaves a hole. */
 
 import type { Deletion } from "./notes.ts";
 import type { Segment } from "./segment.ts";
@@ -21,7 +21,7 @@ export function dueDeletion(
     const hasExpired = file.toMs < sinceMs;
     if (!hasExpired && bytes <= budgetBytes) break;
     bytes -= file.bytes;
-    // A file without events goes only together with a later one.
+    // A file without events is deleted only together with a later one.
     if (file.toMs === 0) continue;
     toMs = Math.max(toMs, file.toMs);
     due = { reason: hasExpired ? "expired" : "budget", upTo: file.upTo, toMs, budgetBytes };

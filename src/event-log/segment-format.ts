@@ -36,7 +36,7 @@ export const longestHeadBytes = 20 * 1024;
 const longestTextBytes = 64 * 1024 * 1024;
 /** With enough space for the text of a bucket, one job of the thread pool does all the work. */
 const usualBucketBytes = 32 * 1024;
-/** To inflate so many bytes takes about 0.2 ms, which is less than the way through the thread pool. */
+/** Inflating this many bytes synchronously takes about 0.2 ms, less than a round trip to the thread pool. */
 const mostInlineBytes = 16 * 1024;
 const newline = 10;
 const allBuckets = Array.from({ length: buckets }, (_, bucket) => bucket);

@@ -1,6 +1,6 @@
 /**
- * A segment has all events of a range of the log. Indexes go on through a recovery of the cluster, so they order the
- * whole history.
+ * A segment has all events of a range of the Raft log. Indexes keep growing across a recovery of the cluster, so they
+ * order the whole event log.
  */
 
 import type { ShownEvent } from "../machine/state/events.ts";

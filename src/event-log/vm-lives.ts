@@ -1,6 +1,6 @@
 /**
- * Tells VMs apart that had the same name, and follows each through its renames. Events from before level 7 have no
- * uuid, so a life also knows when it had which name.
+ * Distinguishes VMs that had the same name, and follows each through its renames. Events from before level 7 have no
+ * uuid, so a `Life` also records when the VM had which name.
  */
 
 import { workloadOf } from "../machine/state/event-subject.ts";

@@ -27,8 +27,8 @@ export function checkCloudConfig(text: string, file: string): void {
 }
 
 /**
- * The parser of cloud-init does not need a space before a comment, nor an indentation of lines in brackets or quotes.
- * Behind such a place, further errors mean nothing.
+ * The parser of cloud-init needs no space before a comment, and no indentation of lines in brackets or quotes. After
+ * such an error, further errors of our parser are unreliable.
  */
 function mayBeTolerated({ message, pos }: YAMLError, text: string): boolean {
   const [, closing] = /(?:sufficiently indented and end with a|Missing closing) (.)/.exec(message) ?? [];

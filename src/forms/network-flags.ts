@@ -25,7 +25,7 @@ function parsePool(text: string): readonly [string, string] {
   });
 }
 
-/** An empty value would be sent as none, and the default would apply. */
+/** Refuses an empty value, which the daemon would treat as unset and replace by the default. */
 const word = Flags.custom<string>({
   async parse(text) {
     if (text !== "") return text;

@@ -52,7 +52,7 @@ function outputOf(program: string, args: readonly string[]): readonly string[] {
 
 function createKeyPair(): string {
   const path = join(sshDirectory(), identityNames[0]);
-  // ssh-keygen would overwrite it without a question.
+  // ssh-keygen would silently overwrite the public key.
   if (existsSync(`${path}.pub`))
     throw new UserError("INVALID_CONFIG", `the private SSH key of ${path}.pub is missing`, {
       next: `Restore ${path}, or ${giveKey}.`,

@@ -27,7 +27,7 @@ export interface VmChange {
 /** The settings that have fields of their own in the request, which daemons of level 4 know. */
 const withOwnFields: readonly SettingName[] = ["cpus", "memory", "label", "restart"];
 
-/** Returns the answer, and the new values of the settings that it has no fields for, as texts by their names. */
+/** Returns the response, and in `texts` the new values of the settings for which the response has no fields. */
 export async function setVm(daemon: Requests, name: string, change: VmChange) {
   const { given, unset, fields } = change;
   const isGiven = (flag: string): boolean => given[flag as keyof SettingFlags] !== undefined;

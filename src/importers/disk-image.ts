@@ -69,7 +69,7 @@ export async function withRawDisk<T>(
 
 /**
  * Calls `use` with a raw disk, which may have no boot loader, and with the firmware that can start it. With `isRaw` the
- * file is used as it is: a guest may have written the mark of another format.
+ * file is used as it is: a guest may have written the magic bytes of another format.
  */
 export async function withRawData<T>(
   path: string,

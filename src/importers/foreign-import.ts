@@ -163,7 +163,7 @@ interface ReadyDisk {
   readonly notes: readonly string[];
 }
 
-/** Calls `act` with what the VM becomes here and with its disks, which exist only for this call. */
+/** Calls `act` with the converted specification and disks of the VM. The disks exist only during this call. */
 export async function withForeign(
   vm: ForeignVm,
   description: string,

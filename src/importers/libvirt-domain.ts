@@ -18,7 +18,7 @@ import {
 } from "./foreign-vm.ts";
 import type { XmlElement } from "./xml-file.ts";
 
-/** What a VM has here in another form, or does not need. */
+/** Elements that blixard provides in another form, or does not need. */
 const replaced: Readonly<Record<string, readonly string[]>> = {
   domain: ["devices", "name", "title", "description", "vcpu", "memory", "pm", "resource", "seclabel"],
   os: ["boot", "bootmenu", "bios", "type", "firmware", "nvram"],
@@ -300,7 +300,7 @@ class Domain {
   }
 }
 
-/** Returns where the content of a disk is: a path, or a text that no file has. */
+/** Returns the location of a disk's content: a path, `POOL:VOLUME` or `PROTOCOL:NAME`. */
 function sourceOf(disk: XmlElement): string {
   const source = disk.child("source");
   const pool = source?.attribute("pool") ?? "";

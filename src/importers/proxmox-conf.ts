@@ -31,7 +31,7 @@ interface Section {
   readonly description: string;
 }
 
-/** What a VM has here in another form, or does not need. The numbers at the end of keys are left out. */
+/** Settings that blixard provides in another form, or does not need. The keys lack their trailing numbers. */
 const replaced = new Set([
   "name",
   "description",

@@ -129,7 +129,7 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   if ("refused" in envelope) return unwritten({ ok: false, index, code: envelope.refused, message: envelope.message });
   const { command } = envelope;
   const blocker = store.share.size === 0 ? null : reasonToWait(store, command);
-  // Under the id of a batch, `meta` may have the reply to its `batch-begin`, which does not tell the outcome.
+  // Skip the stored reply: in `meta` it may be the reply to `batch-begin`, which does not contain the outcome.
   const mayHaveBegun = blocker !== null && command.kind === "kv-batch" && shareOf(store)?.shard === 0;
   const known = mayHaveBegun ? undefined : findReply(store, envelope, index);
   if (known !== undefined) return unwritten(known);

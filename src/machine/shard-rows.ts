@@ -28,7 +28,7 @@ export function shareOfRecovered(meta: MachineState, shard: number, remains: Mac
 }
 
 /**
- * Returns the rows of a shard in order, in portions that take some milliseconds each. Sessions and marks are read at
+ * Returns the rows of a shard in order, in portions that take some milliseconds each. Sessions and scalars are read at
  * once. `source` may apply entries between two portions, as long as they do not change the keys of `share`.
  */
 export function foundingRows(source: MachineState, share: ShareRecord): Iterable<readonly RowText[]> {

@@ -41,7 +41,7 @@ function alertsTable(): string {
   return `| alert | lasts | what is wrong | next step |\n|---|---|---|---|\n${lines.join("\n")}\n`;
 }
 
-/** Replaces the part between the marks for `what`. */
+/** Replaces the text between the marker comments for `what`. */
 function replacePart(text: string, what: string, part: string): string {
   const begin = `<!-- ${what}: ${notice} -->\n`;
   const end = `<!-- end of ${what} -->`;

@@ -82,8 +82,8 @@ const maintainEveryMs = 100;
 const openCallsMs = 300;
 
 /**
- * Returns the parts in the order in which they start. They close from the last to the first: another node leads, no
- * requests arrive, no launch and no write is in progress, everything is closed.
+ * Returns the parts in the order in which they start. They close in reverse order: the daemon transfers leadership,
+ * stops accepting requests, waits for launches and writes, and closes its files.
  */
 export function orderedParts(parts: RunningParts, runner: Runner): readonly Part[] {
   const { storage, trace, identity, loop, shards, leases, network, monitoring } = parts;
@@ -173,7 +173,7 @@ function unlessFailed<T>(work: () => T): (ending: Ending) => T | undefined {
   return ({ kind }) => (kind === "failure" ? undefined : work());
 }
 
-/** In an orderly end, the part works until its turn to close. Otherwise it stops at once. */
+/** In an orderly shutdown, the part keeps working until `close` is called. Otherwise it stops at once. */
 function lastsThroughHandOver(stop: () => void): Pick<Part, "halt" | "close"> {
   return { halt: unlessOrderly(stop), close: ifOrderly(stop) };
 }
@@ -202,7 +202,7 @@ function checkPart({ checkDuty, traceReading, network }: RunningParts): Part {
   };
 }
 
-/** The server has two places in the list: a removed node answers until the voters have fetched its closing line. */
+/** The server appears twice in the list: a removed node answers until the voters have fetched its last trace line. */
 function clientParts({ network, webDuty, checkDuty, identity }: RunningParts): { beforeTrace: Part; afterTrace: Part } {
   const { closing } = checkDuty.archive;
   let webEnded: Promise<void> | undefined;

@@ -82,7 +82,7 @@ export async function startDaemon(
   readOptions = (): Promise<DaemonOptions> => Promise.resolve(options),
 ): Promise<Daemon> {
   return new DaemonSuccession(await startOne(options, readOptions), ({ address }, { next }) => {
-    // The command that has asked for the new node waits at this address.
+    // Keep the port, because the `join` command waits for the new node at this address.
     const isAnyPort = parseAddress(options.listen, 0).port === 0 && options.advertise === undefined;
     return startOne(isAnyPort ? { ...options, listen: address } : options, readOptions, next === "renew");
   });

@@ -1,6 +1,6 @@
 /**
- * A voter that has had no leader for a minute tells the targets by itself, once, and again when it has one. Without a
- * leader the log takes no entry, so this is no incident of the state: a file records which targets were told.
+ * A voter that has had no leader for a minute notifies the targets itself, and again when a leader is back. Without a
+ * leader, the log cannot record an incident, so a local file records which targets were notified.
  */
 
 import { readFileSync } from "node:fs";
@@ -115,7 +115,7 @@ export class LeaderAlarm {
     else this.#deferred.set(name, { ...attempted, only });
   }
 
-  /** Returns null if it is not the time for an attempt. */
+  /** Returns null while another delivery to this target is in progress, or during the backoff after a failure. */
   async #attempt(name: string, delivery: Delivery): Promise<Outcome | null> {
     const { config, clock, log } = this.#parts;
     const attempt = [name, ...delivery.message.notices.flatMap(({ id, state }) => [id, state])].join(" ");

@@ -22,7 +22,7 @@ export interface Part {
   maintain?(): void;
   /** Begins no further work. All parts halt before the first one closes. */
   halt?(ending: Ending): void;
-  /** The part before this one closes when the result has settled. */
+  /** Parts close in reverse order, and each waits until the previous `close` has settled. */
   close?(ending: Ending): Promise<unknown> | void;
 }
 

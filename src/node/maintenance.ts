@@ -68,7 +68,7 @@ export class Maintenance {
     this.#shutdown = new ShutdownDrain({ ...parts, sessionId: randomUUID(), isServing, departures, sleep });
   }
 
-  /** What other nodes must know before they stop, or begin a round. */
+  /** What other nodes must know before they stop, or begin a maintenance round. */
   get status() {
     const { maintenanceRun, rebootCommand } = this.#parts.inForce.config;
     const stopping = this.#phase !== "running" || this.#round.isRebooting;
@@ -98,7 +98,7 @@ export class Maintenance {
     return this.#round.isRebooting || (isMachineStopping && this.#parts.inForce.config.drainOnShutdown);
   }
 
-  /** Returns when neither its own guests nor those of other workers need the machine, which shuts down. */
+  /** Delays the shutdown of this machine until neither its own guests nor those of other workers need it. */
   async prepareShutdown(): Promise<void> {
     const { replica, executor, transport, clock, log } = this.#parts;
     const endMs = clock() + wholeShutdownMs;

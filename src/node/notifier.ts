@@ -63,7 +63,7 @@ export class Notifier {
     const pauses = this.#pauses.report({ machine, self: raft.self, nowMs, guests: executor.handles() });
     if (pauses !== null) this.#run("/pauses", () => this.#submit(pauses));
     if (raft.role === "Leader") this.#lead(nowMs);
-    // With thousands of VMs, this takes at most a hundredth of the time.
+    // Scale the pause, so that this check takes at most 1% of the time, even with thousands of VMs.
     this.#lookAtMs = nowMs + Math.max(lookEveryMs, 100 * Math.min(100, clock() - nowMs));
   }
 
@@ -119,7 +119,7 @@ export class Notifier {
   }
 }
 
-/** The latest authority signs. An earlier one is there until `rotate-ca --finish`. */
+/** Uses the latest expiry of each kind, because a replaced authority stays listed until `rotate-ca --finish`. */
 function certificateEnds(members: readonly SurveyedMember[]): readonly CertificateEnd[] {
   const endOf = (wanted: string, among: readonly SurveyedMember[]): number | null => {
     const all = among.flatMap(({ status }) => status?.certificates ?? []).filter(({ kind }) => kind === wanted);

@@ -44,7 +44,7 @@ export interface VmHere {
   readonly isAdopting?: boolean;
   /** Why the guest is paused although it should run. Absent: it is not. */
   readonly blocked?: string;
-  /** Set if this will probably not pass by itself. */
+  /** Set if the cause of `blocked` will probably not clear by itself. */
   readonly diskFault?: DiskFault;
   /** Set if disk requests of the guest have hung for a minute; for people. */
   readonly diskStall?: string;
@@ -153,7 +153,7 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
   };
 }
 
-/** Refuses what only a worker itself may say, if it comes from another node. */
+/** Throws if a node sends a worker's report or lease request in the name of another node. */
 function checkReporter(question: Question, from: NodeId): void {
   const about = question.kind === "submit" ? question.envelope.command : question;
   if (!ownCommands.has(about.kind) || !("node" in about) || about.node === from) return;

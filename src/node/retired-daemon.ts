@@ -1,6 +1,6 @@
 /**
- * The daemon of a node whose data is from the past (`host/retirement.ts`). It has no replica and no worker, so it
- * cannot vote, write or start a VM. It answers every request with the cause, until `join --keep-disks` replaces it.
+ * The daemon of a stale node (`host/retirement.ts`). It has no Raft replica and no worker, so it cannot vote, write or
+ * start a VM. It answers every request with the cause, until `join --keep-disks` replaces it.
  */
 
 import { exitStatus, withAdvice } from "../base/errors.ts";

@@ -1,6 +1,6 @@
 /**
- * What each recipient of a target has got, so that one whose mail is refused causes no repetitions for the others. The
- * state has only the least of their indexes. So a new leader may repeat a change once, and loses none.
+ * Tracks delivery for each recipient of a notification target, so that one refused mail causes no duplicates for the
+ * others. The state stores only the lowest index, so a new leader may repeat a change once, but loses none.
  */
 
 import type { TargetRecord } from "../machine/model/cluster/incident-record.ts";
@@ -33,8 +33,8 @@ export class TargetProgress {
   }
 
   /**
-   * Returns the results that the record lacks, in their order. Servers put times and ids into their refusals, and the
-   * log must not grow by them, so a failure does not replace another one.
+   * Returns the results that the record lacks, in order. A recorded failure is not replaced by another one: the error
+   * texts of servers contain times and ids, so each retry would add a log entry.
    */
   resultsFor(target: TargetRecord): readonly { readonly index: number; readonly failure?: string }[] {
     const all = [...this.#recipients.values()];

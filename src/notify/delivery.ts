@@ -132,7 +132,7 @@ async function send(
   }
 }
 
-/** The greeting may need the address from which this machine connects, so the library does not connect by itself. */
+/** Opens the socket for the mail library, because the SMTP greeting may need the socket's local address. */
 async function connectTo(host: string, port: number): Promise<Socket> {
   // A name server could answer `localhost` with another machine.
   const socket = connect({ host: host === "localhost" ? "127.0.0.1" : host, port }).on("error", () => undefined);
@@ -161,7 +161,7 @@ function protectionOf(host: string, isSecure: boolean, hasPassword: boolean, tru
   };
   if (isSecure || trust !== undefined) return verified;
   if (host === "localhost" || isLoopback(host)) return { ignoreTLS: true };
-  // This mail would also go to a server without TLS, so an unverified certificate loses nothing (RFC 7435).
+  // Without a password, plaintext is allowed too, so an unverified certificate is no worse (RFC 7435).
   return hasPassword ? verified : { opportunisticTLS: true, tls: { rejectUnauthorized: false } };
 }
 

@@ -15,7 +15,7 @@ export async function ownDomainName(): Promise<string | null> {
   return full.toLowerCase().startsWith(`${name.toLowerCase()}.`) && isDomainName(full) ? full : null;
 }
 
-/** Returns the greeting of a machine without such a name (RFC 5321, 4.1.3 and 4.1.4). */
+/** Returns the greeting of a machine without a fully qualified domain name (RFC 5321, 4.1.3 and 4.1.4). */
 export function addressLiteral(address: string): string {
   return isIPv6(address) ? `[IPv6:${address.replace(/%.*/, "")}]` : `[${address}]`;
 }

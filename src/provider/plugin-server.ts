@@ -42,7 +42,7 @@ export async function servePlugin(): Promise<void> {
     const socket = join(directory, "socket");
     const credentials = ServerCredentials.createSsl(Buffer.from(clientCertificate), [own], true);
     await promisify(server.bindAsync.bind(server))(`unix:${socket}`, credentials);
-    // Clients do not accept padding.
+    // OpenTofu and Terraform do not accept base64 padding in the certificate.
     process.stdout.write(`1|6|unix|${socket}|grpc|${certificate.raw.toString("base64").replaceAll("=", "")}\n`);
     await ended;
   } finally {

@@ -19,7 +19,7 @@ export interface DataSource extends Described {
 
 /** `create` and `update` return at least the values that the plan has left unknown. */
 export interface Resource extends Described {
-  /** Throws if values that are all known contradict each other. It has no cluster. */
+  /** Throws if the values, which are all known, contradict each other. Runs without a connection to the cluster. */
   validate?(config: Values): Promise<unknown>;
   /** Adds what only the cluster knows to a plan that creates or changes the object. */
   review?(operation: Operation, plan: Plan): Promise<Plan>;

@@ -23,7 +23,7 @@ export async function vmNamed(operation: Operation, name: string): Promise<VmVie
 export async function findVm(operation: Operation, state: Values): Promise<VmView | null> {
   const id = textIn(state, "id");
   const named = await vmNamed(operation, textIn(state, "name"));
-  // After a creation without an answer, `id` is that of the request.
+  // If the response to the creation was lost, `id` is the request id.
   if (named !== null && (id === "" || [id, derivedUuid(id)].includes(named.uuid))) return named;
   const { vms } = await listWorkloads(operation.daemon, "vm", true);
   return vms.find(({ uuid }) => uuid === (id || textIn(state, "name"))) ?? null;

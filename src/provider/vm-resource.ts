@@ -51,7 +51,7 @@ async function create(operation: Operation, planned: Values): Promise<Values> {
   const name = textIn(planned, "name");
   await requireSettingLevels(operation.daemon, [wanted.request]);
   const spec = await withImage(operation, wanted);
-  // The id of the request becomes the uuid of the VM. So the state can name a VM whose creation has no answer.
+  // The request id becomes the VM's uuid, so the state can identify the VM even if the response is lost.
   const client = randomUUID();
   const created = await operation
     .write((asked, request, options) => asked.vm.create({ ...spec, request, ...newVmDefaults }, options), { client })

@@ -45,7 +45,7 @@ function hasOnlyFixedAddresses(state: Values): boolean {
   if (nics.some(({ bridge, addresses }) => bridge !== undefined && addresses === undefined)) return false;
   const inNetworks = nics.filter(({ network }) => network !== undefined);
   const onBridges = nics.flatMap(({ bridge, addresses = [] }) => (bridge === undefined ? [] : addresses));
-  // Beside an address in a network, that of the user network is not shown.
+  // The address on the user network is not listed if the VM also has one in a cluster network.
   const others = inNetworks.length > 0 ? inNetworks : nics.filter(({ bridge }) => bridge === undefined);
   return listIn(state, "addresses").length === others.length + onBridges.length;
 }

@@ -17,7 +17,7 @@ export interface Member {
   readonly address: string;
   /** A learner that is promoted only when a user asks for it. */
   readonly standby?: true;
-  /** The voter that should lead whenever it can. At most one member has this mark. */
+  /** The voter that should lead whenever it can. At most one member has this flag. */
   readonly preferred?: true;
 }
 

@@ -9,7 +9,7 @@ export interface LatencyPeak {
 export const noLatency: LatencyPeak = { ms: 0, atMs: 0 };
 
 const halfLifeMs = 10_000;
-/** A longer write says more about a stall, or a frozen process, than about the next write. */
+/** Longer writes are capped: they indicate a stall or a frozen process, and do not predict the next write. */
 const longestWriteMs = 2_500;
 
 /**

@@ -62,7 +62,7 @@ function swap(
 }
 
 /**
- * Returns the member without the marks `standby` and `preferred`: a voter is not a standby, and only one member is
+ * Returns the member without the flags `standby` and `preferred`: a voter is not a standby, and only one member is
  * preferred.
  */
 function unmarked({ id, name, address }: Member): Member {
@@ -108,7 +108,7 @@ function refusedReplacement(
   return undefined;
 }
 
-/** Marks the voter `id` as preferred leader, and removes the mark from all others; null marks none. */
+/** Marks the voter `id` as preferred leader, and clears the flag of all others; null marks none. */
 function prefer({ voters, learners }: Configuration, id: NodeId | null): Configuration | RefusedChange {
   const configuration = { voters, learners };
   if (id !== null && !staysVoter(configuration, id)) {

@@ -89,7 +89,7 @@ function answer(state: RaftState, reader: Reader, round: number, index: number):
     state.effects.push({ kind: "read-ready", id: reader.id, index });
     return;
   }
-  // A learner that takes turns got no message of this round.
+  // A learner in the rotation got no message of this round.
   if ((state.progress.get(reader.node)?.sentCommit ?? index) < index) sendCommitIndex(state, reader.node);
   const { group, self: from, currentTerm: term } = state;
   send(state, {

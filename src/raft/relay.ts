@@ -1,10 +1,11 @@
 /**
- * Relayed entries. If learners take turns, a voter sends them the entries for the leader. The leader sends that voter
- * one small request for each learner, so the size of the writes does not multiply with the number of learners.
+ * Relayed entries. If learners are served round-robin, a voter sends them the entries for the leader. The leader sends
+ * that voter one small request for each learner, so the size of the writes does not multiply with the number of
+ * learners.
  *
  * The learner gets exactly the message that the leader would have sent, and answers the leader. In the specification,
- * the leader has sent it. A lost request or message is a lost message of the leader, who sends the entries itself at
- * the next turn.
+ * the leader has sent it. A lost request or message is a lost message of the leader, who sends the entries itself when
+ * it next serves that learner.
  */
 
 import { allVoters, isVoter } from "./configuration.ts";

@@ -21,7 +21,7 @@ export function appendAsLeader(
 
 /**
  * Sends followers the entries that their windows allow. With `heartbeat`, each gets at least one message. Learners that
- * take turns get nothing now.
+ * are served round-robin get nothing now.
  */
 export function broadcastAppend(state: RaftState, heartbeat: boolean): void {
   for (const { id } of membersOutsideRotation(state)) {

@@ -121,7 +121,7 @@ function becomeLeader(state: RaftState): void {
   trace(state, { event: "BecomeLeader", members: configurationInForce(state) });
   persist(state, { hardState: false, entries });
   announceRole(state);
-  // Also learners that take turns should know their leader at once.
+  // Include the learners that are served round-robin, so that they know their leader at once.
   for (const [to, progress] of state.progress) sendAppend(state, to, progress, true);
   advanceCommitIndex(state);
 }

@@ -125,7 +125,7 @@ export interface RaftState {
   /** Average duration of this node's writes to disk. */
   writeMs: number;
   writePeak: LatencyPeak;
-  /** The write in progress has exceeded the caller's bound. */
+  /** The write in progress has exceeded the caller's time limit. */
   isDiskStalled: boolean;
   /** The latest successful response that was sent to a leader (`keep-alive.ts`). */
   lastAcknowledgement: AppendEntriesResponse | null;
@@ -252,12 +252,12 @@ export function configurationInForce(state: RaftState): PlacedConfiguration {
   return present(state.configurations.at(-1), "there is always a configuration");
 }
 
-/** True if there are too many learners for one tick, so that they take turns (`learner-rotation.ts`). */
+/** True if there are too many learners for one tick, so they are served round-robin (`learner-rotation.ts`). */
 export function rotatesLearners(state: RaftState): boolean {
   return configurationInForce(state).configuration.learners.length > state.options.learnersPerTick;
 }
 
-/** Returns the members that are not served round-robin: all members, or only the voters if learners take turns. */
+/** Returns the members that are not served round-robin: all members, or only the voters if learners rotate. */
 export function membersOutsideRotation(state: RaftState): readonly Member[] {
   const { configuration } = configurationInForce(state);
   return rotatesLearners(state) ? allVoters(configuration) : members(configuration);
@@ -266,7 +266,7 @@ export function membersOutsideRotation(state: RaftState): readonly Member[] {
 /** Longest time between two ticks of a leader that is not overloaded. */
 const longestTickMs = 20;
 
-/** Returns how long this node may wait for its turn; 0 if it does not take turns. */
+/** Returns how long this learner may wait until the rotation reaches it; 0 if this node is in no rotation. */
 export function longestRotationMs(state: RaftState): number {
   const { configuration } = configurationInForce(state);
   if (!rotatesLearners(state) || isVoter(configuration, state.self)) return 0;
@@ -340,7 +340,7 @@ export function recordLeaderContact(state: RaftState): void {
 
 /**
  * Sets the election timer to a random time between one and two election timeouts (5.2), so that votes seldom split. A
- * learner that waits for its turn also waits longer for its leader.
+ * learner that is served round-robin waits longer for its leader.
  */
 export function resetElectionTimer(state: RaftState): void {
   const { electionTimeoutMs } = state.options;

@@ -59,8 +59,8 @@ export function disconnected(state: RaftState, peer: NodeId): void {
 }
 
 /**
- * Handles the end of the leader's process, after its machine refused a connection. This node campaigns as soon as its
- * turn comes, unless it has made a promise to that leader (leases, 6.4.1). If the leader is alive, and something else
+ * Handles the end of the leader's process, after its machine refused a connection. This node campaigns in the order of
+ * the voters, unless it has made a promise to that leader (leases, 6.4.1). If the leader is alive, and something else
  * refused the connection, voters that have contact with it refuse their votes.
  */
 export function gone(state: RaftState, peer: NodeId): void {
@@ -74,7 +74,7 @@ function campaignInOrder(state: RaftState, lost: NodeId, freeMs: number): void {
   const others = allVoters(configurationInForce(state).configuration).filter(({ id }) => id !== lost);
   const rank = others.findIndex(({ id }) => id === state.self);
   // Half a heartbeat, since the others may detect the failure a moment later. This replaces the random deadline, which
-  // could coincide with the turn of another voter.
+  // could coincide with the campaign of another voter.
   if (rank !== -1) state.electionDeadlineMs = freeMs + (rank + 0.5) * state.options.heartbeatMs;
 }
 

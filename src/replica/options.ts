@@ -27,7 +27,7 @@ export interface ReplicaOptions {
    * states are packed as well.
    */
   readonly looseRows?: number;
-  /** Limits of the history that is kept for watchers of keys. */
+  /** Limits of the watch cache. */
   readonly watchCache?: WatchCacheLimits;
   /** Replaces `apply`. The simulator uses it to plant mistakes, and a daemon to pass its newest level. */
   readonly apply?: typeof apply | undefined;

@@ -99,7 +99,7 @@ export class Replica {
   #outputs: Output[] = [];
   #usersChanged = false;
   #isRemoved = false;
-  /** Workers that should get the latest entries without waiting for their turn. */
+  /** Workers that should get the latest entries without waiting for the learner rotation. */
   #concerned: ReadonlySet<string> = new Set();
   /** Number of trace files when the state was traced last. */
   #filesWithState = 0;
@@ -201,8 +201,8 @@ export class Replica {
   }
 
   /**
-   * Sends entries about VMs to their workers at once, also if learners take turns. Otherwise VMs would start later in a
-   * large cluster.
+   * Sends entries about VMs to their workers at once, even if learners are served round-robin. Otherwise VMs would
+   * start later in a large cluster.
    */
   #informWorkers(nowMs: number): void {
     if (this.#concerned.size === 0) return;

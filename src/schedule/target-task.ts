@@ -70,7 +70,7 @@ export interface TargetFile {
   readonly tag: string;
   readonly takenMs: number;
   readonly bytes: number;
-  /** As the newest file of its VM says. Absent if that was not asked for, or cannot be read. */
+  /** Read from the VM's newest backup file. Absent if that was not asked for, or cannot be read. */
   readonly owner?: FileOwner | undefined;
 }
 

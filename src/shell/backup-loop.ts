@@ -48,9 +48,9 @@ const submitTimeoutMs = 5_000;
 export class BackupLoop {
   readonly #ports: BackupPorts;
   readonly #session: OwnSession;
-  /** By key of the row and index of the turn. */
+  /** By key of the row and index of the backup slot. */
   readonly #processes = new Map<string, RunningBackup>();
-  /** The minute in which a schedule was found not to be due. The rules of a time zone are slow. */
+  /** The minute in which a schedule was found not to be due. Cached, because time zone conversions are slow. */
   readonly #quietMinutes = new WeakMap<ScheduleRecord, number>();
   readonly #refusals = new GrowingPauses(everyMs, minuteMs);
   #nextMs = 0;
@@ -69,7 +69,7 @@ export class BackupLoop {
   maintain(): void {
     const { replica, clock } = this.#ports;
     if (replica.machine.schedules.size + this.#processes.size === 0) return;
-    // At once, because the live migrations begin now.
+    // Stop the backups at once, because they would block the live migrations of the shutdown.
     if (this.#isShuttingDown()) this.stop();
     if (clock() < this.#nextMs) return;
     this.#nextMs = clock() + everyMs;

@@ -21,7 +21,7 @@ import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
 import type { TaskLocks } from "./task-locks.ts";
 
-/** What a resync has found in the place of the copy. */
+/** What a resync has found in the file that it is about to overwrite. */
 export interface FoundCopy {
   /** Absent if the file has none, or that of another VM. */
   readonly stamp?: Stamp | undefined;
@@ -88,7 +88,7 @@ export class CopyStamps {
     // Either the log was rolled back, or this node lags. Keep the stamp file, which `beforeFill` needs to tell which.
     if (hasLostRecord(uuid, file, recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self)))
       throw new UserError("CONFLICT", "the disk on this worker is newer than its record");
-    // A late request must neither take the stamp back, nor end the link of the next run.
+    // A late request must neither lower the stamp, nor end the link of the next run.
     const isLate = present !== undefined && !isBefore(present, stamp);
     if (isLate && (file.note?.isSealed !== true || seals === true)) return { verdict, stamp: present };
     const taken = isLate ? present : stamp;

@@ -5,13 +5,13 @@ import { noLatency, withWrite } from "../raft/latency-peak.ts";
 export interface StallBound {
   /** If a write takes longer, this node gives up leadership. */
   readonly diskStallMs: number;
-  /** Returns the duration of the leases of workers. If present, the bound grows with the latency of the disk. */
+  /** Returns the duration of the leases of workers. If present, the stall limit grows with the latency of the disk. */
   readonly leaseMs?: (() => number) | undefined;
 }
 
 /** On a slow disk, a write may take this many times as long as the slowest recent one. */
 const slowdown = 5;
-/** The bound grows up to this share of a lease. The rest is left for an election on slow disks, and a renewal. */
+/** The stall limit grows up to this share of a lease. The rest is left for an election on slow disks, and a renewal. */
 const leaseShare = 0.25;
 
 export class DiskWatch {

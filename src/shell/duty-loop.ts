@@ -28,7 +28,7 @@ export interface FailoverNotes {
 
 export interface DutyLoopOptions {
   readonly policy: FailoverPolicy;
-  /** Pause before the next attempt to move a VM for which no worker had room. */
+  /** Pause before the next attempt to move a VM for which no worker had capacity. */
   readonly noCapacityPauseMs: number;
   readonly replica: Replica;
   readonly requests: LogRequests;
@@ -81,7 +81,7 @@ export class DutyLoop {
     this.#ask(timeoutMs, done, (request) => ({ kind: "renewal-requested", request, node, epoch }));
   }
 
-  /** Handles the assertion of an operator that the machine of a worker is off (row W8). */
+  /** Handles an operator's fencing confirmation that the machine of a worker is off (row W8). */
   assertOff(node: NodeId, asserted: string, done: Done): void {
     this.#ask(submitTimeoutMs, done, (request) => ({ kind: "off-asserted", request, node, asserted }));
   }

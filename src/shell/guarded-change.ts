@@ -1,4 +1,4 @@
-/** On the leader of any group: holds a membership change back until its guard agrees (`raft/change-guard.ts`). */
+/** On the leader of any group: delays a membership change until its safety check passes (`raft/change-guard.ts`). */
 
 import { responseReserveMs } from "../base/time-limits.ts";
 import { answersSince, type HasAnswered, type SilentVoters, silentVoters } from "../raft/change-guard.ts";

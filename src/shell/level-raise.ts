@@ -153,7 +153,7 @@ export class LevelRaise {
     }
   }
 
-  /** Holds a level. All members store this, so that the next leader knows it. */
+  /** Suspends the automatic raise to `level`. All members store this, so that the next leader knows it. */
   *#hold(level: number): Task<Attempt> {
     const { replica, carryOut } = this.#options;
     if (replica.raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");

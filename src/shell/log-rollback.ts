@@ -13,11 +13,11 @@ import { spawn, type Task, tried, wait } from "./task.ts";
 
 /** Returns ports that add the index of the log to each note, and check it in the notes of earlier daemons. */
 export function withRollbackCheck(ports: StampPorts): StampPorts {
-  /** By uuid, from the first read of a note on. */
+  /** By VM uuid. An entry exists once the VM's stamp note has been read. */
   const isReportDue = new Map<string, boolean>();
 
   function provesRollback(uuid: string, { note }: StampedFile): boolean {
-    // A file that was brought from a former member has the index of another log, and no record.
+    // A file that was adopted from a former member has the index of another log, and no record.
     const record = recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self);
     return isComplete(record) && note?.uuid === uuid && (note.logIndex ?? 0) > ports.restoredIndex;
   }

@@ -27,9 +27,9 @@ export interface LoopOptions extends StallBound {
   /** Called with all outputs except messages. */
   readonly output: (group: GroupId, output: Output) => void;
   /**
-   * Called once in each turn, before the effects are carried out, so that collected requests can be passed to the
-   * replicas. While a write is in progress (`busy`), commands may wait: they could not be written sooner, and form one
-   * batch.
+   * Called once in each turn of the event loop, before the effects are carried out, so that collected requests can be
+   * passed to the replicas. While a write is in progress (`busy`), commands may wait: they could not be written sooner,
+   * and form one batch.
    */
   readonly gather: (busy: boolean) => void;
   /** Called with an error after which the node cannot continue: a failed disk or trace, or a violated invariant. */
@@ -83,7 +83,7 @@ export class Loop {
     this.ask();
   }
 
-  /** Passes an event to a group. Its effects are carried out at the end of this turn. */
+  /** Passes an event to a group. Its effects are carried out at the end of this turn of the event loop. */
   handle(group: GroupId, event: RaftEvent): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined || this.#stopped) return;
@@ -103,7 +103,7 @@ export class Loop {
     this.ask();
   }
 
-  /** Schedules a turn, unless one is scheduled already. */
+  /** Schedules an iteration of the main loop, unless one is scheduled already. */
   ask(): void {
     if (this.#turnAsked || this.#stopped) return;
     this.#turnAsked = true;
@@ -145,8 +145,8 @@ export class Loop {
   }
 
   /**
-   * Handles the outputs of a group. Messages wait for the end of the turn, and a reply to a request is sent at once.
-   * Both leave after their trace lines.
+   * Handles the outputs of a group. Messages wait for the end of the loop iteration, and a reply to a request is sent
+   * at once. Both leave after their trace lines.
    */
   #deliver(group: GroupId, outputs: readonly Output[]): void {
     if (outputs.some((output) => "id" in output)) this.#options.trace.flush();

@@ -2,7 +2,7 @@
  * The stamp of the file that a VM uses on this worker (`machine/model/disks/stamp-record.ts`). Each advance has this
  * order:
  *
- *     check the file ─► write its note ─► the second copy takes the stamp ─► the log records both ─► the guest writes
+ *     check the file ─► write its note ─► the replica takes the stamp ─► the log records both ─► the guest writes
  */
 
 import { UserError } from "../base/errors.ts";
@@ -57,7 +57,7 @@ const advances = {
   filled: { shares: "any", seals: true },
   /** The guest has ended. */
   rest: { shares: "in-sync", seals: true },
-  /** A move has brought the file, or an operator has replaced or accepted it. */
+  /** A migration has delivered the file, or an operator has replaced or accepted it. */
   placed: { isTrusted: true, seals: true },
   compared: { isTrusted: true, shares: "any", seals: true, isCompared: true },
 } as const satisfies Readonly<Record<string, Advance>>;
@@ -128,7 +128,7 @@ export class OwnStamps {
   /** Checks the file against its replica. Only that reveals a rollback within a run whose stamp was never sealed. */
   *#checkWithCopy(uuid: string, file: StampedFile, verdict: "matches" | Doubt): Task<Damage | null> {
     const ports = this.#ports;
-    // A copy that is behind may still be equal, and so resolve a doubt.
+    // An out-of-sync replica may still have the same content, which would show that this file is unchanged.
     const isAtSameRest = this.#isBehindAtSameRest(uuid, file.note);
     const copy = this.#reachableCopy(uuid, verdict === "matches" && !isAtSameRest ? "in-sync" : "any");
     const shown = copy && (yield* tried(wait(ports.ask(copy.node, uuid, { kind: "show" }))));

@@ -1,4 +1,4 @@
-/** Carries out the steps of a round of maintenance: those of the leader, and those of this machine in its turn. */
+/** Carries out the steps of a round of maintenance: those of the leader, and those of this machine in its slot. */
 
 import type { SurveyedNode } from "../machine/model/cluster/stop-refusal.ts";
 import type { Command } from "../machine/model/commands.ts";

@@ -144,7 +144,7 @@ function balanced(view: ClusterView, { shard, voters, isPinned, preferred }: Sha
   return voters;
 }
 
-/** Each region without a voter gets a learner, so that its programs read on the spot. */
+/** Each region without a voter gets a learner, so that its programs read locally. */
 function learnersOf(view: ClusterView, shard: number, voters: readonly NodeId[], now: readonly NodeId[]): NodeId[] {
   const region = (id: NodeId): string => regionOf(view.meta, id);
   const lacking = new Set(available(view).map(region));

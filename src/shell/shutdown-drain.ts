@@ -89,7 +89,7 @@ export class ShutdownDrain {
       // These moves began before the others knew that this machine stops.
       const arrivals = arrivalsAt(machine(), self);
       yield* this.#abort(arrivals, "the machine of its target shuts down");
-      // A VM that has arrived meanwhile is in the next examination.
+      // A VM may have arrived before the abort, so ignore the drain progress that was computed earlier.
       if (arrivals.length > 0) drainedIndex = Infinity;
       if (departures.progressSince(drainedIndex).kind !== "moving") return "no further VM can leave live";
     }

@@ -47,7 +47,7 @@ export interface StampPorts {
   read(uuid: string): Pending<StampedFile | null>;
   /** Replaces the note atomically and durably. */
   write(uuid: string, note: StampNote): Pending<void>;
-  /** Ends the links that write the file, and makes it durable, with its time. */
+  /** Ends the links that write the file, and makes it durable, including its mtime. */
   settle(uuid: string): Pending<void>;
   /** Makes the file a snapshot whose name begins with `prefix`, unless it is one. */
   keep(uuid: string, prefix: string): Pending<unknown>;

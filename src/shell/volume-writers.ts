@@ -2,14 +2,14 @@
  * Lets the daemon write a volume in Ceph that no guest uses. The worker takes the steps
  * (`worker/vms/fencing-epochs.ts`), and writes their trace lines. All errors are `UserError`s.
  *
- *     const turn = await writers.begin(image);     // all former writers are fenced
+ *     const epoch = await writers.begin(image);    // all former writers are fenced
  *     try {
  *       ...                                        // start the process, and learn its addresses
- *       await turn.admit(addresses);
+ *       await epoch.admit(addresses);
  *       ...                                        // note them in the metadata, write, flush, end the process
- *       await turn.release(addresses, isOrderly);
+ *       await epoch.release(addresses, isOrderly);
  *     } finally {
- *       turn.end();
+ *       epoch.end();
  *     }
  */
 
@@ -25,7 +25,7 @@ export interface FencingEpoch {
   readonly volume: CephVolumeRecord;
   /** Commits the addresses of a process that has not written yet. One process is admitted at a time. */
   admit(addresses: readonly string[]): Pending<void>;
-  /** Call it when that process has ended. If it fails or is not called, the worker does it after the turn. */
+  /** Call it when that process has ended. If it fails or is not called, the worker does it after the epoch. */
   release(addresses: readonly string[], isOrderly: boolean): Pending<void>;
   /** The outcome is final: after an error, the step has not happened, unless the daemon stops. */
   commit(step: FencedStep): Pending<void>;
@@ -49,7 +49,8 @@ export class VolumeWriters {
 
   /**
    * Commits the row of an image that may then be made. `vm-create` with `hasDisk` or the step `shared-use` makes it the
-   * volume of its VM. Otherwise it is dropped: by `drop`, after an hour without a turn, or when the daemon restarts.
+   * volume of its VM. Otherwise it is dropped: by `drop`, after an hour without a fencing epoch, or when the daemon
+   * restarts.
    */
   draft({ uuid, pool, diskMib }: Pick<CephVolumeRecord, "uuid" | "pool" | "diskMib">): Pending<CephVolumeRecord> {
     return this.#ask({ kind: "draft", uuid, pool, diskMib }, (volume) => present(volume, "a draft has a row"));
@@ -60,7 +61,7 @@ export class VolumeWriters {
     return this.#ask({ kind: "drop", image }, () => {});
   }
 
-  /** Waits for the end of another turn of this worker. Fails while the VM has a process here, unless it is a draft. */
+  /** Waits for this worker's previous epoch to end. Fails while the VM has a process here, except for a draft. */
   begin(image: string, signal?: AbortSignal): Pending<FencingEpoch> {
     const begun = this.#lastId + 1;
     const end = (): void => this.#send(0, { kind: "end", begun });

@@ -24,7 +24,7 @@ export interface VoterOptions {
 
 export type VoterChange = { readonly kind: "promote" | "demote" | "prefer"; readonly id: NodeId };
 
-/** A machine that restarts is back before this. */
+/** A voter is replaced after this silence, which is longer than a reboot. */
 export const replacedAfterMs = 300_000;
 /** A learner is promoted only if it was heard within this time, and a voter that was not is demoted first. */
 export const heardWithinMs = 5_000;
@@ -55,8 +55,8 @@ export function nextVoterChange(options: VoterOptions): VoterChange | null {
 }
 
 /**
- * Returns the voter that must get the mark `preferred`, so that one of these candidates has it and answers. Null if
- * one has it, or none answers.
+ * Returns the responsive candidate that should become the preferred leader. Null if a responsive candidate is preferred
+ * already, or none is able to lead.
  */
 export function nextPreferred(
   { configuration, self, silentMs, hasCaughtUp }: VoterOptions,

@@ -19,7 +19,7 @@ export interface SimulationOptions {
   readonly seed: number;
   /** The number of nodes that form the cluster. Changes of the members add more. */
   readonly nodes: number;
-  /** The number of further nodes that join as learners, 0 by default. They take turns. */
+  /** The number of further nodes that join as learners, 0 by default. If there are any, `learnersPerTick` is 1. */
   readonly learners?: number;
   /** Virtual seconds with faults. The time to form the cluster and the quiet phase at the end are added. */
   readonly seconds: number;
@@ -45,9 +45,9 @@ export interface SimulationOptions {
   readonly leases?: boolean;
   /** The durations of the leases. By default they are short. */
   readonly leaseTimes?: LeaseWorld;
-  /** Whether workers have little room, VMs have priorities, and some starts hang. Only with `leases`. */
+  /** Whether workers have little capacity, VMs have priorities, and some starts hang. Only with `leases`. */
   readonly scarce?: boolean;
-  /** The CPUs of each worker. By default 16, or 5 if room is scarce. */
+  /** The CPUs of each worker. By default 16, or 5 with `scarce`. */
   readonly workerCpus?: number;
   /** Maximum delay before a machine begins a request about a VM, so that the state can change meanwhile. */
   readonly slowVmsMs?: number;

@@ -55,7 +55,7 @@ export async function upgradeFormer(connection: Connection, directory: string): 
   );
   if (found?.id !== applicationId || found.version > 2) return;
   if (found.version === 1) await moveLog(connection, directory);
-  // Former place of snapshots that were being received.
+  // Former location of snapshots that were being received.
   await rm(join(directory, "staging.db"), { force: true });
   await connection.exec(
     "BEGIN IMMEDIATE; ALTER TABLE rows ADD COLUMN generation INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 3; COMMIT",

@@ -93,14 +93,14 @@ export class SqliteSnapshotReader implements SnapshotReader {
     return page;
   }
 
-  /** Reads the next page. After `rewind`, skips the rows that were already returned before the mark. */
+  /** Reads the next page. After `rewind`, skips the rows that were already returned before the cursor. */
   async #fill(): Promise<void> {
     const { skip } = this.#rewound ?? { skip: 0 };
     this.#begin = this.#opened.rows.position;
     this.#rewound = undefined;
     this.#buffered = await this.#read();
     this.#taken = this.#buffered === null ? 0 : skip;
-    // The mark was at the end of its page.
+    // The cursor was at the end of its page.
     if (this.#buffered?.length === skip) await this.#fill();
   }
 

@@ -143,7 +143,7 @@ export type Retirement =
 
 /** A position between two pages of a snapshot, for the reader that returned it. */
 export interface SnapshotCursor {
-  /** Position of the page that contains the mark. */
+  /** Position of the page that contains the cursor. */
   readonly position: unknown;
   /** Number of rows of that page that were already returned. */
   readonly skip: number;

@@ -3,7 +3,7 @@ import { withFile } from "./open-file.ts";
 
 const mebibyte = 2 ** 20;
 
-/** Returns how many of the MiB of a file may have data. A copy that leaves out only whole MiB takes no more. */
+/** Counts the 1 MiB chunks of a file that may have data: an upper bound for a copy that skips empty chunks. */
 export async function dataMibOf(path: string): Promise<number> {
   return withFile(path, "r", async (file) => {
     const { size } = await file.stat();

@@ -1,6 +1,6 @@
 /**
- * The id of a request becomes the uuid of the VM that it creates. A user of projects must not choose the uuid of a
- * deleted VM, and so inherit its kept disks and its history. The VMs of such users get a hash of the id instead.
+ * The id of a request becomes the uuid of the VM that it creates. A project user must not choose the uuid of a deleted
+ * VM, and so inherit its kept disks and its events. The VMs of such users get a hash of the id instead.
  */
 
 import { createHash } from "node:crypto";

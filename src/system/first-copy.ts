@@ -1,7 +1,7 @@
 /**
- * Fetches something of which several members have a copy, such as a trace file or a part of the history of events.
- * Tries the copies in their order, and returns the first result of `fetch` that is not undefined. After an error it
- * goes on with the next copy, unless `onFailure` throws.
+ * Fetches something of which several members have a copy, such as a trace file or a part of the event log. Tries the
+ * copies in order, and returns the first result of `fetch` that is not undefined. After an error it continues with the
+ * next copy, unless `onFailure` throws.
  */
 export async function firstCopy<Copy, Result>(
   copies: readonly Copy[],

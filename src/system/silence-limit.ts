@@ -1,4 +1,4 @@
-/** The timeout for streams from other nodes: of disks, images, traces and the history. */
+/** The timeout for streams from other nodes: of disks, images, traces and the event log. */
 
 import { UserError } from "../base/errors.ts";
 import { ignore } from "./expected-errors.ts";

@@ -205,7 +205,7 @@ export class Specification {
     );
   }
 
-  /** Returns the first ASSUME that is false, as an error with its place. */
+  /** Returns the first ASSUME that is false, as an error with its source location. */
   violatedAssumption(): TlaError | undefined {
     for (const { operator, at } of this.#loaded.assumptions) {
       const { body, layout } = operatorCode(operator);

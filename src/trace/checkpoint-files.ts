@@ -14,7 +14,7 @@ import { TraceFault } from "./fault.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
 
 const filePattern = /^checkpoint-(\d{6,})\.json$/;
-/** The last section can be checked again from the checkpoint before it. */
+/** Several checkpoints are kept, so that the latest lines can be checked again from an earlier one. */
 export const keptCheckpointFiles = 3;
 
 /** A file has this beginning, then the body that the hash covers, and then `checkpointEnd`. */
@@ -33,7 +33,7 @@ export interface CheckpointPositions {
     readonly seq: number;
     readonly clock: number;
   }[];
-  /** The members that a line has named last. */
+  /** The members of the latest configuration in the checked lines. */
   readonly members: readonly string[];
   /** Nodes whose traces are lost, by name or id. */
   readonly lost: readonly string[];

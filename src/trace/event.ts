@@ -88,7 +88,7 @@ export interface TracedVmChange {
   readonly toObserved: string;
   /** The move that is in progress after the step; absent if there is none. */
   readonly move?: TracedMove;
-  /** The room that the VM needs, if the step changes it. */
+  /** The capacity that the VM needs, if the step changes it. */
   readonly size?: Pick<TracedSize, "cpus" | "memoryMib"> & Partial<TracedSize>;
   /** Whether the VM is pinned after the step. */
   readonly bond?: TracedBond;
@@ -116,7 +116,7 @@ export interface TracedLease {
   readonly node: string;
   readonly epoch: number;
   readonly held: boolean;
-  /** An operator has asserted that the machine is off. */
+  /** An operator has given a fencing confirmation: the machine is off. */
   readonly off?: true;
 }
 
@@ -176,7 +176,7 @@ export interface TracedRecovery {
   readonly offers?: readonly { readonly node: string; readonly cpus: number; readonly memoryMib: number }[];
   /** From level 8 on, except in a shard: the last entry that the node had, and the digest of the state after it. */
   readonly former?: { readonly index: number; readonly digest: string };
-  /** Only for a shard: its number, and what it has. */
+  /** Only for a shard: its number, and its initial state. */
   readonly shard?: number;
   readonly share?: TracedShare;
 }
@@ -331,13 +331,13 @@ export type TracedClusterStep =
       readonly poolChanges?: readonly TracedPoolChange[];
       /** Changes of projects and of the shares of their VMs; absent if there are none. */
       readonly quotaChanges?: readonly TracedQuotaChange[];
-      /** Index of the entry that has brought the cluster to level 7. The next two fields exist from there on. */
+      /** Index of the entry that raised the cluster to level 7. The next two fields exist from there on. */
       readonly causesSince?: number;
       /** Entries about VMs, leases and workers that were not carried out; absent if there are none. */
       readonly refusals?: readonly TracedRefusal[];
       /** New terms of leases, and at `causesSince` those of all leases; absent if there are none. */
       readonly leaseTerms?: readonly TracedTerms[];
-      /** Index of the entry that has brought the group to level 8. */
+      /** Index of the entry that raised the group to level 8. */
       readonly evidenceSince?: number;
       /** The configurations that the applied entries have set, as consensus has them. */
       readonly configurations: readonly TracedMembers[];

@@ -1,6 +1,6 @@
 /**
- * Runs generators that block in a thread, which exists only while somebody reads from one. An item is made when the
- * former one was taken, so a slow reader does not fill the memory.
+ * Runs blocking generators in a thread, which starts on demand and ends when it is idle. Each item is produced only on
+ * request, so a slow reader does not fill the memory.
  */
 
 import { constants, setPriority } from "node:os";

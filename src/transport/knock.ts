@@ -1,4 +1,4 @@
-/** Finds out whether a machine is on, by a connection on which nothing is sent. */
+/** A TCP probe: finds out whether a machine is on by connecting to it, without sending data. */
 
 import { connect } from "node:net";
 

@@ -17,7 +17,7 @@ export interface Move {
   readonly to: NodeId;
 }
 
-/** Remembers of former events what later ones need. */
+/** Keeps state between calls, because the meaning of an event can depend on earlier ones. */
 export class MoveFinder {
   /** Index of the entry that last declared a worker failed. */
   readonly #failed = new Map<NodeId, number>();

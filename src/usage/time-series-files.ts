@@ -1,6 +1,6 @@
 /**
- * The histories of a worker, with one file for each. A history in use is in memory, and `save` writes its changes. So
- * it stays complete while the disk is full, and a crash loses only what came after the last `save`.
+ * The time series of a worker, with one file for each. A series in use is in memory, and `save` writes its changes. So
+ * the series stays complete while the disk is full, and a crash loses only what came after the last `save`.
  */
 
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
@@ -11,32 +11,32 @@ import { withFile } from "../system/open-file.ts";
 import { draftSuffix, writeWhole } from "../system/whole-file.ts";
 import { TimeSeries } from "./time-series.ts";
 
-/** A history leaves the memory after it was not used between so many calls of `save`. */
+/** An unused time series is evicted from memory after this many calls of `save`. */
 const idleSaves = 3;
 
 export class TimeSeriesFiles {
   readonly #directory: string;
   readonly #loaded = new Map<string, { readonly timeSeries: TimeSeries; unusedSaves: number }>();
-  /** By the id of the history. */
+  /** By the id of the time series. */
   readonly #queues = new SerialQueues<string>();
 
   constructor(directory: string) {
     this.#directory = directory;
   }
 
-  /** Returns the ids of all histories. */
+  /** Returns the ids of all time series. */
   async list(): Promise<readonly string[]> {
     const names = await readdir(this.#directory).catch(recover([], "ENOENT"));
     const ids = names.map((name) => (name.endsWith(draftSuffix) ? name.slice(0, -draftSuffix.length) : name));
     return [...new Set([...ids, ...this.#loaded.keys()])];
   }
 
-  /** Reads or changes a history. A file that is missing or damaged gives an empty one. */
+  /** Reads or changes a time series. A missing or damaged file gives an empty one. */
   use<T>(id: string, work: (timeSeries: TimeSeries) => T): Promise<T> {
     return this.#queues.run(id, async () => work(await this.#load(id)));
   }
 
-  /** Merges the history of another worker into the one here. Resolves when the result is durable. */
+  /** Merges another worker's time series into the local one. Resolves when the result is durable. */
   receive(id: string, other: TimeSeries): Promise<void> {
     return this.#queues.run(id, async () => {
       const timeSeries = await this.#load(id);
@@ -46,7 +46,7 @@ export class TimeSeriesFiles {
     });
   }
 
-  /** Deletes a history. If `send` is given, it gets the encoded history first, and must succeed. */
+  /** Deletes a time series. If `send` is given, it gets the encoded series first, and must succeed. */
   remove(id: string, send?: (bytes: Buffer) => Promise<unknown>): Promise<void> {
     return this.#queues.run(id, async () => {
       if (send !== undefined) await send((await this.#load(id)).encode());

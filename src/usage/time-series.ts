@@ -2,7 +2,7 @@
  * The samples of one VM or worker: a ring of averages for each range, and the latest moves. Its size does not depend on
  * its age. The bytes in memory are those of its file:
  *
- *     header of 64 bytes | slots of the hour | of the day | of the week | marks as JSON
+ *     header of 64 bytes | slots of the hour | of the day | of the week | annotations as JSON
  *
  * A slot has 64 bytes, so it never lies in two sectors of a disk. All numbers have 32 bits, little-endian:
  *
@@ -20,7 +20,7 @@ export interface Annotation {
   /** Names of workers. */
   readonly from: string;
   readonly to: string;
-  /** Whether the samples of the former worker are in this history. */
+  /** Whether the samples of the former worker are in this time series. */
   readonly isComplete: boolean;
 }
 
@@ -50,7 +50,7 @@ export class TimeSeries {
     this.#bytes.write(header);
   }
 
-  /** Returns null if the bytes are no history. Damaged slots and marks are left out. */
+  /** Returns null if the bytes are not a time series. Skips damaged slots and annotations. */
   static decode(bytes: Uint8Array): TimeSeries | null {
     const stored = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     if (stored.length < ringBytes || stored.toString("latin1", 0, header.length) !== header) return null;
@@ -111,7 +111,7 @@ export class TimeSeries {
     }
   }
 
-  /** A mark that is known stays as it is, but may become complete. */
+  /** If the annotation already exists, only its `isComplete` can change, from false to true. */
   addAnnotation(annotation: Annotation): void {
     const isSame = ({ index, timeMs, vm }: Annotation) =>
       index === annotation.index && timeMs === annotation.timeMs && vm === annotation.vm;
@@ -125,7 +125,7 @@ export class TimeSeries {
     this.#changed = null;
   }
 
-  /** Adds the history that another worker has of the same VM. A repetition changes nothing. */
+  /** Merges another worker's time series of the same VM. Idempotent. */
   merge(other: TimeSeries): void {
     for (const range of rangeNames)
       for (let step = 0; step < ranges[range].points; step++) this.#mergeSlot(other.#bytes, offsetOf(range, step));

@@ -19,7 +19,7 @@ export interface RunCheckOptions {
   readonly lost?: readonly string[];
   /** Begins at a checkpoint, and collects the next one. */
   readonly continuation?: Continuation;
-  /** No later check continues after `continuation`, so no line may be left for one. */
+  /** No later check will continue from `continuation`, so this check must not defer any line. */
   readonly isLast?: boolean;
   /** Begin with the first line, although the traces of a period come with a checkpoint. */
   readonly fromStart?: boolean;

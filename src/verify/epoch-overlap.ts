@@ -82,7 +82,7 @@ export class EpochOverlap {
     return undefined;
   }
 
-  /** Says what the check of several epochs does not show. */
+  /** Warns that the epochs were checked separately, so a VM that ran in two of them at once is not detected. */
   get warnings(): readonly string[] {
     if (this.#seen.size < 2) return [];
     const epochs = [...this.#seen].sort((one, other) => one - other).join(", ");

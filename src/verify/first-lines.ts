@@ -1,6 +1,6 @@
 /**
- * Selects one line for each step of a group. Every member writes the line of an entry when it applies the entry, and
- * again after a restart. A line counts if it is the first one, and all earlier entries of its group have had theirs.
+ * Deduplicates the lines of a group's steps. Every member traces an entry when it applies the entry, and again after a
+ * restart. The first such line is selected, provided that all earlier steps of the group have a selected line.
  */
 
 import type { TraceLine } from "../trace/event.ts";
@@ -22,7 +22,7 @@ export interface FirstLinesState {
 
 export class FirstLines {
   readonly #groups: Map<string, GroupProgress>;
-  /** Nodes of which lines are missing, so that it is not known where they continue. */
+  /** Nodes with missing lines. The log index at which their traces continue is unknown. */
   readonly #cut: Set<string>;
   /** By node with a gap, and by group: the last entry that it had applied before its first gap. */
   readonly #beforeGap = new Map<string, ReadonlyMap<string, number>>();

@@ -40,7 +40,10 @@ export function compareWithFormerEpoch(line: TraceLine, checkers: Checkers, cove
   return undefined;
 }
 
-/** An interrupted recovery has a line, but no daemon has applied its state, which may not be on the disk. */
+/**
+ * Whether the node was active in this epoch. An interrupted recovery does not count: it has a trace line, but no daemon
+ * has applied its state, which may not be on the disk.
+ */
 function hasTakenPart(node: string, state: State): boolean {
   const facts = new Facts(state);
   const isOnlyFounded = facts.at("applied", node) === 0 && facts.at("commitIndex", node) !== 0;

@@ -61,7 +61,7 @@ export class GroupChecker {
     return this.#frontier;
   }
 
-  /** Takes the initial states, unless there are states already. Returns undefined if they are allowed. */
+  /** Computes the initial states, unless the check has begun. Returns undefined if they are allowed. */
   begin(): Objection | undefined {
     if (this.#begun) return undefined;
     const objection = this.#advance([undefined], () => this.#rules.initialStates());

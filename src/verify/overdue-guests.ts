@@ -1,6 +1,6 @@
 /**
  * Guests that were alive after their deadline and the kill budget (`spec/Deadlines.tla`). The lines do not show whether
- * another worker ran their VM meanwhile, so the verdict has a reservation.
+ * another worker ran their VM meanwhile, so the verdict has a caveat.
  */
 
 import { counted } from "../base/counted.ts";
@@ -10,12 +10,12 @@ import type { Examined, OverdueGuest } from "./verdict.ts";
 
 /** The invariant that rests on the kill budget. */
 const invariant = "AtMostOneOwnerRunning";
-/** A suspended machine may have had thousands of guests. */
+/** Maximum number of guests that a report names. A suspended machine may have had thousands. */
 const mostNamed = 5;
 
 type OverdueLine = Extract<TraceLine, { readonly event: "FindOverdueVm" }>;
 
-/** Keeps the longest time of each VM on each node. */
+/** Keeps the largest `overdueMs` of each VM on each node. */
 export class OverdueGuests {
   readonly #guests = new Map<string, OverdueGuest>();
 
@@ -40,7 +40,7 @@ export class OverdueGuests {
   }
 }
 
-/** Returns the invariants that no report may call held, although no step has violated them. */
+/** Returns the invariants that a report must not show as confirmed, although no step has violated them. */
 export function unconfirmedInvariants({ overdue }: Pick<Examined, "overdue">): readonly string[] {
   return overdue === undefined ? [] : [invariant];
 }

@@ -191,7 +191,7 @@ function waitingText({ nodes, file, line }: MissingEnd, known: readonly TracedNo
   return `waiting for ${names}: the lines from ${file}:${line} on need later lines of it, and are left for the next check`;
 }
 
-/** Returns the constants of the specification. Other specifications need not know lost nodes. */
+/** Returns the constants. Omits an empty `Lost` or `Cut`, because a user's specification may lack them. */
 export function constantsFor(
   servers: ReadonlySet<string>,
   lost: ReadonlySet<string>,

@@ -56,7 +56,7 @@ export class ShardCheck {
   #members: KnownMembers | undefined;
   /** The steps that wait, in the order of their arrival. */
   #waiting: PlacedLine[];
-  /** The first of them of each group. */
+  /** The oldest waiting step of each group. */
   readonly #heads = new Map<string, PlacedLine>();
   #recent: PlacedLine[] = [];
 

@@ -114,7 +114,7 @@ export interface Finding {
   readonly breaks?: BrokenInvariant;
   /** For people. Every line that the specification rejects has one. */
   readonly explanation?: Explanation;
-  /** The false conjuncts. Those before which the most conjuncts were true come first. */
+  /** The false conjuncts, beginning with those of the branches that got furthest. */
   readonly differences: readonly Difference[];
   /** The state of the group before the line: the variables in TLA+ syntax. */
   readonly stateBefore: readonly VariableText[];

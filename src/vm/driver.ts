@@ -224,7 +224,7 @@ export interface VmLink {
   detach(): Promise<void>;
 }
 
-/** The right of a process to write a shared volume. Until it has that, its guest cannot run. It outlives the daemon. */
+/** The right of a process to write a volume in Ceph. Its guest cannot run without it. It outlives the daemon. */
 export interface VmAdmission {
   readonly isAdmitted: boolean;
   /** Waits until the process has opened the volume. Returns its number of connections, which never changes. */
@@ -275,7 +275,7 @@ export interface VmHandle {
   readonly ended: Promise<VmExit>;
   /** After the end of the VM: true if it ended only because its guard was killed. */
   readonly lostGuard?: boolean;
-  /** When this handle has last found the process alive. After its end, the watchdog and the guard count, too. */
+  /** When the process was last seen alive: by this handle or, after its exit, also by its watchdog or guard. */
   readonly aliveMs: number | undefined;
   /** Checks synchronously that the process is alive. Resolves with null if it has ended or has no deadline. */
   sight(): Promise<Sighting | null>;
@@ -310,8 +310,8 @@ export interface VmHandle {
    */
   renew(untilMs: number): Promise<void>;
   /**
-   * Holds the volume of the running VM as it is now. Undefined if the driver does not support it. The file systems in
-   * the guest are frozen at this point in time, if its agent can do that.
+   * Opens a point-in-time view of the running VM's volume. Undefined if the driver does not support it. The file
+   * systems in the guest are frozen for that moment, if its agent can do that.
    */
   readonly openView?: ((tracking?: WriteTracking) => Promise<PointInTimeView & Freeze>) | undefined;
   /**
@@ -337,7 +337,7 @@ export interface VmHandle {
   readonly bitmapTracker?: BitmapTracker | undefined;
   /** Undefined if the driver cannot write a replica. */
   readonly link?: VmLink | undefined;
-  /** Undefined unless the volume is shared. */
+  /** Undefined unless the volume is in Ceph. */
   readonly admission?: VmAdmission | undefined;
   /** Returns the network addresses that the guest reports. Undefined if it has no agent that knows them. */
   readonly addresses?: ((spec: VmSpec) => Promise<readonly string[]>) | undefined;
@@ -374,9 +374,10 @@ export interface VmDriver {
   probe(): Promise<Probe>;
   /**
    * Starts a VM. Resolves when the process exists and its identity is on disk. A second call returns the same process.
+   *
    * With `leaseUntilMs`, the lease is enforced from the first moment. With `waits`, the guest does not run until the VM
-   * has received its memory. With `linkedSince`, it does not run until it is linked, or until `link.detach`. On a
-   * shared volume, which must be fit for it, it does not run until it is admitted and resumed.
+   * has received its memory. With `linkedSince`, it does not run until it is linked, or until `link.detach`. A volume
+   * in Ceph must be prepared by `VolumeStore.fit`, and its guest does not run until it is admitted and resumed.
    */
   start(
     spec: VmSpec,

@@ -261,7 +261,7 @@ class LocalDriver implements VmDriver {
   }
 }
 
-/** The source of a live migration may still enlarge a shared volume, which the target would not notice. */
+/** Throws if the source of a live migration has yet to enlarge the Ceph volume: the target would miss the new size. */
 async function requireGrown(volume: VolumeStore, { diskMib }: VmSpec): Promise<void> {
   if ((await volume.size()) < diskMib * 1024 * 1024)
     throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");

@@ -69,11 +69,11 @@ export interface VmControl {
   pause(deadlineMs: number): Promise<void>;
   resume(deadlineMs: number): Promise<void>;
   /**
-   * Holds the volume as it is when `atPoint` calls its argument. Undefined if the driver does not support it. Rejects
-   * if the volume cannot be held.
+   * Opens a view of the volume as it is when `atPoint` calls its argument. Undefined if the driver does not support it.
+   * Rejects if the view cannot be opened.
    */
   openView?(atPoint: (capture: () => Promise<void>) => Promise<void>): Promise<PointInTimeView>;
-  /** Calls `hold`, and adds what the guest has written since an earlier hold, if that is known. */
+  /** Calls `openView`, and adds which chunks the guest has written since an earlier view, if that is known. */
   trackWrites?(tracking: WriteTracking, openView: () => Promise<PointInTimeView>): Promise<PointInTimeView>;
   /** Returns the traffic of each disk of the guest. Default: that of the process counts. */
   diskCounts?(): Promise<readonly DeviceCount[]>;
@@ -98,7 +98,7 @@ export interface Mechanism {
   readonly name: DriverName;
   /** Name of the socket of the guest's serial line in the run directory, if there is one. */
   readonly consoleSocket?: string;
-  /** Whether its processes can open a shared volume, and wait for their admission. Default: no. */
+  /** Whether its processes can open a volume in Ceph, and wait for their admission. Default: no. */
   readonly opensCephVolumes?: boolean;
   probe(): Promise<Probe>;
   /**

@@ -18,13 +18,13 @@
  *     watchdog.log          errors of watchdog and guard, and when the process was last seen (`last-sighting.ts`)
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
- *     disk.raw.patch/       beside a second copy: changes that its resync has received (`volume-patch.ts`)
+ *     disk.raw.patch/       beside a replica: changes that its resync has received (`volume-patch.ts`)
  *     disk.json             the size that the volume must have; scrub.json: how far its scrub has come
- *     link/                 key and name of the link to the second copy, on the owner
+ *     link/                 key and name of the link to the replica, on the owner
  *     tpm/                  socket and present state of the TPM
- *     equal.json            the volume is equal to its second copy, while the VM is stopped
- *     resting-marks.json    the MiB that backups lack, while the VM is stopped; inherited-marks.json: while it runs
- *     admission.json        QEMU has opened a shared volume; admitted.json: it may write it; ceph.log: of its client
+ *     equal.json            the volume is equal to its replica, while the VM is stopped
+ *     resting-marks.json    dirty bitmaps for backups, while the VM is stopped; inherited-marks.json: while it runs
+ *     admission.json        QEMU has opened a Ceph volume; admitted.json: it may write it; ceph.log: of its client
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     unconfined            why the VM has the rights of the daemon

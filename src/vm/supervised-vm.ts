@@ -414,7 +414,7 @@ export class SupervisedVm implements VmHandle {
     );
   }
 
-  /** Checks the mark on disk. It remains when the console is trimmed or the daemon restarts. */
+  /** Checks the marker file `ready`, which remains when the console is trimmed or the daemon restarts. */
   async #isMarkedReady(): Promise<boolean> {
     this.#ready ||= (await this.#read("ready")) === readyMarker(this.identity);
     return this.#ready;

@@ -11,8 +11,8 @@ import { signalKnown } from "./vm-process.ts";
 const terminated = new WeakSet<VmIdentity>();
 
 /**
- * Sends SIGTERM, unless this daemon or a former one has sent it. The mark follows the signal: a daemon that dies in
- * between repeats it, and `program-runner.ts` does not pass that on.
+ * Sends SIGTERM, unless this daemon or a former one has sent it. The marker file is written after the signal. If the
+ * daemon dies in between, the next one repeats the signal, which `program-runner.ts` does not forward.
  */
 export async function terminateOnce(identity: VmIdentity, dir: RunDir): Promise<void> {
   if (terminated.has(identity)) return;

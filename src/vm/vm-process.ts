@@ -62,7 +62,7 @@ export function isRunning({ pid, startTime }: Pick<VmIdentity, "pid" | "startTim
   return now !== null && now.state !== "Z" && now.state !== "X" && now.startTime === startTime;
 }
 
-/** Whether the process can execute its program: it is not stopped, was not killed, and the kernel does not hold it. */
+/** Whether the process can run: it is not stopped, has no pending SIGKILL, and is not in uninterruptible sleep. */
 export function isActive({ pid }: Pick<VmIdentity, "pid">): boolean {
   const status = readProc(pid, "status") ?? "";
   const pending = [...status.matchAll(/^(?:Sig|Shd)Pnd:\s*([0-9a-f]+)$/gm)].map(([, mask]) => BigInt(`0x${mask}`));
@@ -129,9 +129,9 @@ export function findVmProcess(
 const stragglersMs = 10_000;
 
 /**
- * Kills all processes that have the mark of this run directory in their environment. Returns when none is left, or
- * after 10 s. Processes that a program has started in a session of their own must not outlive it, because another
- * worker may run the program next.
+ * Kills all processes whose `BLIXARD_RUN` names this run directory. Returns when none is left, or after 10 s. Processes
+ * that a program has started in a session of their own must not outlive it, because another worker may run the program
+ * next.
  */
 export async function endStragglers(directory: string): Promise<void> {
   const marker = `BLIXARD_RUN=${realPath(directory)}`;

@@ -100,7 +100,7 @@ function lives() {
 
 async function fence() {
   const atMs = aliveMs;
-  // The guard may have killed the VM already, and then the daemon reads this file. So it is never empty.
+  // Write the file atomically: if the guard has killed the VM already, the daemon may be reading it.
   await within(lookMs, async () => {
     await writeFile("fenced.json.new", `${JSON.stringify({ pid, untilMs, atMs })}\n`, { mode: 0o600 });
     await rename("fenced.json.new", "fenced.json");
@@ -116,9 +116,9 @@ async function fence() {
 }
 
 /**
- * Kills the processes that a program has started in a session of their own. They have the marks of the run directory
- * and of the runner in their environment. The run directory alone is not sufficient, because the next run in it may
- * have begun.
+ * Kills the processes that a program has started in a session of their own. They are found by `BLIXARD_RUN` and
+ * `BLIXARD_RUNNER` in their environment. The run directory alone is not sufficient, because the next run in it may have
+ * begun.
  */
 async function sweep() {
   const markers = [`BLIXARD_RUN=${process.cwd()}`, `BLIXARD_RUNNER=${pid}`];

@@ -168,7 +168,8 @@ export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
 export async function readDeadline(dir: RunDir): Promise<Pick<Sighting, "untilMs" | "renewedMs"> | null> {
   const [untilMs] = await readNumbers(dir, "lease");
   if (untilMs === undefined || untilMs >= noDeadlineMs) return null;
-  // The renewal time of an earlier deadline could suggest a false violation. That of a later one is merely weaker.
+  // Ignore the renewal time of an earlier deadline, which could suggest a false violation. That of a later deadline
+  // only weakens the check.
   const [recordedUntilMs = 0, renewedMs] = await readNumbers(dir, renewalFile);
   return renewedMs === undefined || recordedUntilMs < untilMs ? { untilMs } : { untilMs, renewedMs };
 }

@@ -11,6 +11,6 @@ export interface LoginState {
 export interface OtherConsole {
   readonly name: string;
   readonly url: string;
-  /** With it, the login moves there after this node has failed. */
+  /** Logs the user in at that console if this node fails. */
   readonly ticket: string;
 }

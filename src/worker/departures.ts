@@ -44,10 +44,10 @@ interface Attempts {
   nextMs: number | null;
 }
 
-/** More migrations would share the network, so each would send more memory again. */
+/** More concurrent migrations would each get less bandwidth, and so resend more dirty memory. */
 const liveAtOnce = 2;
 const pause = { firstMs: 1_000, lastMs: 60_000 };
-/** A return is given up after so many attempts. A drain never is. */
+/** Maximum number of attempts to return a VM. A drain retries without a limit. */
 const returnAttempts = 5;
 
 export class Departures {

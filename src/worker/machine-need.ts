@@ -32,7 +32,7 @@ export interface NeedView {
 
 /** The signal of a UPS reaches the machines some seconds apart, and each stops other services before the daemon. */
 const signalSpreadMs = 30_000;
-/** Detects a machine that is off. A wrong suspicion costs its guests the rest of their shutdown. */
+/** A machine counts as off after this silence. If that is wrong, the shutdown of its guests is cut short. */
 const silenceMs = 10_000;
 
 export class MachineNeed {

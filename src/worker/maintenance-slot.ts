@@ -1,4 +1,4 @@
-/** What a machine does in its own turn of a round of maintenance (row W14, `round-record.ts`). */
+/** What a machine does in its own slot of a round of maintenance (row W14, `round-record.ts`). */
 
 import {
   machineName,

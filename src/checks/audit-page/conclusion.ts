@@ -11,7 +11,7 @@ import { clusterForm } from "../../audit/records.ts";
 import type { Findings } from "./findings.ts";
 
 export interface Conclusion {
-  /** `limited`: no violation was found, but a reservation applies. */
+  /** `limited`: no violation was found, but there is a caveat in `reservations`. */
   readonly tone: "good" | "limited" | "bad";
   readonly title: string;
   readonly sentence: string;
@@ -22,7 +22,7 @@ export interface Reservation {
   readonly text: string;
   /** The id of the section with the details. */
   readonly section: string;
-  /** It limits what the page shows, and not what was checked. */
+  /** The caveat limits only what the page shows, not what was checked. */
   readonly isMinor?: true;
 }
 
@@ -49,7 +49,7 @@ export function unnamedGaps({ gaps }: Findings["summary"], verdict: Verdict): re
   );
 }
 
-/** An export has all acknowledgements that the cluster keeps, also those of other times. */
+/** Whether the time is in the export's period. An export also contains acknowledgements from outside its period. */
 export function isInPeriod(timeMs: number, { checked: { head } }: Findings): boolean {
   return head.form !== clusterForm || (timeMs >= (head.period.fromMs ?? 0) && timeMs < head.period.toMs);
 }

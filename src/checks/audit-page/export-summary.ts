@@ -16,7 +16,7 @@ import { phrase, textOf } from "../../machine/texts/wording.ts";
 
 const mostRows = 500;
 const mostNodes = 5_000;
-/** The traces reach beyond the period, so they have more failures than the page shows. */
+/** Limit of `#silences`. The traces reach beyond the period, so they have more failures than the page shows. */
 const mostSilences = 5_000;
 const mostMigrations = 20_000;
 const mostRoles = 5_000;
@@ -94,7 +94,7 @@ export class ExportSummary {
       case "role":
         return this.roles.add(body);
       case "event":
-        // The events wait until the lines have shown which workloads exist before the first one.
+        // Spool the events until the trace lines have shown which workloads existed before the first event.
         this.#firstEvent ??= positionOf(body);
         return this.#spool.add(body);
       case "line":
@@ -189,7 +189,7 @@ export class ExportSummary {
   }
 }
 
-/** An event whose epoch is not known has 0. */
+/** Treats an unknown epoch, which is 0 in the event, as epoch 1. */
 function positionOf({ epoch, index }: ExportEvent): LogPosition {
   return { epoch: Math.max(epoch, 1), index };
 }

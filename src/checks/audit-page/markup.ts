@@ -1,10 +1,10 @@
-/** Builds HTML in which every value is text, unless it was built here. */
+/** Builds HTML. Every value is escaped, unless it is markup from this module. */
 
 import { shortened } from "../../client/values/printable.ts";
 import { escaped } from "../../verify/report/html-text.ts";
 import { digits } from "../../web/sentence.ts";
 
-/** No text of a file can make the page arbitrarily large. */
+/** Longer texts are truncated, so that an export cannot make the page arbitrarily large. */
 const mostCharacters = 600;
 
 export interface Markup {

@@ -12,7 +12,7 @@ export type CheckOptions = Pick<VerifyOptions, "specDirectory" | "signal" | "onP
 /** Follows the checkpoint and the gaps that `directory` names. Throws the reason of `signal` if that stops it. */
 export async function checkUnpacked(directory: string, options: CheckOptions): Promise<SpecificationCheck> {
   const verdict = await verifyTraces({ ...options, paths: [directory] });
-  // A check that was stopped returns an acceptance of nothing.
+  // An aborted check returns `accepted` for zero runs, which must not be reported.
   options.signal?.throwIfAborted();
   return {
     verdict: withoutDirectory(verdict, directory),

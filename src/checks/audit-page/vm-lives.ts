@@ -43,7 +43,7 @@ export interface VmLife extends Lifetime<ExportEvent> {
   readonly uuid: string;
   name: string;
   readonly formerNames: Latest<string>;
-  /** The worker that has it, or `""`. */
+  /** The worker that owns the workload, or `""`. */
   node: string;
   hasEvents: boolean;
   /** Like `created` and `deleted`, it is kept however many other events there are. */
@@ -67,7 +67,7 @@ export interface Distinct {
 const endings = new Set(["pending", "starting", "stopped", "failed", "interrupted", "deleted"]);
 /** Workers report these. Without TLS their reports have the author `@local`, although no person has made them. */
 const reports = new Set([...endings, "running", "stopping", "paused", "healthy", "unhealthy"]);
-/** Only the worker of a workload that has a process reports these. */
+/** Events that show that the workload has a process. Only its worker reports them. */
 const signsOfLife = new Set(["running", "stopping", "paused", "healthy", "unhealthy"]);
 /** By kind and word: after these events, the cluster knows nothing about the workloads of the node. */
 const nodeLosses = new Set(["worker failed", "worker removed", "member removed"]);

@@ -112,8 +112,8 @@ export const programFlags = {
 };
 
 /**
- * Returns the words after the names, in the order in which they were typed. oclif cannot give them: it sorts `argv` by
- * the first place of each word.
+ * Returns the words after the names, in the order in which they were typed. oclif's `argv` is unsuitable, because it is
+ * sorted by the first occurrence of each word.
  */
 export function wordsBehind(
   raw: readonly { readonly type: string; readonly input: string }[],

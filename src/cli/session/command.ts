@@ -164,8 +164,8 @@ export abstract class DaemonCommand extends Command {
   }
 
   /**
-   * Returns the same daemon for a wait of at most `defaultMs`, or of the time that the user gives. Call it when the
-   * wait begins.
+   * Returns a session with the same daemon whose time limit is `--timeout`, or else `defaultMs`. Call it when the wait
+   * begins.
    */
   protected waitingDaemon(flags: CommonFlags, defaultMs: number): DaemonSession {
     if (flags.timeout !== undefined) return this.daemon(flags);

@@ -1,4 +1,4 @@
-/** Prints the history of events: a period as lines, and the life of a VM as a table. */
+/** Prints the event log: a period as lines, and the timeline of a VM as a table. */
 
 import { groupBy } from "../../base/lists.ts";
 import { type NodeNames, withNodeNames } from "../../client/session/node-names.ts";

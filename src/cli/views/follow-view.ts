@@ -30,7 +30,7 @@ export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boo
 
 /**
  * Prints events. With `json`, there is one line with an object for each entry and for each marker. `isContinued`: the
- * reader expects all events after a place, so the command fails in the end if some are not kept.
+ * reader resumes from a position, so the command fails at the end if some events since then are not kept.
  */
 export async function writeEvents(
   messages: AsyncIterable<EventsResponse>,
@@ -89,7 +89,7 @@ export function namedEvent(event: ClusterEvent, names: NodeNames): ClusterEvent 
 interface View<Message> {
   readonly json: (message: Message) => unknown;
   readonly lines: (message: Message) => readonly string[];
-  /** Names what was shown. */
+  /** The subject of the final note "… up to index N is shown". Default: "everything". */
   readonly whole?: () => string;
 }
 

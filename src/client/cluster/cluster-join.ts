@@ -37,7 +37,7 @@ function whileRestarting(thrown: unknown): null {
   throw thrown;
 }
 
-/** Returns notes about the disks that a node has brought. */
+/** Returns notes about the disks that were adopted when the node joined. */
 export async function broughtNotes(daemon: DaemonSession, nodeId: string): Promise<readonly string[]> {
   const own = (await listVolumes(daemon, true)).volumes.filter((volume) => volume.nodeId === nodeId);
   const namesOf = (isUnknown: boolean): string =>

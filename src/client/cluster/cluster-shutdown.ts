@@ -7,7 +7,7 @@ import type { ShutdownStatus } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { nullIfUnavailable } from "../session/user-error.ts";
 
-/** The default wait without the time of the guests. It covers the expiry of the lease of a dead machine. */
+/** The default timeout, excluding the time for guests to shut down. It outlasts the lease of a dead machine. */
 export const shutdownWaitMs = 300_000;
 
 /** Returns null if the daemon knows no shutdown. */

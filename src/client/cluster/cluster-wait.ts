@@ -92,7 +92,7 @@ export function checkGoals(
 ): CheckResult<FormedCluster> {
   const groups = (nodes.find(({ status }) => status !== null)?.status?.groups ?? [])
     .filter((own) => !isShard(own))
-    // The first member may be the only one without a leader.
+    // If this member knows no leader, use the best report of all members, because the others may know one.
     .map((own) => (own.leaderId === "" ? (bestReport(reportsOf(nodes, own)) ?? own) : own));
   if (groups.length === 0) return { done: false, state: "the daemon is in no cluster" };
   const peers = groups.flatMap((group) =>
@@ -132,7 +132,7 @@ export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: n
   return { ...known, state: "formed", lastError: null };
 }
 
-/** Each owner is asked, because it is the first to know that a copy is behind. */
+/** Uses the report of each VM's owner, which is the first to know that a replica is out of sync. */
 function copiesBehind(nodes: readonly ReachedNode[]): readonly string[] {
   const [first, ...others] = nodes
     .flatMap(({ id, status }) => status?.secondCopies.filter(({ ownerId }) => ownerId === id) ?? [])

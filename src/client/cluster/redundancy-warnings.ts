@@ -1,4 +1,4 @@
-/** Warnings about what one failure would stop or lose, although it has several members or should have two copies. */
+/** Warnings about missing redundancy: damaged disks, groups with two voters, and VMs that cannot fail over. */
 
 import { damageWarnings } from "../disks/damage-text.ts";
 import type { ClusterSurvey } from "./cluster-wait.ts";

@@ -136,7 +136,7 @@ export function shardSentence(
 
 export const verbFor = (health: Health): "has" | "is" => (health.startsWith("no ") ? "has" : "is");
 
-/** Returns what to do about a shard that is not well; null if it is, or if it mends itself. */
+/** Returns advice for an unhealthy shard; null if the shard is healthy or will recover by itself. */
 export function shardAdvice({ shard, health, voterIds }: ShardHealth, nodes: readonly ReachedNode[]): string | null {
   const { group, state, founderId } = shard;
   const isOff = (id: string): boolean =>

@@ -1,4 +1,4 @@
-/** Asks the members of the shards how they are. */
+/** Asks the members of the shards for their status. */
 
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { ClusterStatusResponse } from "../../transport/messages.generated.ts";

@@ -23,7 +23,7 @@ export interface ImportOptions {
   readonly cmdline?: string | undefined;
   readonly memoryMib?: number | undefined;
   readonly ready?: string | undefined;
-  /** Whether the name may have other content. */
+  /** Whether to import a new version if an image of this name exists with different content. */
   readonly newVersion?: boolean;
   readonly origin?: ImageOrigin | undefined;
 }

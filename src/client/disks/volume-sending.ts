@@ -80,7 +80,7 @@ export async function withSentVolume<T>(
   });
 }
 
-/** Returns why the cluster has no place for this VM now, or null. A request without a volume only chooses a worker. */
+/** Returns why the cluster cannot place this VM now, or null. A request without a volume only chooses a worker. */
 export async function placeRefusal(daemon: DaemonSession, spec: VmSpec, node: string): Promise<UserError | null> {
   const nothing = (): Promise<void> => Promise.resolve();
   try {

@@ -51,7 +51,7 @@ const renewAfterMs = 30 * 86_400_000;
 const fileNames = ["context.json", "key.pem", "cert.pem", "ca.pem"] as const;
 type FileName = (typeof fileNames)[number];
 
-/** Throws `UserError` if the user has no place for contexts. */
+/** Throws `UserError` if the user has neither `XDG_CONFIG_HOME` nor a home directory. */
 export function contextsDirectory(): string {
   const config = process.env["XDG_CONFIG_HOME"] || join(homeDirectory("contexts", "XDG_CONFIG_HOME"), ".config");
   return join(config, "blixard", "contexts");

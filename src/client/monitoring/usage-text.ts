@@ -22,7 +22,7 @@ export interface Graph {
   readonly title: string;
   readonly series: readonly { readonly name: SeriesName; readonly label: string }[];
   readonly format: (value: number) => string;
-  /** What the VM or the machine has, as a value of this graph and as text. 0 and empty if it is not known. */
+  /** The capacity of the VM or machine, in this graph's unit and as text. 0 and empty if it is unknown. */
   readonly limit?: (usage: UsageData) => readonly [number, string];
   /** Without a limit, the axis reaches at least this value, so that an idle VM has a flat curve. */
   readonly leastTop: number;
@@ -68,14 +68,14 @@ export function measured(points: readonly UsagePoint[], name: SeriesName): reado
   return points.flatMap((point) => point[name] ?? []);
 }
 
-/** Marks of one kind that follow each other closely, such as those of a drain. */
+/** Annotations of one kind that follow each other closely, such as those of a drain. */
 export interface AnnotationGroup {
   readonly timeMs: number;
   readonly kind: string;
   readonly text: string;
 }
 
-/** The marks of a worker name the VMs. Those of a VM are never grouped. */
+/** A worker's annotations name the VMs. A VM's annotations are never grouped. */
 export function annotationGroups({ marks, stepMs }: UsageData, isWorker: boolean): readonly AnnotationGroup[] {
   const groups: [UsageAnnotation, ...UsageAnnotation[]][] = [];
   for (const annotation of marks) {

@@ -6,7 +6,7 @@ import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 export type NodeNames = ReadonlyMap<string, string>;
 
 const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
-/** An id in a path, or in parentheses, is meant as an id. */
+/** Matches node ids, except in paths and parentheses, where they must not be replaced by names. */
 const nodeIds = new RegExp(`(?<![\\w/(-])${uuid}(?![\\w/-])`, "g");
 /** Daemons write `n1 (ID)`. People need the id only if the member with this name is another node. */
 const namesWithIds = new RegExp(`(?<![\\w-])([a-z0-9-]+) \\((${uuid})\\)`, "g");

@@ -1,7 +1,7 @@
 /**
- * Daemons word their advice for the command line, because its former releases print it as it is, and frozen levels
- * store some of it. Every other front end renames or drops its flags here. That depends on no wording; to word a
- * phrase anew, see `inOwnWords`.
+ * Daemons write advice for the command line, because older CLI releases print it verbatim, and frozen levels store some
+ * of it. Other front ends rename or drop the flags in that advice here, whatever its wording is. To reword a whole
+ * phrase, see `inOwnWords`.
  */
 
 import { type ErrorCode, UserError, firstClusterAdvice } from "../../base/errors.ts";
@@ -13,7 +13,7 @@ export interface Wording {
   readonly nameOf?: NameOfFlag;
   /** Replaces the sentences for the command line in errors with these codes. */
   readonly advice?: Readonly<Partial<Record<ErrorCode, string>>>;
-  /** For an error of which no advice is left. */
+  /** Fallback advice, used if all of an error's advice was dropped. */
   readonly otherwise: string;
 }
 
@@ -34,7 +34,7 @@ function isForCommandLine(text: string): boolean {
   return [...text.matchAll(quotedOrFlag)].some(([, flag]) => flag !== undefined);
 }
 
-/** Returns a message or a note without the advice that it has for the command line alone, behind a semicolon. */
+/** Renames the flags in a message or note, and drops each clause after a semicolon that still contains a flag. */
 export function ownText(text: string, nameOf?: NameOfFlag): string {
   const [fact, ...advice] = renamed(text, nameOf).split("; ");
   return [fact, ...advice.filter((clause) => !isForCommandLine(clause))].join("; ");

@@ -12,7 +12,7 @@ export type CheckResult<T> =
   | {
       readonly done: false;
       readonly state: string;
-      /** The work goes on for as long as the text changes. */
+      /** Whether a change of the text counts as progress. */
       readonly showsProgress?: boolean;
       /** Time that guests have to shut down. A limit that the user has not given grows by the largest such time. */
       readonly extraMs?: number;

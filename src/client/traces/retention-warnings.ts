@@ -1,4 +1,4 @@
-/** Warnings about budgets that will not hold the traces for their retention. */
+/** Warnings about disk budgets that are too small to keep the traces for their retention period. */
 
 import type { ReachedNode } from "../cluster/node-survey.ts";
 import { formatBytes } from "../values/size.ts";

@@ -31,7 +31,7 @@ export class ObservedGuest {
     this.uuid = uuid;
   }
 
-  /** Throws if another VM has taken the name. Calls go by name, so this precedes each change. */
+  /** Throws if another VM has taken the name. Call it before each change, because requests identify VMs by name. */
   async view(): Promise<VmView> {
     const request = { name: this.name, read: { consistent: true } };
     const { vm } = await this.#daemon.read((asked, options) => asked.vm.get(request, options));

@@ -40,7 +40,7 @@ export async function checkNetwork(
   return networkFinding(first.answered === "full" ? first : await ping(15), findings);
 }
 
-/** The probes of the workers only explain a failure of the guests, because a busy machine can miss a probe. */
+/** The workers' probes only supply the cause when the guests' pings fail, because a busy machine can miss a probe. */
 export function networkFinding(
   { mtu, answered }: Pings,
   findings: readonly Pick<NetworkFinding, "kind" | "text" | "next">[],
@@ -55,7 +55,7 @@ export function networkFinding(
       ["blocked", "families", "worker", "vm"],
       "Open UDP port 7100 between the nodes.",
     );
-  // A guest that gets an ICMP message splits its next packets, and these are answered.
+  // A reduced MTU fails the check even if pings succeed, because the guest fragments them after an ICMP message.
   if (answered === "small" || findings.some(({ kind }) => kind === "reduced-mtu"))
     return explained(
       `small packets arrive, but not those of ${mtu} bytes`,

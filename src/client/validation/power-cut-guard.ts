@@ -1,4 +1,4 @@
-/** Decides whether a machine may lose its power for a drill. A disk that lies would forget votes and data. */
+/** Decides whether a drill may cut a machine's power. A disk that ignores flushes would lose votes and data. */
 
 import { counted } from "../../base/counted.ts";
 import { UserError } from "../../base/errors.ts";
@@ -14,7 +14,7 @@ export interface MachineFacts {
   /** The Raft groups in which it votes, or is about to. */
   readonly votesIn: readonly string[];
   readonly cephDaemons: readonly string[];
-  /** The following leave out the test guests of the drill. */
+  /** This field and the following ones exclude the drill's test guests. */
   readonly workloads: number;
   readonly snapshots: number;
   /** The VMs of which it has a disk, a replica or an older copy. */

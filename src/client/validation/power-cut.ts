@@ -95,7 +95,7 @@ function awaitCut(drill: Drill): Promise<VmView> {
     if (vm.ownerId !== machine.nodeId || hasEnded(vm)) return vm;
     const { workers } = await run.daemon.read((asked, options) => asked.cluster.getFailover({}, options));
     if (!workers.some(({ name }) => name === machine.name)) return vm;
-    // A learner replaces a voter that has failed.
+    // Check again, because the machine may have been promoted to replace a failed voter.
     if ((await decidedVotes(run.daemon, machine)).length > 0)
       throw new UserError("WRONG_STATE", `do not cut the power of ${machine.name}: it has become a voter`, {
         next: "See `blixard cluster members`.",
@@ -108,7 +108,7 @@ function awaitCut(drill: Drill): Promise<VmView> {
   return replicated.guest.until("the power cut", check, operatorMs);
 }
 
-/** Returns when the guest was found running on the other worker; null without a failover. */
+/** Returns the time at which the guest was found running on the other worker; null without a failover. */
 async function checkFailover(drill: Drill, nodes: readonly string[]): Promise<number | null> {
   const { run, machine, replicated } = drill;
   const { guest } = replicated;
@@ -158,7 +158,7 @@ async function checkReturn(drill: Drill): Promise<void> {
   });
 }
 
-/** `how` is the end of the guest as its worker has found it. A power cut leaves no record of a request or a signal. */
+/** `how` is the exit reason that the worker reports. A power cut leaves no record of a request or a signal. */
 export function cutFinding(hasRebooted: boolean, how: string): Finding {
   if (!hasRebooted)
     return warning(
@@ -169,7 +169,7 @@ export function cutFinding(hasRebooted: boolean, how: string): Finding {
   return warning(`this was an orderly shutdown, which proves nothing: the guest ended by ${how}`, repeatAdvice);
 }
 
-/** `lastWriteMs` is that of the first guest, and `startedMs` the start of its successor. */
+/** `lastWriteMs` is the time of the original guest's last write, and `startedMs` the start of its successor. */
 export function singleInstanceFinding(lastWriteMs: number, startedMs: number | null, traces: Finding): Finding {
   if (startedMs === null) return skipped("there was no failover");
   if (lastWriteMs > startedMs)

@@ -50,7 +50,7 @@ export const warning = (text: string, next: string): Finding => ({ outcome: "war
 export const failed = (text: string, next: string): Finding => ({ outcome: "failed", text, next });
 export const skipped = (text: string): Finding => ({ outcome: "skipped", text });
 
-/** These errors say nothing about what the check has tried. */
+/** Errors that do not show whether the checked feature works. */
 const inconclusive: ReadonlySet<ErrorCode> = new Set([
   "TIMEOUT",
   "OUTCOME_UNKNOWN",

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 
-/** Three digits behind a point could be a group of thousands. */
+/** At most two decimals are allowed, because the point in `1.000` could be a thousands separator. */
 const form = /^(\d{1,9}(?:\.\d{1,2})?)\s?(?:([mgt])i?b?)?$/i;
 const mebibytes: Readonly<Record<string, number>> = { m: 1, g: 1024, t: 1024 * 1024 };
 

@@ -11,14 +11,14 @@ interface StorageDetails {
   readonly storageFailure?: string;
 }
 
-/** An older daemon would ignore the pool of a move, and choose another worker. It does not have this call. */
+/** Throws if the daemon lacks `ListPools`. Such a daemon would ignore the target pool, and choose another worker. */
 export async function requirePools(daemon: DaemonSession): Promise<void> {
   // A daemon that has users of projects has pools, too.
   if (await isUserOfProjects(daemon)) return;
   await daemon.read((asked, options) => asked.worker.listPools({}, options));
 }
 
-/** Also waits until a VM runs that should. Throws if its disks stay where they are. */
+/** Also waits until the VM runs, if it should. Throws if its disks remain in the old pool. */
 export async function awaitStored(daemon: DaemonSession, name: string, pool: string): Promise<VmResponse> {
   const stored = await watchVm(daemon, name, "moved", (seen) => {
     const { vm } = seen;

@@ -6,11 +6,11 @@ import type { VmView } from "../../transport/messages.generated.ts";
 import { patched, type SettingName } from "../../machine/model/vms/vm-settings.ts";
 
 export interface ViewedSettings {
-  /** What the process of the VM has. */
+  /** The settings of the VM's current process. */
   readonly present: VmSpec;
-  /** What it has from its next start on. */
+  /** The settings that apply from the next start on. */
   readonly wanted: VmSpec;
-  /** Secret settings that it has. The specifications lack them. */
+  /** The VM's secret settings, which `present` and `wanted` omit. */
   readonly hidden: readonly SettingName[];
   /** See `SettingDetails`. */
   readonly start: boolean | null | undefined;

@@ -74,8 +74,8 @@ export function awaitVm(daemon: DaemonSession, name: string, goal: VmGoal): Prom
 }
 
 /**
- * Waits until a VM has moved with its memory. Throws if it stays on its worker. `change` is the answer to the request
- * for the move, and `next` the advice for that case.
+ * Waits for a live migration. `change` is the response to the migration request. If the VM stays on its worker, throws
+ * an error with the advice `next`.
  */
 export function awaitMoved(daemon: DaemonSession, name: string, change: VmResponse, next: string): Promise<VmResponse> {
   const from = change.vm?.ownerId;
@@ -97,8 +97,8 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
 }
 
 /**
- * Waits until a workload has its new worker, and runs there if it ran before. Throws if it stays. `change` is the
- * answer to the request for the move.
+ * Waits for a cold migration, and until the workload runs again if it ran before. Throws if it stays on its worker.
+ * `change` is the response to the migration request.
  */
 export async function awaitColdMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
   // A daemon of an earlier release does not say that a VM moves. Such a VM stops only in order to start again.
@@ -206,7 +206,7 @@ export function isMoving({ vm }: VmResponse): boolean {
   return (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
 }
 
-/** Large disks and guests take hours. The worker gives up a move that does not advance. */
+/** Counts as progress, because large migrations take hours. The worker itself aborts a migration that stalls. */
 function moving(vm: VmView, name: string): CheckResult<never> {
   return { done: false, state: stateOf(vm, name), showsProgress: vm.doing !== "" };
 }

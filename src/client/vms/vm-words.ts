@@ -81,7 +81,7 @@ export function standardDetails({ kind, text, phrase }: Pick<ClusterEvent, "kind
   return inStandardWords(text, phrase || (isOfWorkload ? storedPhrase(text) : undefined));
 }
 
-/** The history and exports keep only the text of an event about a workload. */
+/** Recovers the phrase of a workload's event from its text, which is all that the event log and exports keep. */
 function storedPhrase(text: string): Phrase | undefined {
   const cause = causeIn(text);
   if (cause !== undefined) return ["asked-for", cause];

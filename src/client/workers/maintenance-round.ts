@@ -34,7 +34,7 @@ export function endOfRound(daemon: DaemonSession, round: number): Promise<Mainte
   );
 }
 
-/** Names the machines that a round has left drained, with the way out. */
+/** Names the machines that a round has left drained, with the command to undrain each. */
 export function leftDrained({ state, machines }: MaintenanceStatus): readonly string[] {
   const drained = state === "running" ? [] : machines.filter(({ isDrained }) => isDrained);
   return drained.map(

@@ -15,7 +15,7 @@ export function assertedBy(said: string): string {
   return `${userName()}@${hostname()}: ${said}`.slice(0, 256);
 }
 
-/** Waits for the drain that `begun` has answered. Resolves to the worker, and to warnings about killed guests. */
+/** `begun` is the response to the drain request. Resolves to the drained worker and warnings about killed guests. */
 export async function monitorDrain(daemon: DaemonSession, node: string, begun: WorkerResponse) {
   const list = async () => (await listWorkloads(daemon, "vm", false)).vms;
   const leaving = (await list()).filter(({ ownerId }) => ownerId === begun.worker?.nodeId);

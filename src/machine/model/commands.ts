@@ -96,9 +96,9 @@ export type VmCommand =
     }
   /** Assigns the new owner to a VM that is being moved and has ended on its former worker. */
   | { readonly kind: "vm-switch"; readonly name: Name; readonly uuid: string; readonly generation: number }
-  /** Assigns a worker for the next attempt of a task, after an attempt failed or while the task waits for a place. */
+  /** Assigns a worker for the next attempt of a task, after an attempt failed or while the task waits for a worker. */
   | { readonly kind: "vm-retry"; readonly name: Name; readonly uuid: string; readonly generation: number }
-  /** Begins a live migration: the VM moves with its memory. */
+  /** Begins a live migration. */
   | {
       readonly kind: "vm-carry";
       readonly name: Name;
@@ -129,7 +129,7 @@ export type VmCommand =
     }
   /** Rolls back a start that was not confirmed in time: the VM is stopped on its worker and placed again. */
   | { readonly kind: "vm-rollback"; readonly name: Name; readonly uuid: string; readonly generation: number }
-  /** Stops the VM to make room for the VM `by`, which has a higher priority and waits. */
+  /** Stops the VM to free capacity for the VM `by`, which has a higher priority and waits. */
   | {
       readonly kind: "vm-preempt";
       readonly name: Name;
@@ -137,7 +137,7 @@ export type VmCommand =
       readonly generation: number;
       readonly by: Name;
     }
-  /** Gives a VM that waits for room its place. */
+  /** Admits a VM that waits for capacity. */
   | { readonly kind: "vm-admit"; readonly name: Name; readonly uuid: string; readonly generation: number }
   /** Moves the VM away from a worker whose lease has expired. */
   | {

@@ -383,7 +383,7 @@ export const patchLevel = 5;
 /** From this level on, a generation of a VM has one process: every further start needs an entry of the log. */
 export const startLevel = 5;
 
-/** From this level on, VMs can be bound to their worker (`bond.ts`). */
+/** From this level on, VMs can be pinned to their worker (`bond.ts`). */
 export const bondLevel = 5;
 
 /** From this level on, traces contain the steps of volumes. */
@@ -442,7 +442,7 @@ export function laterFields(level: number, kind: string): readonly string[] {
 /** From this level on, users, API tokens and groups can be limited to projects (`project-rights.ts`). */
 export const projectRightsLevel = 7;
 
-/** From this level on, projects have ids, by which backups, events and schedules go (`project-record.ts`). */
+/** From this level on, projects have ids, to which backups, events and schedules refer (`project-record.ts`). */
 export const projectIdLevel = 8;
 
 /** From this level on, a deletion can name the uuid of its VM. */
@@ -457,13 +457,13 @@ export const regionLevel = 5;
 /** From this level on, keys can be in shards (`shard-record.ts`). */
 export const shardLevel = 5;
 
-/** From this level on, the worker of a replica keeps the ports of the VM and room for its disks (`takeover.ts`). */
+/** From this level on, the worker of a replica reserves the VM's ports and disk space (`takeover.ts`). */
 export const takeoverLevel = 6;
 
 /** From this level on, placement prefers workers that leave capacity for a failover. */
 export const failoverRiskLevel = 7;
 
-/** From this level on, a pool passes over the addresses of workers and of its name servers. */
+/** From this level on, an address pool skips the addresses of workers and of its name servers. */
 export const poolLevel = 6;
 
 /** From this level on, the state has the addresses that workers have on their bridges. */
@@ -508,7 +508,7 @@ export const damageLevel = 7;
 /** From this level on, the changes since a backup outlive QEMU (`dirty-bitmaps.ts`), and archives leave out holes. */
 export const persistentBitmapsLevel = 7;
 
-/** From this level on, a resync changes a replica in its place (`vm/replicas/volume-patch.ts`). */
+/** From this level on, a resync updates a replica in place (`vm/replicas/volume-patch.ts`). */
 export const resyncLevel = 7;
 
 /** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
@@ -570,7 +570,7 @@ export const failoverGuardLevel = 8;
 /** From this level on, there are test guests (`validation-record.ts`). */
 export const validationLevel = 8;
 
-/** From this level of the cluster on, schedules have keys, limits and tests, and each worker has its own turns. */
+/** From this level on, schedules have keys, limits and tests, and each worker has its own backup slots. */
 export const largeBackupLevel = 6;
 
 /** From this level on, VMs have a stop timeout and a start order, and the log records killed guests. */

@@ -61,11 +61,11 @@ export interface VmSpec extends PcSettings {
   readonly place?: PlacementPolicy;
   /** Default: 0. */
   readonly priority?: number;
-  /** If there is no room, VMs of lower priority are stopped to make room (`preemption.ts`). */
+  /** If no worker has capacity, VMs of lower priority are stopped for this one (`preemption.ts`). */
   readonly preempt?: boolean;
   /** Time after which an unconfirmed start is rolled back. Default: see `startWithinMs` in `reservation.ts`. */
   readonly startWithinMs?: number;
-  /** `never` binds the VM to its worker (`bond.ts`). Default: `lease`. */
+  /** `never` pins the VM to its worker (`bond.ts`). Default: `lease`. */
   readonly failover?: "never" | "lease";
   /** Number of workers that have the volume (`second-copy.ts`). Default: 1. */
   readonly replicas?: number;
@@ -282,14 +282,14 @@ export interface VmRecord {
   readonly carriedTo?: number;
   /** Set if the VM has left a worker that was drained, and has not returned. */
   readonly origin?: Origin;
-  /** Set while the VM should run but has no room. It is not started until an entry gives it a place (`waiting.ts`). */
+  /** Set while the VM should run but lacks capacity. It is not started until an entry admits it (`waiting.ts`). */
   readonly waiting?: { readonly sinceIndex: number; readonly reason: Text };
   /**
    * Absent if the VM has no volume, or if its owner has not reported yet whether a volume from before level 4 exists.
    */
   readonly disk?: VolumeState;
   readonly storedIn?: StoredIn;
-  /** Only while the volume is shared: the key of its row (`ceph-volume-record.ts`). */
+  /** Only while the volume is in Ceph: the key of its row (`ceph-volume-record.ts`). */
   readonly sharedImage?: string;
   /** Only while the volume is given up: the worker of the copy from which the VM starts. */
   readonly source?: NodeId;

@@ -71,7 +71,7 @@ export function eventsOfRequest(
     const { project = "", ...withoutProject } = event;
     return [levelOf(state) < projectIdLevel || projects.includes(project) ? event : withoutProject];
   }
-  // Programs that check traces report to the cluster every few seconds.
+  // Trace commands get no event, because checkers send them every few seconds.
   return decision.writes.length === 0 || command.kind.startsWith("trace-") ? [] : [eventWith("")];
 }
 

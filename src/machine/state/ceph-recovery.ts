@@ -21,7 +21,7 @@ export function cephRecoveryWrites(state: MachineState): readonly Write[] {
     const record = volume.state === "used" ? { ...volume, isInDoubt: true as const } : null;
     return { table: "shared-volume", key: volume.image, record };
   });
-  // The volume may have moved back to the worker that was to delete its former file.
+  // Cancel the deletion of former local files: in lost entries, the volume may have moved back to that worker.
   const files = listCopies(state).flatMap(({ isForgotten, ...copy }): readonly Write[] =>
     isForgotten === true && getVmByUuid(state, copy.uuid)?.disk === "shared"
       ? [{ table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...copy, isOnly: true } }]

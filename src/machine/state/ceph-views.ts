@@ -29,7 +29,7 @@ export function viewCephVolume(
     writtenImages.set(node, (writtenImages.get(node) ?? new Set()).add(after.image));
 }
 
-/** Enters or removes the room of a VM. A volume that is to move needs room in both pools. */
+/** Adds or subtracts the disk space of a VM. A volume that is to move needs space in both pools. */
 export function viewPoolUsage({ poolUsage }: Pick<CephViews, "poolUsage">, vm: VmRecord, sign: 1 | -1): void {
   if (vm.spec.storage === undefined && vm.storedIn === undefined) return;
   for (const pool of new Set([storageOf(vm.spec), presentPoolOf(vm)])) {

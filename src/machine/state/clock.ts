@@ -3,7 +3,7 @@
  *
  * `nowMs` decides what has expired, so it never goes back. `dateMs` is shown to people and follows the leader's clock.
  * Normally both are equal. When a clock that was ahead is corrected, or the next leader has a correct one, `nowMs`
- * continues from its value at the speed of the leaders' clocks, and the mark `aheadMs` stores the difference. So a
+ * continues from its value at the speed of the leaders' clocks, and the scalar `aheadMs` stores the difference. So a
  * wrong clock can make something expire too early but never too late, and only the entries that were written with it
  * have a wrong date. The clocks of leaders always differ a little: if a clock goes back by less than `toleratedMs`,
  * both times stand still instead.

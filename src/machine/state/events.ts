@@ -1,7 +1,7 @@
 /**
  * Events of the cluster. They are rows like all others: `apply` derives them from entries, so they are equal on all
- * nodes, and snapshots contain them. Only the latest are kept. The mark `eventFloor` stores which ones were deleted, so
- * that a reader who asks for them gets an error. Voters keep older events in files (`src/event-log`).
+ * nodes, and snapshots contain them. Only the latest are kept. The scalar `eventFloor` stores which ones were deleted,
+ * so that a reader who asks for them gets an error. Voters keep older events in files (`src/event-log`).
  */
 
 import { present } from "../../base/assert.ts";
@@ -159,7 +159,7 @@ export function settleEvents(store: Store): number {
 /** An event whose text was converted from a phrase. */
 export interface ShownEvent extends EventRecord {
   readonly text: string;
-  /** The history keeps it only if it names a second workload. */
+  /** The event log stores the phrase only if it names a second workload. */
   readonly phrase?: Phrase;
 }
 
@@ -364,7 +364,7 @@ function userEvents(
     subject: subject.slice(userSubject("").length),
   });
   if (before === undefined) return [eventOf("added")];
-  // The event that has granted the former role may leave the history long before this one.
+  // Name the former role, because the event that granted it may leave the event log long before this one.
   const former = level < eventCauseLevel || before.user === undefined ? undefined : rightsInWords(before.user);
   const changeTo = (rights: string): Text | undefined =>
     former === undefined ? undefined : phrase("user-role-changed", rights, former);

@@ -36,7 +36,7 @@ export interface FailoverViews {
 export const noLoad: FailoverLoad = { replicated: new Map(), diskless: new Map() };
 
 /**
- * Returns null for a workload that waits for its worker, for a task, which may wait for a place, and for a test guest.
+ * Returns null for a workload that waits for its worker, for a task, which may wait for capacity, and for a test guest.
  * A VM whose volume is in Ceph has no disk on any worker.
  */
 export function failoverKind({ spec, disk }: Pick<VmRecord, "spec" | "disk">): keyof FailoverLoad | null {
@@ -74,7 +74,7 @@ export function viewFailover(views: FailoverViews, vm: VmRecord, sign: 1 | -1): 
   if (copy !== undefined) addDemand(views, demand, copy, sign);
 }
 
-/** Enters or removes the replica that `secondCopies` has for the VM. */
+/** Adds or subtracts the VM's load on the worker of its replica, as `secondCopies` has it. */
 export function viewFailoverCopy(views: FailoverViews, uuid: string, sign: 1 | -1): void {
   const demand = views.replicatedDemands.get(uuid);
   const copy = views.secondCopies.get(uuid);

@@ -11,7 +11,7 @@ import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { reservedSpecs } from "../model/vms/vm-size.ts";
 
-/** Stands for a node in `portKey`. No id of a node has a space. */
+/** The wildcard node for `portKey`. It cannot collide with a node id, which has no spaces. */
 export const everyNode = "every node";
 
 /** Returns why the ports of `spec` are not available on `node`, or null. The text follows the name of the worker. */

@@ -22,7 +22,7 @@ export function requiredActions(state: MachineState, node: NodeId): readonly Wor
  * Returns the action that the owner of `vm` must take, or null. A VM that ended by itself while it should run needs
  * none: the restart policy (`restart-policy.ts`) or `vm start` requests a new start with a new generation. A VM that is
  * `starting` still needs the start, because the daemon may have died between its report and the response of the driver.
- * A VM that waits for room is not started.
+ * A VM that waits for capacity is not started.
  */
 export function requiredAction(vm: VmRecord): WorkerAction["kind"] | null {
   const answered = vm.observedGeneration === vm.generation;

@@ -41,7 +41,7 @@ import { textOf } from "../texts/wording.ts";
 const sessionLimit = 10_000;
 
 const chunkSpan = 16;
-/** From this version on, one number has no room for both the version and the hash of the request. */
+/** From this version on, one number cannot encode both the version and the hash of the request. */
 const versionsBesideHash = 2 ** 53 / (requestHashes * chunkSpan);
 const tableName = "session";
 const seed = tableSeed(tableName);
@@ -355,9 +355,9 @@ function use(store: Store, client: string, sequence: number, index: number, chan
 }
 
 /**
- * Removes a session to make room for a new one. Each write from the command line is a client of its own. From level 3
- * on, such clients displace each other while they are more than half of all sessions, so that they cannot displace a
- * program that writes rarely.
+ * Evicts a session for a new one. Each write from the command line is a client of its own. From level 3 on, such
+ * clients displace each other while they are more than half of all sessions, so that they cannot displace a program
+ * that writes rarely.
  */
 function displaceOldest(store: Store, changes: RowChange[]): void {
   const [used] = store.sessions.values();

@@ -124,7 +124,7 @@ export interface MachineState {
   readonly needingAction: ReadonlyMap<NodeId, ReadonlySet<string>>;
   /** View: for each worker, the names of its VMs that are not at rest. It need not look at the others. */
   readonly active: ReadonlyMap<NodeId, ReadonlySet<string>>;
-  /** View: number of VMs on each worker that have a mark (see `labels.ts`). */
+  /** View: number of VMs on each worker, by affinity key (see `labels.ts`). */
   readonly vmsByAffinityKey: ReadonlyMap<NodeId, ReadonlyMap<string, number>>;
   /** View: names of the VMs that publish a port, by `portKey`. */
   readonly publishing: ReadonlyMap<string, ReadonlySet<string>>;
@@ -148,10 +148,10 @@ export interface MachineState {
   readonly migrating: ReadonlySet<string>;
   /** View: names of the VMs that have an origin. */
   readonly displaced: ReadonlySet<string>;
-  /** View: names of the tasks that wait for a place, and of those that have ended. */
+  /** View: names of the tasks that wait for a worker, and of those that have ended. */
   readonly waiting: ReadonlySet<string>;
   readonly finished: ReadonlySet<string>;
-  /** View: names of the VMs that wait for room. */
+  /** View: names of the VMs that wait for capacity. */
   readonly queued: ReadonlySet<string>;
   /** View: names of the VMs whose start must be confirmed before a deadline. */
   readonly unconfirmed: ReadonlySet<string>;

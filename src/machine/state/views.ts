@@ -78,7 +78,7 @@ interface CopyViews extends Pick<VmViews, "usage">, FailoverViews {
   readonly copyHolders: Map<string, readonly NodeId[]>;
 }
 
-/** Updates the usage after a change of a copy. A copy takes room until its worker has deleted it. */
+/** Updates the usage after a change of a copy. A copy uses disk space until its worker has deleted it. */
 export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after: CopyRecord | undefined): void {
   const { usage, secondCopies, copyHolders } = views;
   if (before !== undefined) addDisk(usage, before.node, storageOf(before), -before.diskMib);
@@ -95,7 +95,7 @@ export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after
   else copyHolders.set(copy.uuid, holders);
 }
 
-/** Updates the usage for a volume that moves: it needs room on both workers. `countVm` counts live migrations. */
+/** Updates the usage for a volume that moves: it needs space on both workers. `countVm` counts live migrations. */
 function viewArrival({ usage }: VmViews, { migration, spec }: VmRecord, sign: 1 | -1): void {
   if (migration?.disk !== undefined && migration.live !== true)
     addDisk(usage, migration.disk.to, storageOf(spec), sign * usedMib(spec));
@@ -145,7 +145,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
   }
 }
 
-/** Enters or removes the ports and addresses that no other VM may have. */
+/** Adds or removes the ports and addresses that no other VM may have. */
 function viewClaims({ publishing, connected, networkVms }: VmViews, vm: VmRecord, change: typeof put): void {
   for (const spec of reservedSpecs(vm)) {
     for (const { network } of spec.nics ?? []) if (network !== undefined) change(networkVms, network, spec.name);
@@ -171,7 +171,7 @@ function drop(names: Map<string, Set<string>>, key: string, name: string): void 
   if (left?.size === 0) names.delete(key);
 }
 
-/** Returns the nodes on which a VM has room: its owner, and the target of a live migration. */
+/** Returns the nodes on which a VM reserves capacity: its owner, and the target of a live migration. */
 export function holders({ owner, migration }: VmRecord): readonly NodeId[] {
   return migration?.live === true && migration.to !== null ? [owner, migration.to] : [owner];
 }
@@ -182,7 +182,7 @@ function countVm(views: VmViews, vm: VmRecord, node: NodeId, sign: 1 | -1): void
   for (const pool of reservedPools(vm, node)) addDisk(views.usage, node, pool, sign * usedMib(vm.spec));
 }
 
-/** A volume that is to move to another pool of its worker needs room in both. */
+/** A volume that is to move to another pool of its worker needs space in both. */
 function reservedPools({ spec, storedIn, owner, migration }: VmRecord, node: NodeId): readonly Name[] {
   if (storedIn === undefined || node !== owner) return [storageOf(spec)];
   return migration?.setsStorage === true ? [storedIn.pool] : [storedIn.pool, storageOf(spec)];

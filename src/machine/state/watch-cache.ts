@@ -1,7 +1,7 @@
 /**
- * The latest changes of keys, entry by entry, for watchers. The history exists only in memory: after a start or a
+ * The latest changes of keys, entry by entry, for watchers. The watch cache exists only in memory: after a start or a
  * snapshot, a node has no earlier changes. It is limited in entries and bytes. The oldest changes are dropped first,
- * and a reader who asks for them gets an error. Readers store only an index, so they cannot make the history grow.
+ * and a reader who asks for them gets an error. Readers store only an index, so they cannot make the cache grow.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -146,7 +146,7 @@ export class WatchCache {
     while (this.#bytes > this.#limits.bytes) this.#dropOldest();
   }
 
-  /** Clears the history after a snapshot has replaced the state. */
+  /** Clears the cache after a snapshot has replaced the state. */
   restart(appliedIndex: number): void {
     this.#sources = new Ring<string | Several>("");
     this.#runs = new IntervalMap();

@@ -29,9 +29,9 @@ export interface VmChange {
   readonly generation: number;
   /** The move that is in progress after the step. */
   readonly move?: VmRecord["migration"];
-  /** The room that the VM needs, if the step changes it. Its priority and its time for a start, if these change. */
+  /** The capacity that the VM needs, if the step changes it. Its priority and its time for a start, if these change. */
   readonly size?: VmSize & { readonly priority?: number; readonly ttlMs?: number };
-  /** The bond after the step. */
+  /** Whether the VM is pinned after the step. */
   readonly bond?: Bond;
   /** What the VM has in networks after the step. */
   readonly claims?: Claims;

@@ -9,7 +9,7 @@ export class Ring<T> {
   #first = 0;
   #length = 0;
 
-  /** `blank` fills the unused places. */
+  /** `blank` fills the unused slots. */
   constructor(blank: T) {
     this.#blank = blank;
     this.#items = new Array<T>(initialCapacity).fill(blank);

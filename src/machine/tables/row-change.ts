@@ -33,7 +33,7 @@ export interface RowHolder {
   readonly stored: Claim;
   /** True after the moment of the write. Rows that change from then on are first passed to `keep`. */
   readonly isClosed: boolean;
-  /** Called before a held row changes, which releases it. This is the last opportunity to read its value. */
+  /** Called before a claimed row changes, which releases it. This is the last opportunity to read its value. */
   keep(row: RowChange): void;
 }
 
@@ -47,7 +47,7 @@ export interface Claim {
  * can compare the states of two nodes.
  */
 export abstract class StoredRow implements RowChange {
-  /** The value of `isStored`, or the hold if the row has a holder. */
+  /** The value of `isStored`, or the `Claim` if the row has a holder. */
   #disk: boolean | Claim = false;
 
   abstract readonly table: string;

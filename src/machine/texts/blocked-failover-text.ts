@@ -2,7 +2,7 @@
 
 import { titleOf } from "../../base/workload-name.ts";
 
-/** So many VMs of a worker are named. */
+/** Maximum number of VMs that are named per worker. */
 export const mostBlockedNames = 10;
 
 /** Returns a text such as `VM db, service web and 3 more`. `first` are full names. */

@@ -1,6 +1,6 @@
 /**
  * The only module that parses blixard's own texts. It is for those that come without a phrase: from former daemons,
- * from rows of level 1, from the history and exports, and from fields that have only a text.
+ * from rows of level 1, from the event log and exports, and from fields that have only a text.
  *
  * A text is read by a pattern that is derived from its present wording. Stored texts outlive a wording: if you change
  * one that `former-texts.test.ts` has, add a pattern for the former one here.

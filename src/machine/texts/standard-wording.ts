@@ -44,7 +44,7 @@ export const standardWordings = {
   "bridge-without-live-move": (bridge: string) =>
     `is on the bridge ${bridge} of its worker, which prevents a live migration`,
 
-  // The history and exports store these as the texts of events.
+  // The event log and exports store these as the texts of events.
   "asked-for": (cause: Cause) => (cause === "preemption" ? "to free capacity for another workload" : causeTexts[cause]),
   "copy-placed": (worker: string) => `worker ${worker} gets the replica of its disk`,
   "disk-failed": (fault: string, worker: string) =>

@@ -60,7 +60,7 @@ export const volumeWordings = {
   "vm-protected": (vm: string) =>
     `VM ${vm} is protected, so neither it nor its disks can be deleted. \`blixard vm set ${vm} --unset protect\` removes the protection`,
 
-  // Former workers and the disks that they bring, from level 7 on.
+  // Former workers and their adopted disks, from level 7 on.
   "former-is-member": (node: string) =>
     `node ${node} is still a member, so no other node can bring its disks. Remove it with \`blixard cluster remove ${node} --keep-disks\``,
   "former-has-successor": (node: string, successor: string) =>

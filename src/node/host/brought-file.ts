@@ -14,7 +14,7 @@ export interface BroughtVm {
   readonly spec: VmSpec;
   /** The last generation of the VM in the log. */
   readonly generation: number;
-  /** The directory had this name. It was changed, because the file does not fit the VM that the cluster has. */
+  /** The former name of the directory, if it was renamed because its file does not match the cluster's VM. */
   readonly formerUuid?: string;
 }
 
@@ -22,7 +22,7 @@ export interface Brought {
   readonly former: FormerWorker;
   readonly clusterId: string;
   readonly epoch: number;
-  /** The data directory may have been put back to an earlier time. */
+  /** The data directory may have been rolled back. */
   readonly isOld: boolean;
   /** Null if the former member was no worker. */
   readonly worker: WorkerRecord | null;

@@ -54,7 +54,7 @@ export class ChildProgram {
     this.#child?.stdin?.end();
   }
 
-  /** Does not wait: a process that hangs in a share ends only when the share answers, but it does nothing more. */
+  /** Does not wait: a process blocked on a network share exits only when that answers, but runs no more code. */
   kill(): void {
     if (this.#child?.pid !== undefined) this.#child.kill("SIGKILL");
     // A process with unread output is not reported as closed.

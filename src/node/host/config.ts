@@ -72,7 +72,7 @@ export interface DaemonOptions {
   readonly degradedAfterMs?: number;
   readonly failedAfterMs?: number;
   readonly movesPerMinute?: number;
-  /** Limits of the history of key changes for watchers: entries, and MiB of memory. */
+  /** Limits of the watch cache: entries, and MiB of memory. */
   readonly historyEntries?: number;
   readonly historyMib?: number;
   /** A client that reads nothing from a stream for this time is disconnected. */
@@ -81,11 +81,11 @@ export interface DaemonOptions {
   readonly newestLevel?: number;
   /** Time from the upgrade of the last member until the level of the cluster is raised. */
   readonly raiseLevelAfterMs?: number;
-  /** The command that checks the traces of the cluster all the time, whichever member has the turn. Default: none. */
+  /** The command for continuous verification that always runs, whichever member is the checker. Default: none. */
   readonly traceCheck?: readonly string[];
-  /** The command that does so while this node has the turn. Default: it never has. */
+  /** The command that runs while this node is the chosen checker. Default: none, so this node never checks. */
   readonly checkCommand?: readonly string[];
-  /** Time after the start before the node takes that turn. */
+  /** Time after the start before this node may become the checker. */
   readonly checkAfterMs?: number;
   /** The command that writes a scheduled backup. Default: none, so these backups fail. */
   readonly backupCommand?: readonly string[];
@@ -103,9 +103,9 @@ export interface DaemonOptions {
   readonly traceBudgetMib?: number;
   /** What happens at this size; with `stop` nothing is removed, and the node stops when the disk is full. */
   readonly traceFull?: TraceFull;
-  /** How long the history of events and checked traces are kept, while their budgets allow. Default: 400 days. */
+  /** How long the event log and checked traces are kept, while their budgets allow. Default: 400 days. */
   readonly auditRetentionMs?: number;
-  /** Size in MiB of the files of the history of events at which the oldest are removed. Default: 1,024. */
+  /** Size in MiB of the event log at which its oldest files are removed. Default: 1,024. */
   readonly eventBudgetMib?: number;
   /** Size in MiB of the copies that a voter keeps of the traces of other nodes. Default: that of its own traces. */
   readonly archiveBudgetMib?: number;
@@ -147,7 +147,7 @@ export interface DaemonConfig {
   readonly tickMs: number;
   /** If a write takes longer, this node gives up leadership, so that a leader with a stalled disk is replaced. */
   readonly diskStallMs: number;
-  /** The bound was not configured, so it grows on a slow disk. */
+  /** `diskStallMs` was not configured, so the limit grows on a slow disk. */
   readonly diskStallAdapts: boolean;
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;
@@ -245,7 +245,7 @@ function maintenanceSettings(options: DaemonOptions) {
   return { maintenanceRun, rebootCommand: rebootCommand.trim() || null, drainOnShutdown, shutdownTimeoutMs };
 }
 
-/** A new node does not open a port for other machines at once, so its address must be known before. */
+/** A new node opens a non-loopback port only when it founds or joins a cluster, so the address must be fixed. */
 function checkListen({ listen, advertise }: DaemonOptions): void {
   const { host, port } = parseAddress(listen, 0);
   if (isLoopback(host)) return;

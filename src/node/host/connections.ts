@@ -36,7 +36,7 @@ export function dial(
   node?: NodeId,
   client?: Caller,
 ): Connection {
-  // A call for a client is as patient as the client itself.
+  // A call on behalf of a client uses the default silence limit, as the client itself does.
   const silenceMs = client === undefined ? daemonSilenceMs : undefined;
   const options = { timeoutMs, security, silenceMs, acceptMs: machineSilenceMs, client };
   return connectClient(address, node === undefined ? options : { ...options, node });

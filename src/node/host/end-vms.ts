@@ -1,4 +1,4 @@
-/** Ends the VMs of a data directory without the cluster. Bound VMs have no deadline, so nothing else would end them. */
+/** Ends the VMs of a data directory without the cluster. Pinned VMs have no deadline, so nothing else ends them. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

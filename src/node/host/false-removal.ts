@@ -30,7 +30,7 @@ export function isRemovalDoubtful({ nodeId, removedAt = 0 }: StoredIdentity, gro
   return entry?.kind === "configuration" && isMember(configurationOf(entry), nodeId);
 }
 
-/** Deletes the mark if the other members confirm that this node is one. Otherwise throws `UserError`. */
+/** Clears `removedAt` if another member confirms that this node is still a member. Otherwise throws `UserError`. */
 export async function revokeRemoval(identity: OwnIdentity, members: readonly Member[], dial: DialNode): Promise<void> {
   const { nodeId, name, removedAt = 0 } = identity.stored;
   const others = members.filter(({ id }) => id !== nodeId);

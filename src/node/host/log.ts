@@ -32,7 +32,7 @@ interface Line extends Readonly<Record<string, unknown>> {
   readonly message: string;
 }
 
-/** Formats a line for people: `2026-11-20T10:00:00.000Z warn n1 failover: no worker has room for a VM vm=web`. */
+/** Formats a line for people: `2026-11-20T10:00:00.000Z warn n1 failover: no worker has capacity for a VM vm=web`. */
 function textOf({ time, level, node, component, message, ...fields }: Line): string {
   const values = Object.entries(fields).map(([name, value]) => {
     const text = typeof value === "string" ? value : JSON.stringify(value);

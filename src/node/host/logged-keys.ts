@@ -20,7 +20,7 @@ export class LoggedKeys {
   readonly #replica: Replica;
   /** By subject. */
   #keys = new Map<string, string>();
-  /** The part of the log that `#keys` is about. */
+  /** Identifies the range of the log from which `#keys` was read. */
   #read = "";
 
   constructor(replica: Replica) {

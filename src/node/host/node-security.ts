@@ -17,7 +17,7 @@ import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { LoggedKeys } from "./logged-keys.ts";
 import type { TlsSecurity } from "../../transport/access/security.ts";
 
-/** The keys of voters that joined while this node was off, as a member whose key it knows has named them. */
+/** The keys of voters that joined while this node was down, as reported by a member that this node trusts. */
 export type IntroducedKeys = Map<NodeId, readonly string[]>;
 
 /** Returns the keys that a state has. */

@@ -61,7 +61,7 @@ function tracesOf(dataDir: string): string {
   return join(dataDir, "traces");
 }
 
-/** Returns the readers that serve the trace of this node, and the other files that it holds, to other machines. */
+/** Returns the readers that serve this node's trace, and its archived traces and checkpoints, to other machines. */
 export function openPieceReader({ dataDir }: DaemonConfig): {
   readonly pieces: PieceReader;
   readonly store: TraceStore;

@@ -80,7 +80,7 @@ export function groupEvidence(meta: MachineState, { nodeId, logs }: NodeDirector
   });
 }
 
-/** Returns the copies of a group. The first would win an election among them; of equal ones, that of `all[0]`. */
+/** Returns the copies of a group, the most up-to-date log first. Equal logs keep the order of `all`. */
 function copiesOf(all: readonly NodeDirectory[], id: GroupId) {
   return all
     .flatMap((directory) => directory.logs.filter((log) => log.id === id).map((log) => ({ directory, log })))

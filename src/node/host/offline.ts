@@ -77,7 +77,7 @@ export interface Founded {
   readonly term: number;
   /** The VMs that may still run on former members, because no lease ends them. */
   readonly bound: readonly { readonly worker: string; readonly vms: readonly string[] }[];
-  /** The names of all other workers. Entries that were lost may have bound more VMs to them. */
+  /** The names of all other workers. Lost entries may have pinned more VMs to them. */
   readonly formerWorkers: readonly string[];
   /** The VMs that have their disks on former members. */
   readonly disks: readonly { readonly worker: string; readonly vms: readonly string[] }[];
@@ -158,7 +158,7 @@ export async function recoverIn(dataDir: string, nowMs: number, choice: ShardCho
 /** Returns the state of `meta` with all keys. */
 function withoutShards(meta: RecoveryState, groups: GroupStates): readonly [RecoveryState, Merged] {
   const { machine, lastIndex: highest, raisedLimitMib } = mergedShards(groups);
-  // The indexes of `meta` keep their order if the gaps of recovered shards are left out, as a check of traces must do.
+  // The index must not decrease modulo `recoveryGap` either, because the trace checker leaves out these gaps.
   const lastIndex = highest + Math.max(0, (meta.lastIndex % recoveryGap) - (highest % recoveryGap));
   return [
     { ...meta, machine, lastIndex },

@@ -109,7 +109,7 @@ export function changesBetween(former: DaemonConfig, next: DaemonConfig): readon
   });
 }
 
-/** Returns the configuration of a running daemon that takes over from `next` what can change. */
+/** Returns `former` with those settings of `next` that can change without a restart. */
 export function takenOver(former: DaemonConfig, next: DaemonConfig): DaemonConfig {
   const { logLevel, watchCache, traceRotateBytes, traceBudgetBytes, traceFull } = next;
   const { maintenanceRun, rebootCommand, drainOnShutdown, shutdownTimeoutMs } = next;

@@ -38,7 +38,7 @@ interface Seed extends IdentifyResponse {
 
 const answerMs = 10_000;
 
-/** Throws unless the node is a member of this cluster and epoch, or may bring its disks. It changes nothing. */
+/** Throws unless the node is a member of this cluster and epoch, or may rejoin with its disks. Changes nothing. */
 export async function standingOf(node: JoiningNode, { seeds, token, keepDisks }: JoinRequest): Promise<Standing> {
   const seed = await askSeeds(node, seeds, pinOf(token));
   if (seed === null) return "unknown";

@@ -37,7 +37,7 @@ export interface WebOrders {
 /** The only line that the process prints. */
 export type WebReport = { readonly port: number } | { readonly problem: string };
 
-/** The process serves strangers, so the daemon reads only this much of what it prints. */
+/** The process serves unauthenticated clients, so the daemon reads only this much of its output. */
 const mostPrinted = 16_384;
 const run = promisify(execFile);
 

@@ -131,7 +131,7 @@ export class Certificates {
     const { leader, role } = replica.raft;
     if (role !== "Leader" && leader !== null) await this.#ask(leader, { kind: "rotate", finish });
     else {
-      // A step in progress would take the next seal key for a wrong one, and fetch the present one again.
+      // Wait for the running step, which would consider the new seal key wrong and fetch the old one again.
       while (this.#work !== null) await this.#work.catch(reportedElsewhere);
       await this.#begin(() => (finish ? this.#removeFormer() : this.#addSecondAuthority()));
     }
@@ -443,7 +443,7 @@ export class Certificates {
 const yes = (): boolean => true;
 const no = (): boolean => false;
 
-/** Returns whether only a person can help: then the error, which may be from the leader, says how. */
+/** Returns whether the error needs an operator. Such an error includes advice, and may come from the leader. */
 function isLasting(error: unknown): boolean {
   return error instanceof UserError && error.code === "WRONG_STATE" && error.place.next !== undefined;
 }

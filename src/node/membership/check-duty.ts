@@ -1,7 +1,7 @@
 /**
- * Runs the check of the traces on this node while it has the turn (`checker-choice.ts`), or always with `--verify`.
- * While another member checks, it keeps a copy of the recorded checkpoint, to continue there. It also runs the archive
- * of the traces and checkpoints (`trace-archive.ts`), even if the check is off.
+ * Runs continuous verification while this node is the checker (`checker-choice.ts`), or always with `--verify`. While
+ * another member checks, this node keeps a copy of the recorded checkpoint, to continue from there. It also runs the
+ * archive of traces and checkpoints (`trace-archive.ts`), even if verification is off.
  */
 
 import { isAcknowledged } from "../../machine/state/acknowledgements.ts";

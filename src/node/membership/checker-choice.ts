@@ -18,7 +18,7 @@ export function checkCandidates(configuration: Configuration, leader: NodeId): r
 }
 
 export interface Candidacy {
-  /** The place of this node among the candidates, from 0; -1 if it is none. */
+  /** The index of this node among the candidates; -1 if it is not a candidate. */
   readonly rank: number;
   /** The states of the checks of the candidates before it; null for one that does not answer or does not check. */
   readonly before: readonly (string | null)[];

@@ -1,7 +1,7 @@
 /**
- * Finds a second daemon that runs with a copy of a data directory. The daemon that answers at the recorded address is
- * the node. Members refuse the other one (`transport/peers/duplicate-guard.ts`), and it retires when it has asked
- * there.
+ * Detects a second daemon that runs with a copy of a data directory. The daemon at the recorded address counts as the
+ * node. Members refuse the other one (`transport/peers/duplicate-guard.ts`), which retires when it finds the original
+ * at that address.
  */
 
 import { randomUUID } from "node:crypto";
@@ -39,7 +39,10 @@ export class DuplicateCheck {
     return [...this.#seenMs].filter(([, seenMs]) => nowMs - seenMs < duplicateShownMs).map(([node]) => node);
   }
 
-  /** Must be called periodically. Asks at the start, and while members refuse this node. The start does not wait. */
+  /**
+   * Must be called periodically. Checks in the background who answers at this node's recorded address: at startup, and
+   * while members refuse this node.
+   */
   maintain(): void {
     const { self, addresses, transport } = this.#parts;
     if (this.#isAsking || (this.#hasAsked && transport().refusing().length === 0)) return;

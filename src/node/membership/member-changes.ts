@@ -103,8 +103,8 @@ export class MemberChanges {
   }
 
   /**
-   * Removes a member by id or name. Throws if the member still has VMs, or a guard objects. With `keepsDisks`, the
-   * record of a failed worker stays while it has VMs, which wait until its machine brings their disks back.
+   * Removes a member by id or name. Throws if the member still has VMs, or a safety check fails. With `keepsDisks`, the
+   * record of a failed worker stays while it has VMs, which wait until its machine rejoins with their disks.
    */
   async remove(
     node: string,

@@ -15,7 +15,7 @@ import type { StoredAddresses } from "./addresses.ts";
 export interface PastParts extends Ports<"self" | "requests" | "dialNode" | "clock" | "log"> {
   readonly identity: OwnIdentity;
   readonly addresses: StoredAddresses;
-  /** That of `meta`. The loop has those of all groups. */
+  /** The replica of `meta`. `loop` has the replicas of all groups. */
   readonly replica: Replica;
   readonly loop: Pick<Loop, "replicas">;
   readonly keys: NodeKeys;

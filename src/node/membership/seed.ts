@@ -16,7 +16,7 @@ import { phrase, phrasedError } from "../../machine/texts/wording.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";
 
 const explainMs = 10_000;
-/** A seed that restarts is back before this. */
+/** Long enough for a seed to restart. */
 const seedTimeoutMs = 5_000;
 
 /**
@@ -76,7 +76,7 @@ export class SeedCalls {
 
   /**
    * Returns null if the request must be repeated. Throws `UNREACHABLE` if the seed has died, unless this node is a
-   * member already: then the others let it go on.
+   * member already and can complete the join without the seed.
    */
   async addMember(
     request: Init<AddMemberRequest>,

@@ -1,8 +1,8 @@
 /**
- * Keeps copies of the traces of all other nodes on each voter, with a checkpoint for each day. So the lines of a member
- * outlive it, and a new voter gets them from the others. Each round asks all members what they hold, and fetches what
- * `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch its open file, and
- * afterwards its last lines.
+ * Keeps copies of the traces of all other nodes on each voter, with a checkpoint for each day. So a member's trace
+ * outlives the member, and a new voter gets it from the others. Each round asks all members which files they store, and
+ * fetches what `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch its open
+ * file, and afterwards its last lines.
  */
 
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -31,7 +31,7 @@ export interface TraceArchiveOptions
 
 /** The time between rounds, as a multiple of `checkAfterMs`: by default an hour. */
 const roundFactor = 60;
-/** A removal waits at most this long for the copies, and at most this part of its own time. */
+/** A removal waits for the copies at most `longestWaitMs`, and at most `waitShare` of its timeout. */
 const longestWaitMs = 10_000;
 const waitShare = 0.25;
 /** During a round, the archive may exceed its budget by this part. */
@@ -79,8 +79,8 @@ export class TraceArchive {
   }
 
   /**
-   * Lets the nodes that will vote copy what the `leaving` members hold. It never fails, and takes only a part of
-   * `timeoutMs`: lines that are not copied by then become a gap that exports name.
+   * Lets the future voters copy the traces that the `leaving` members store. Never fails, and uses only a part of
+   * `timeoutMs`: lines that are not copied by then become a gap, which exports report.
    */
   async beforeRemoval(leaving: readonly NodeId[], entering: readonly NodeId[], timeoutMs: number): Promise<void> {
     const { log } = this.#options;
@@ -110,7 +110,8 @@ export class TraceArchive {
   }
 
   /**
-   * Copies what the `leaving` members hold, their own last lines first, and begins to wait for the end of their traces.
+   * Copies the files that the `leaving` members store, their own traces first, and begins to wait for the end of these
+   * traces.
    */
   async keep(leaving: readonly NodeId[]): Promise<void> {
     this.#postponeRound();
@@ -120,7 +121,7 @@ export class TraceArchive {
     const staying = all.filter((node) => !holders.includes(node));
     const watched = holders.map((node) => this.#watch.begin(node));
     await this.#run(this.#keeping.signal, async (survey) => {
-      // The second pass takes the unfinished copies that the check of a leaving member has made of the others.
+      // The second pass fetches the partial copies of other nodes' traces that a leaving member made as checker.
       for (const closedOnly of [staying, holders]) {
         const offered = await survey.list(holders, closedOnly);
         if (offered.silent.size === holders.length) return;

@@ -1,7 +1,7 @@
 /**
- * Connects the upkeep of this node's trace files with the cluster: from the recorded checkpoints it learns which lines
- * were checked, and it reports to the cluster how full the budget of the traces is. After an acknowledged violation it
- * begins a new file, because the check continues at the state of the node that each file has.
+ * Connects the upkeep of this node's trace files with the cluster: learns from the recorded checkpoints which lines
+ * were checked, and reports how full the trace budget is. After an acknowledged violation it begins a new file, because
+ * the check resumes from the node state at the start of a file.
  */
 
 import { randomUUID } from "node:crypto";

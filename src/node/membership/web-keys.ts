@@ -36,7 +36,7 @@ function hostsOf(nodes: readonly Member[], { urls = [] }: WebSettings): readonly
   return [...new Set(hosts)].filter((host) => isIP(host) !== 0 || isHostName(host)).sort();
 }
 
-/** Returns the names for the authority. A member that has been a voter keeps its own, because it may vote again. */
+/** Returns the host names that the authority covers. Those of former voters stay, because they may vote again. */
 export function authorityNames(
   configuration: Configuration,
   settings: WebSettings,

@@ -14,7 +14,7 @@ interface Move {
 
 export class FailoverCount {
   readonly #duration: Histogram;
-  /** When the last sign came, by worker. */
+  /** When each failed worker was last heard from. */
   readonly #lost = new Map<NodeId, number>();
   /** By the name of the VM. */
   readonly #moves = new Map<string, Move>();

@@ -200,7 +200,7 @@ export class Requests {
     return this.#carryOut({ kind: "assert-off", node, asserted }, timeoutMs);
   }
 
-  /** Raises the level of the cluster, or holds it. Returns when the entry has been applied. */
+  /** Raises the level of the cluster, or fixes it at its current value. Returns when the entry has been applied. */
   changeLevel(question: LevelQuestion, timeoutMs: number): Promise<Reply> {
     return this.#carryOut(question, timeoutMs);
   }

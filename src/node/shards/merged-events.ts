@@ -49,7 +49,7 @@ export async function* mergedEvents(
   signal: AbortSignal,
 ): AsyncGenerator<MergedEvents> {
   const pages = new Map<number, Reading>();
-  /** Up to where the reader knows that events are missing. */
+  /** For each shard, the index up to which missing events have been reported to the reader. */
   const missing = new Map<number, number>();
   const here = () => ({ index: cursors.get(0) ?? 0, position: positionText(cursors), events: [], missingUpTo: 0 });
   let marked = "";

@@ -62,14 +62,14 @@ export function firstCursors(meta: MachineState, prefix: string, since: number |
       next: "Continue with --position, which every message and `blixard kv ls --json` have. Or watch one directory, with a slash at its end.",
     });
   }
-  // A group that had given the keys away by then is not asked.
+  // Begin at the group that owned the keys at index `since`.
   const passed = listShards(meta).filter(
     ({ shard, indexes }) => indexes !== undefined && indexes.parted <= since && takesAll(shard, prefix, layout.depth),
   );
   return new Map([[passed.at(-1)?.shard ?? 0, since]]);
 }
 
-/** Takes for each shard of the prefix its index, or that of the group which had its keys at that position. */
+/** Returns a cursor for each shard of the prefix. A shard that `position` lacks is read from its nearest ancestor. */
 function cursorsAt(meta: MachineState, prefix: string, position: string): Cursors {
   const indexes = parsePosition(position);
   const holderOf = (shard: number): number => (shard === 0 || indexes.has(shard) ? shard : holderOf(parentOf(shard)));

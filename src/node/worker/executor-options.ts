@@ -23,7 +23,7 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   readonly cephVolumes: CephVolumes;
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
-  /** The end of the log at the start of this daemon, and an index that the next daemon must find. */
+  /** The last index of the log when this daemon started. For `lastingIndex`, see `raft/forgotten.ts`. */
   readonly restoredIndex: number;
   readonly lastingIndex: () => number;
   readonly trace: TraceWriter;

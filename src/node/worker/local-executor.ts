@@ -390,8 +390,8 @@ export function moveLimits(slowestWriteMs: () => number): LiveMigrationLimits {
 }
 
 /**
- * Checks the stamps of the copies in sync on this worker, also while nothing uses them. A pool can go back in time at
- * any moment, and its copies should not count until a failover needs them.
+ * Periodically checks the stamps of the in-sync replicas on this worker, even idle ones. A pool can be rolled back at
+ * any moment, and that must be detected before a failover needs its replicas.
  */
 async function patrolStamps(
   { self, machine }: Pick<ExecutorOptions, "self" | "machine">,

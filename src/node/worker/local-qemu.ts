@@ -51,14 +51,14 @@ export class LocalQemu {
     return lacks === undefined || levelOf(this.#options.machine()) < pcLevel ? qemu : { ...qemu, lacks };
   }
 
-  /** Returns the extras that a process may have. One that `waits` for its memory gets those that the guest has. */
+  /** Returns the extras that a process may have. The target of a live migration (`waits`) gets those of the source. */
   extrasFor(spec: VmSpec, waits: boolean): readonly MachineExtra[] {
     const machine = this.#options.machine();
     if (waits) return getVm(machine, spec.name)?.migration?.extras ?? [];
     return levelOf(machine) < pcLevel ? [] : machineExtras;
   }
 
-  /** Returns the processor model for a process. One that `waits` for its memory gets the model that the guest has. */
+  /** Returns the processor model for a process. The target of a live migration (`waits`) gets that of the source. */
   async modelFor(spec: VmSpec, waits: boolean): Promise<string> {
     const { machine, self } = this.#options;
     if (waits) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;

@@ -233,8 +233,8 @@ export class LocalVms {
     if (request.kind === "launch") return this.#launch(request);
     // Check the process before any `await`, because the next request may kill it.
     if (request.kind === "sight") return this.#handles.get(request.uuid)?.sight() ?? null;
-    // The other requests that use the volume belong to a job that keeps the link from changing.
-    // A guest on a shared volume has no link, and is first resumed within such a job.
+    // The other requests that use the volume belong to a job that keeps the replication link from changing. A guest in
+    // Ceph has no link, and is first resumed within such a job.
     if (request.kind === "resume") {
       if (this.#handles.get(request.uuid)?.admission === undefined) await this.endCopyServer(request.uuid);
     } else if (usesVolume(request)) await new CopyServer(runs.of(request.uuid)).end();

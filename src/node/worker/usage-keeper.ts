@@ -1,7 +1,7 @@
 /**
- * Keeps the samples of this worker and its VMs, outside of the log. The history of a VM follows the VM: a worker that
- * has samples of a VM that it does not own sends them to the owner, and deletes them when the owner has stored them.
- * So a failed worker fills the gap when it returns.
+ * Keeps the usage samples of this worker and its VMs, outside of the log. The samples follow their VM: a worker that
+ * has samples of a VM that it does not own sends them to the owner, and deletes them when the owner has stored them. So
+ * a failed worker fills the gap when it returns.
  */
 
 import { join } from "node:path";
@@ -27,7 +27,7 @@ export interface KeeperParts extends SamplerParts {
   readonly log: Log;
 }
 
-/** `sample` is shorter than a step of the hour, so a live migration leaves no step empty. */
+/** `sample` is shorter than one step of the one-hour graph, so a live migration leaves no step empty. */
 export const usageEveryMs = { news: 1_000, sample: 20_000, save: 60_000, tidy: 10_000 } as const;
 type Duty = keyof typeof usageEveryMs;
 
@@ -120,7 +120,7 @@ export class UsageKeeper {
     await this.files.use(workerId, (timeSeries) => timeSeries.addAnnotation(annotation));
   }
 
-  /** Passes on the histories of VMs that have left, and deletes those of deleted VMs. */
+  /** Sends the samples of VMs that have left to their owners, and deletes those of deleted VMs. */
   async #tidy(): Promise<void> {
     const { machine, self, requests } = this.#parts;
     const ownerOf = (uuid: string) => getVmByUuid(machine(), uuid)?.owner;

@@ -13,7 +13,7 @@ import { readInterfaces, readMachine } from "../../usage/machine-counters.ts";
 import { type DeviceCount, Meter, type Reading } from "../../usage/meter.ts";
 import type { WatchedVm } from "./local-vms.ts";
 
-/** The id of the history of the worker itself. Those of VMs are their uuids. */
+/** The id under which the worker's own samples are stored. VMs use their uuids. */
 export const workerId = "worker";
 
 export interface SamplerParts {

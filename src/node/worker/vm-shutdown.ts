@@ -27,7 +27,7 @@ export class VmShutdown {
   readonly #vms: LocalVms;
   readonly #worker: () => Pick<Executor, "handle" | "isEnding">;
   readonly #ending = new Set<string>();
-  /** The stop timeouts that are in the run directories, and the end of their writes. */
+  /** The stop timeouts that are stored in the run directories, and the queue that writes them. */
   readonly #noted = new WeakMap<WatchedVm, number | undefined>();
   readonly #notes = new SerialQueue();
 

@@ -1,7 +1,7 @@
 /**
- * What the shells of this folder ask of Ceph. `test/system/drivers/ceph-contract.test.ts` holds the simulator's answers
- * to those of a real Ceph. Each request may be repeated. It fails with `POOL_UNAVAILABLE`, and may then still take
- * effect.
+ * What the shells of this folder ask of Ceph. `test/system/drivers/ceph-contract.test.ts` compares the simulator's
+ * answers with those of a real Ceph. Each request may be repeated. It fails with `POOL_UNAVAILABLE`, and may then still
+ * take effect.
  */
 
 import type { Name, NodeId } from "../../machine/model/records.ts";

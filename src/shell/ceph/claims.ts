@@ -71,7 +71,7 @@ export function* noteWriters(site: ImageSite, addresses: readonly string[]): Tas
   for (const address of addresses) yield* wait(site.ceph.note(writerKey(address), String(site.epoch)));
   const { claim, notes } = yield* readUndisturbed(site);
   if (claim !== null || notes === null) return notes;
-  // A cluster of 0.4.0 has left no claim, so only its writer shows it.
+  // A cluster of 0.4.0 writes no claim, so only an unknown writer reveals such a cluster.
   const stranger = strangersIn(site, notes).find((address) => !isWriterOfEpoch(notes, address, site.epoch));
   if (stranger !== undefined) throw unknownWriter(site, stranger);
   return notes;

@@ -5,7 +5,7 @@
  *     copy.NUMBER              a writer replaces the content; the value names the snapshot with the former one
  *     done.NUMBER              that writer has finished
  *     claim.NUMBER.EPOCH       a cluster uses it after this `pool confirm`; copies up to the value do not count
- *     layout.CLAIM.MIB.DISKS   the places of the disks, noted before the image gets them
+ *     layout.CLAIM.MIB.DISKS   the ranges of the disks, noted before the image gets them
  *
  * `vm/ceph/rbd-image.ts` has the other keys. The QEMU of the image can change them all, so any value may be damaged.
  */

@@ -1,4 +1,4 @@
-/** Compares the row of an image with what Ceph knows, before each turn. It changes nothing. */
+/** Compares the row of an image with what Ceph knows, before each fencing epoch. It changes nothing. */
 
 import type { ImageSurvey } from "../../machine/model/disks/ceph-volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";

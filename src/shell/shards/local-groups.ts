@@ -113,7 +113,7 @@ export class LocalGroups<Its extends Group> {
 
   *#resume(id: GroupId, isFounder: boolean): Task<void> {
     this.#loading.add(id);
-    // After a restart, the rows of `meta` on disk must lead to the shard, also while `meta` has no leader.
+    // Persist the rows of `meta`, so that a restart finds the shard even while `meta` has no leader.
     this.#ports.loop.writeRowsNow(this.meta.id);
     try {
       const loaded = yield* this.load(id);

@@ -25,7 +25,7 @@ export function mergedListing(
   const position = positionText(new Map(pages.map((page) => [page.shard, indexOf(page)])));
   const [first, second] = pages;
   if (first !== undefined && second === undefined) return { ...first, position: first.shard === 0 ? "" : position };
-  // Beyond the end of a page that has more, keys of its shard would be missing.
+  // Stop at the earliest end of a truncated page. Beyond it, keys of that page's shard would be missing.
   const [end] = pages.flatMap((page) => (page.more ? (page.end ?? page.records.at(-1)?.key ?? []) : [])).sort();
   const all = pages.flatMap(({ records }) => records.filter(({ key }) => end === undefined || key <= end));
   const { records, more } = pageOf(

@@ -1,4 +1,4 @@
-/** Brings a question to a group: to its replica on this node, or to one of its members. */
+/** Routes a request to a group: to its replica on this node, or to one of its members. */
 
 import { UserError, type ErrorCode } from "../../base/errors.ts";
 import { regionOf } from "../../machine/decisions/cluster/region.ts";

@@ -38,7 +38,7 @@ export class ShardKeeping {
     this.#parts = parts;
   }
 
-  /** Runs periodically. `meta` has a part in this, too: it deletes the keys that the first shard has taken. */
+  /** Runs periodically. It includes `meta`, which must delete the keys that the first shard has taken. */
   maintain(): void {
     const { groups } = this.#parts;
     for (const group of [groups.meta, ...groups.shards])

@@ -134,9 +134,9 @@ const lacks =
     replica.appliedIndex < index ? `node ${replica.raft.self} has not applied index ${index} yet` : null;
 
 /**
- * Waits until the state may be read, and returns whether the read is consistent. A locked key may be written already in
- * the eyes of a reader of another shard. Only the locks that exist now matter: later ones are of batches that are
- * decided after this read began.
+ * Waits until the state may be read, and returns whether the read is consistent. It waits for locked keys, because
+ * readers of another shard may already see their batch. Only the locks that exist now matter: later ones are of batches
+ * that are decided after this read began.
  */
 function* ready(
   group: Group,

@@ -40,7 +40,7 @@ export interface ClientOptions {
   readonly vmShare: number;
   /** Share of the requests about VMs that concern services and tasks instead. */
   readonly programShare: number;
-  /** Share of the requests about VMs that move one that runs, besides the usual requests. */
+  /** Share of the VM requests that migrate a running VM, in addition to the usual mix of requests. */
   readonly moveShare: number | undefined;
 }
 
@@ -175,7 +175,7 @@ export class Client {
     });
   }
 
-  /** If room is scarce, some VMs preempt others, and starts that hang are rolled back. */
+  /** If capacity is scarce, some VMs preempt others, and starts that hang are rolled back. */
   #scarceOptions(): Partial<VmSpec> {
     if (!this.#world.scarce) return {};
     const priority = this.#chance.below(3);

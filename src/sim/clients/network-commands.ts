@@ -10,7 +10,7 @@ const networks = [
   { name: "back" as Name, prefix: "10.101.0" },
 ] as const;
 
-/** Other commands of the clients start, stop, move and delete the VMs, which have the same names. */
+/** Draws a command. Its VMs have the usual names, so other client commands start, stop, migrate and delete them. */
 export function networkCommand(chance: Chance, name: Name, uuid: string): Command {
   const kind = chance.next();
   const { name: network, prefix } = chance.pick(networks);

@@ -208,7 +208,7 @@ function knowsAny({ replica }: SimulatedNode, others: readonly SimulatedNode[]):
   return others.some(({ id }) => isMember(configuration, id));
 }
 
-/** Whether the VM has ended and keeps its room, because its policy will start it again. */
+/** Whether the VM has ended but keeps its reserved capacity, because its policy will restart it. */
 function isKept(machine: MachineState, { spec, desired }: VmRecord): boolean {
   return desired === "running" && machine.reservations.get(spec.name)?.state === "kept";
 }

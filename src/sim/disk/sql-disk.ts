@@ -87,8 +87,8 @@ export class SqlDisk implements NodeDisk {
   }
 
   /**
-   * Returns the files as the crash leaves them. A write in progress was not acknowledged, so the mark does not include
-   * it.
+   * Returns the files as the crash leaves them. A write in progress was not acknowledged, so the high-water mark of the
+   * log does not include it.
    */
   async #filesAfterCrash(storage: Storage, writes: readonly GroupWrite[], fate: WriteFate): Promise<DiskFiles> {
     const { directory, chance } = this.#options;

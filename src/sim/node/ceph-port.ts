@@ -5,7 +5,7 @@ import type { ImagePort } from "../../shell/ceph/ceph-port.ts";
 import type { Pending } from "../../shell/ports.ts";
 import type { Ceph, Image } from "../world/ceph.ts";
 
-/** Takes requests to Ceph. An effect may throw a `UserError`. */
+/** Delivers requests to the simulated Ceph. `effect` runs on arrival, and may throw a `UserError`. */
 export interface CephWay {
   ask<Value>(effect: () => Value): Pending<Value>;
   /**

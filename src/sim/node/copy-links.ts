@@ -129,7 +129,7 @@ export class CopyLinks {
     return this.#servers.has(uuid);
   }
 
-  /** Ends the server if this request uses its file. */
+  /** Ends the link servers of a VM on this host if the request uses the file that they write. */
   endServerBefore(request: Request): void {
     if (usesVolume(request) && this.#node.world.planted?.links !== "not-ended") this.endServer(request.uuid);
   }
@@ -165,7 +165,7 @@ export class CopyLinks {
     });
   }
 
-  /** Connects a process that waits for its memory with the file on the other host. */
+  /** Links the receiving process of a live migration to the replica on the other host. */
   #join(request: FillRequest, waiting: Waiting): void {
     const { uuid, since } = request;
     const awaited = this.#joined.get(uuid);
@@ -279,7 +279,7 @@ export class CopyLinks {
     this.#node.later(lookEveryMs, () => this.#watch(request, waiting));
   }
 
-  /** Links a guest that waits with the copy as it is. */
+  /** Links a waiting guest to its existing replica, without a resync. */
   #reopen(request: FillRequest, awaited: Link, waiting: Waiting): void {
     const { uuid } = request;
     const isAwaited = (): boolean => this.#node.host.volumes.fileOf(uuid)?.link === awaited;

@@ -7,7 +7,7 @@ export const crashPoints = [
   "answered",
   /** The trace lines are written. No message was sent. */
   "flushed",
-  /** A message was sent. Others of the same turn may be missing. */
+  /** A message was sent. Other messages of the same event loop turn may be missing. */
   "sent",
   /** The write is durable. The core does not know it yet. */
   "written",

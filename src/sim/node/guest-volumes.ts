@@ -165,7 +165,7 @@ export class GuestVolumes {
     if (note !== undefined) this.notes.set(uuid, unsealed(note, this.#factsOf(file)));
   }
 
-  /** Puts a file in the place of the volume, as another program or a rollback of the storage does. */
+  /** Replaces the volume file, as another program or a rollback of the storage would. */
   swap(uuid: string, file: GuestVolume, inode?: string): void {
     this.#volumes.set(uuid, file);
     if (inode !== undefined) this.#inodes.set(file, inode);

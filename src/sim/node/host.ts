@@ -37,16 +37,16 @@ export interface Process {
   readonly pause: SimulatedPause;
   /** Time at which the watchdog ends the process even if the daemon is dead, from the clock of this machine. */
   untilMs: number | null;
-  /** When it got that deadline, and when it was ended, from the same clock. */
+  /** When the deadline was last set, and when the process was ended, by the clock of this machine. */
   renewedMs: number;
   endedMs: number | null;
-  /** Whether the deadline has passed while the machine was frozen, or the kernel held the process. */
+  /** Whether the deadline passed while the machine was frozen or the process hung in the kernel. */
   isOverdue: boolean;
-  /** Whether it has not booted, because it may not write its volume in Ceph yet. */
+  /** Whether the guest waits to boot until it may write its volume in Ceph. */
   awaitsBoot: boolean;
   /** How the process ended, or null while it runs. */
   exit: VmExit | null;
-  /** What is left of its directory after a power failure, with which the process ended at the latest. */
+  /** What a power failure has left of the run directory. The process ended at that failure or earlier. */
   afterPowerCut: "directory" | "nothing" | null;
   /** Called when the guest is up. */
   onReady: (() => void) | null;
@@ -170,7 +170,7 @@ export class Host {
       recordProblem(this.#world, `VM ${name} stays ${command.observed} after a power failure of its machine`);
   }
 
-  /** Returns whether the VM of a copy still exists in the state that allows its deletion. */
+  /** Whether this node's state records a copy on this host, and the VM of that copy still exists. */
   #isVm(uuid: string): boolean {
     const machine = this.#node.replica?.machine;
     const copy = machine?.copies.get(copyKey(uuid, this.#node.id));

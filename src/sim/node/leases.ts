@@ -93,8 +93,8 @@ export class Leases {
   }
 
   /**
-   * Handles the assertion of an operator that the machine of a worker is off (row W8). Returns whether its lease was
-   * declared expired.
+   * Handles an operator's fencing confirmation for a worker (row W8). Returns whether the worker's lease was declared
+   * expired.
    */
   assertOff(node: NodeId, asserted: string, done: (attempt: Attempt) => void = () => {}): boolean {
     const { stats } = this.#node.world;

@@ -1,6 +1,4 @@
-/**
- * The steps with stamps that belong to one request about a simulated link, as in `node/worker/replicas/copy-links.ts`.
- */
+/** Checks and advances the stamps for one request about a simulated link, like `node/worker/replicas/copy-links.ts`. */
 
 import { UserError } from "../../base/errors.ts";
 import { present } from "../../base/assert.ts";

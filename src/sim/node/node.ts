@@ -53,7 +53,7 @@ const leaveMs = 1;
 const maxOpenRequests = 100_000;
 const expireEveryMs = 500;
 
-/** The bound for stalled writes grows as in a daemon with the default lease, although simulated leases are shorter. */
+/** The daemon's default lease. The time limit for stalled writes depends on it, not on the shorter simulated lease. */
 const daemonLeaseMs = 20_000;
 
 export class SimulatedNode extends SimulatedProcess {

@@ -22,7 +22,7 @@ export class PlantedReplica extends Replica {
     return this.#planted.after?.(this, outputs, event, { handle, clock: this.#node.traceClock }) ?? outputs;
   }
 
-  /** A bug that changes steps may act in every tick. */
+  /** Skips no tick if the bug has a `before` or `after` hook, because the hook may act in any tick. */
   override get nextTickMs(): number {
     return (this.#planted.before ?? this.#planted.after) === undefined ? super.nextTickMs : -Infinity;
   }

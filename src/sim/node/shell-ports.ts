@@ -1,4 +1,4 @@
-/** What all shells of a simulated node get. */
+/** The ports that all shells of a simulated node have in common. */
 
 import type { ShellLog } from "../../shell/ports.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -11,7 +11,7 @@ export class SimulatedPause extends PauseReasons {
     this.isStopped = true;
   }
 
-  /** Resumes the guest unless a reason is left after the step. */
+  /** Removes the pause reasons that `step` ends, and resumes the guest if none is left. */
   resumeAfter(step: PauseStep): void {
     this.end(step);
     if (this.mayResume) this.isStopped = false;

@@ -50,7 +50,7 @@ export abstract class SimulatedProcess<Its extends ProcessWorld = World> {
   resume(): void {
     if (this.state !== "paused") return;
     this.state = "up";
-    // Each message has its own turn, because a disk may have to work in between.
+    // Schedule each message as a separate event, because a disk may have to work in between.
     for (const run of this.#inbox.splice(0)) this.later(0, run);
   }
 

@@ -6,7 +6,7 @@ import type { ProcessWorld, SimulatedProcess } from "./simulated-process.ts";
 
 type Process = SimulatedProcess<ProcessWorld>;
 
-/** Events that arrive within this time belong to one turn. */
+/** Events that arrive within this time belong to one turn of the event loop. */
 const turnMs = 0.1;
 /** A timer is late by up to this time, so that nodes that start together do not stay in step. */
 const lateMs = 1;

@@ -1,4 +1,4 @@
-/** Planted bugs of VMs that are bound to their worker. Each alone lets two copies of a VM run. */
+/** Planted bugs of pinned VMs. Each of them alone lets a VM run twice. */
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { apply } from "../../machine/apply.ts";
@@ -43,7 +43,7 @@ export const plantedBonds: readonly (() => PlantedBug)[] = [
     },
   }),
   () => ({
-    // A report about a process that began before the request for a lease.
+    // Unpins the VM on a report about a process that started before the VM was set to `failover: lease`.
     name: "bond-ended-by-a-report-of-an-earlier-process",
     caughtBy: ["Apply", "two owners"],
     apply: () => (state, entry) => {

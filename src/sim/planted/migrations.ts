@@ -13,7 +13,7 @@ import type { SimulatedNode } from "../node/node.ts";
 
 type Move = Extract<Command, { kind: "vm-migrate" | "vm-switch" }>;
 
-/** Lets `change` apply the entries about moves. It receives the record as it was before. */
+/** Lets `change` apply `vm-migrate` and `vm-switch` entries. `vm` is the record before the entry. */
 function moving(
   change: (move: Move, vm: VmRecord, state: MachineState, entry: AppliedEntry) => Applied,
 ): Required<Pick<PlantedBug, "apply">> {

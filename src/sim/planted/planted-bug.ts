@@ -95,7 +95,7 @@ export interface PlantedBug {
 }
 
 export interface PlantedStep {
-  /** Passes another event to the core in the same turn. */
+  /** Passes another event to the core synchronously. */
   readonly handle: (event: RaftEvent) => readonly Output[];
   /** The logical clock of the node. */
   readonly clock: number;

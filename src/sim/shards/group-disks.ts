@@ -53,7 +53,7 @@ export class GroupDisks {
     for (const write of writes) this.of(write.group).commit(write);
   }
 
-  /** Some of the writes in progress are kept. */
+  /** Simulates a crash: a random prefix of the queued writes becomes durable, and the rest is lost. */
   crash(): void {
     const kept = this.#queue.slice(0, this.#node.chance.below(this.#queue.length + 1));
     for (const { writes } of kept) this.#commit(writes);

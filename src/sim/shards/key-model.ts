@@ -31,10 +31,10 @@ export interface KeyRequest {
   readonly client: string;
   readonly sequence: number;
   readonly operations: readonly KvOperation[];
-  /** It was sent to a single group, so a recovery may lose it with its reply, or find it in a log. */
+  /** The request went to a single group. A recovery may lose it along with its reply, or find it in a log. */
   isDirect: boolean;
   isInDoubt: boolean;
-  /** The result with which it took effect. */
+  /** The result with which the request took effect. */
   effect?: Result;
 }
 

@@ -24,7 +24,7 @@ export function* disturb(node: ShardNode, group: GroupId, { client, command }: E
   if (group === "meta" && world.scheduler.nowMs < world.slowUntilMs) yield* node.sleep(chance.exponential(200));
 }
 
-/** The command has a session of its own, like that of a former leader, so no session recognizes it. */
+/** Sends the command later in a new session, as a former leader would, so that it is not deduplicated. */
 function sendLater(sender: ShardNode, group: GroupId, command: Command): void {
   const { chance, world } = sender;
   const envelope = { client: ofLateCommand + sender.newId(), sequence: 1, acknowledged: 1, command };

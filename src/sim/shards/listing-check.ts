@@ -8,7 +8,7 @@ import { recordProblem } from "../world/world.ts";
 import { isSameState, type KeyChange, type KeyState } from "./key-tree.ts";
 import type { ShardWorld } from "./shard-world.ts";
 
-/** The changes of a key since the listing began that the page certainly has, and those that it certainly lacks. */
+/** The changes of a key since the listing began: those that the page certainly reflects, and those it does not. */
 interface Shown {
   readonly key: string;
   readonly has: readonly KeyChange[];

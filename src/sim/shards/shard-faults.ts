@@ -135,7 +135,7 @@ export class ShardFaults {
     if (this.#cluster.nodes.length > 3) this.#cluster.submit({ kind: "shard-retire", node, isRetiring: true });
   }
 
-  /** The survivor is cut off for a moment before, so it lacks the latest entries. */
+  /** Destroys a shard on all nodes but at most one. That survivor is isolated first, so it lacks the last entries. */
   #loseShard(): void {
     const chance = this.#chance;
     const { model, lost } = this.#world;
@@ -148,7 +148,7 @@ export class ShardFaults {
     const lagMs = chance.exponential(150);
     const isEmpty = chance.happens(0.2);
     this.#isolate([survivor], lagMs);
-    // Decisions that rest on the lost group may then arrive after its recovery has begun.
+    // Delay commands to `meta`, so that decisions based on the lost group may arrive after its recovery has begun.
     if (this.#world.faults.has("late")) this.#world.slowUntilMs = this.#world.scheduler.nowMs + lagMs;
     this.#after(lagMs, () => {
       const raft = survivor.find(group ?? "")?.replica.raft;
@@ -161,7 +161,7 @@ export class ShardFaults {
     });
   }
 
-  /** Ends a founder or a leader directly after an entry of the protocol. */
+  /** Sometimes crashes a founder or a leader directly after a `shard-*` or `batch-*` entry. */
   #afterEntry({ group, command }: CommittedCommand): void {
     const chance = this.#chance;
     const { kind } = command;

@@ -1,4 +1,4 @@
-/** What a simulated node gives to the code of the daemon in `shell/shards`. */
+/** The ports that a simulated node provides to the daemon's code in `shell/shards`. */
 
 import { layoutOf } from "../../machine/state/shards.ts";
 import { stateFromRows } from "../../machine/state/state.ts";

@@ -11,7 +11,7 @@ import type { ShardNode } from "./shard-node.ts";
 /** The simulated network loses messages, so an attempt does not wait long. */
 export const attemptMs = 400;
 
-/** The reason of every failed attempt, because making an error is slow. */
+/** All failed attempts reuse this error, because creating an error is slow. */
 export const noAnswer = new UserError("NO_QUORUM", "the group did not answer in time");
 
 export const noShardStats = () => ({
@@ -63,7 +63,7 @@ export interface ShardWorld extends Pick<World, "scheduler" | "chance" | "networ
   readonly hasTraces: boolean;
   /** The faults that may happen at present. */
   faults: ReadonlySet<FaultKind>;
-  /** Groups whose files are lost on all nodes but this one. */
+  /** The groups whose files are lost, each with the only node that still has them, or null. */
   readonly lost: Map<GroupId, NodeId | null>;
   /** Until this time, the commands of nodes take long to reach `meta`. */
   slowUntilMs: number;

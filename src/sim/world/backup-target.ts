@@ -1,4 +1,4 @@
-/** The share to which all simulated workers write their backups. It notices when a kept backup loses a file. */
+/** The backup target of all simulated workers. It reports a problem if a file of a kept backup is deleted. */
 
 import type { KnownFile } from "../../schedule/retention.ts";
 import type { Chain } from "../../schedule/weekly-work.ts";

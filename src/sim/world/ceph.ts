@@ -22,7 +22,7 @@ export interface Image {
   readonly notes: Map<string, string>;
   /** The simulator does not model the layout of disks, so the size stays 0 unless a test sets it. */
   bytes: number;
-  /** The processes that have it open. */
+  /** The processes that have the image open. */
   readonly clients: Set<Client>;
   /** For the checks only: the last client that could begin to write, and the contents that a guest may find. */
   newest: Client | null;
@@ -42,9 +42,9 @@ export class Ceph {
   readonly poolNotes = new Set<string>();
   /** Whether the key of the pool may remove entries of the blocklist. */
   mayUnblock = false;
-  /** While it is down or full, requests and writes wait. */
+  /** While Ceph is down or full, requests and writes wait. */
   isDown = false;
-  /** The names of the hosts that do not reach it. */
+  /** The names of the hosts that cannot reach Ceph. */
   readonly cutOff = new Set<string>();
   /**
    * The hosts that must not change the pool: those of a recovered cluster until an admin confirms the pool, and those

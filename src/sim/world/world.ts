@@ -72,7 +72,7 @@ export interface World {
   launchCrashChance: number;
   /** Share of the requests about VMs that concern networks. Above 0, workers take part in networks. */
   readonly networkShare: number;
-  /** Whether workers have little room, so that VMs preempt others. */
+  /** Whether workers have little capacity, so that VMs preempt others. */
   readonly scarce: boolean;
   readonly workerCpus: number;
   /** Maximum delay before a machine begins a request about a VM. */
@@ -139,7 +139,7 @@ export function recordProblem(world: Pick<World, "problems" | "scheduler">, prob
   world.problems.push(`at ${world.scheduler.nowMs.toFixed(1)} ms: ${problem}`);
 }
 
-/** Describes an error, with its first place in the sources. */
+/** Describes an error, with its first stack frame in the sources. */
 export function describeError(error: unknown): string {
   if (error instanceof InvariantViolation) return `violated invariant: ${error.message}${firstFrame(error)}`;
   return error instanceof Error ? `${error.name}: ${error.message}${firstFrame(error)}` : String(error);

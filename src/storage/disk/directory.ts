@@ -97,7 +97,7 @@ async function releaseReserve(directory: string): Promise<void> {
   }
 }
 
-/** Creates the reserve if the disk has ample room. Never fails, because a node can run without it. */
+/** Creates the reserve if the disk has ample free space. Never fails, because a node can run without it. */
 export async function keepReserve(directory: string): Promise<void> {
   const path = join(directory, reserveName);
   try {

@@ -1,5 +1,5 @@
 /**
- * The mark: a small file beside the log with the number of the last acknowledged record.
+ * The high-water mark: a small file beside the log with the number of the last acknowledged record.
  *
  * After a restart, a last record with a wrong checksum is ignored, because a power failure may have interrupted its
  * write. But damage on the disk looks the same there, and ignoring that record would lose an acknowledged vote or

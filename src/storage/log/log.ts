@@ -220,12 +220,12 @@ export class Log {
       await rm(join(this.#directory, segmentName(this.#older.shift() ?? 0)), { force: true });
   }
 
-  /** Notes that the last record was acknowledged. The mark follows soon. */
+  /** Notes that the last record was acknowledged. The high-water mark follows soon. */
   acknowledge(): void {
     this.#highWaterMark.keepUpSoon(this.sequence, (error) => (this.#failure ??= error));
   }
 
-  /** Writes the mark of the last acknowledged record at once. */
+  /** Writes the high-water mark for the last acknowledged record at once. */
   writeHighWaterMark(): void {
     this.#highWaterMark.keepUp();
   }

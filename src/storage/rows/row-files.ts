@@ -34,7 +34,7 @@ export class RowFiles {
     return new RowFiles(node, directory, Math.max(0, ...used.map(({ number }) => number)) + 1);
   }
 
-  /** True when the disk has room for `bytes`, and for as many that others write at the same time. */
+  /** True when the disk has free space for `bytes`, and for as many that others write at the same time. */
   async haveSpaceFor(bytes: number): Promise<boolean> {
     const { bavail, bsize } = await statfs(this.#directory);
     return bavail * bsize > 2 * bytes;

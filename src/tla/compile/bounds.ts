@@ -11,7 +11,7 @@ import { printShort } from "../values/value-print.ts";
 
 /** A compiled bound: computes the set, and binds an element to the names. */
 export interface CompiledBound {
-  /** The place of the set in the text. */
+  /** The source location of the set. */
   readonly at: SourceLocation;
   readonly set: (frame: Frame) => SetValue;
   readonly bind: (frame: Frame, element: Value) => void;
@@ -95,7 +95,7 @@ export function someInOneSet(
   };
 }
 
-/** Iterates over `set` in order. Errors get the place `at`. */
+/** Iterates over `set` in order. Errors get the source location `at`. */
 export function inOrder(set: SetValue, at: SourceLocation): Iterable<Value> {
   try {
     return set.iterate();

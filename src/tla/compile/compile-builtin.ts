@@ -9,7 +9,7 @@ import type { Value } from "../values/value-kinds.ts";
 
 type Argument = (frame: Frame) => unknown;
 
-/** Compiles a call of an operator of a standard module. Its errors get the place of the call. */
+/** Compiles a call of an operator of a standard module. Its errors get the source location of the call. */
 export function compileBuiltin(builtin: Builtin, node: Apply, scope: Scope): Code {
   const { parameters } = builtin;
   if (parameters.length !== node.args.length) {

@@ -1,4 +1,4 @@
-/** Two usual forms of CHOOSE, for which a search takes quadratic time. They have the results of the search. */
+/** Fast paths for two common forms of CHOOSE. The plain search gives the same results, but takes quadratic time. */
 
 import { compileExpression } from "./compile.ts";
 import type { Code } from "./registers.ts";

@@ -84,7 +84,8 @@ export function foldOf(operator: Operator, scope: Scope): Fold | undefined {
   if (call === undefined || called?.kind !== "operator" || called.operator !== operator) return undefined;
 
   const step = { ...body.no, definitions: others.filter((definition) => definition !== call) };
-  // In the loop, the parameter is always the whole set, and the two names have the same values in all states.
+  // The loop does not shrink the set parameter, and does not evaluate `element` and `rest` again in another state. So
+  // it cannot handle a body that uses the set or reads a variable.
   const usesSet = [step, body.yes].some((part) => mentionsName(part, new Set([setName, name])));
   if (usesSet || mentions(body, scope, "state")) return undefined;
   return { set, base: body.yes, element, rest: call.name ?? "", step };

@@ -140,7 +140,7 @@ export function compileField(node: Kind<"field">, scope: Scope): Code {
   return (frame) => {
     const target = record(frame);
     if (target instanceof SmallFunction) {
-      // Records at one place of the text nearly always have the same shape, so the index of the field is cached.
+      // The records that one expression reads nearly always have the same shape, so cache the index of the field.
       if (target.shape !== shape) {
         shape = target.shape;
         index = shape.indexOf(name);

@@ -22,7 +22,7 @@ import { checkLiteral } from "../values/kinds.ts";
 import { FunctionValue, SetValue, type Value } from "../values/value-kinds.ts";
 import { printShort } from "../values/value-print.ts";
 
-/** Compiles `node` in `scope`. It resolves names, and throws errors in the text with their place. */
+/** Compiles `node` in `scope` and resolves its names. Errors in the text are thrown with their source location. */
 export function compileExpression(node: Expression, scope: Scope): Code {
   switch (node.kind) {
     case "literal": {
@@ -133,7 +133,7 @@ export function asFunction(value: Value, at: SourceLocation): FunctionValue {
   throw new TlaError(`a function expected, but the value is ${printShort(value)}`, at);
 }
 
-/** Runs `code` and adds the place `at` to the errors that it throws. */
+/** Runs `code` and adds the source location `at` to the errors that it throws. */
 export function placed<T>(at: SourceLocation, code: () => T): T {
   try {
     return code();

@@ -8,7 +8,7 @@ import type { Value } from "../values/value-kinds.ts";
 
 /** The name of a step: the definition that Next chooses for it, with its arguments. */
 export interface StepName {
-  /** Undefined if the action is written directly in Next. `at` is its place. */
+  /** Undefined if the action is written directly in Next. `at` is its source location. */
   readonly name: string | undefined;
   readonly args: readonly Value[];
   readonly at: SourceLocation;

@@ -20,7 +20,7 @@ export interface Builtin {
 export class Dependencies {
   readonly variables = new Set<string>();
   readonly operators = new Set<Operator>();
-  /** Parts that cannot be evaluated, with their places. */
+  /** Parts that cannot be evaluated, with their source locations. */
   readonly refusals: { readonly what: string; readonly at: SourceLocation }[] = [];
 }
 

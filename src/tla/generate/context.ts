@@ -47,7 +47,7 @@ export interface Generator {
   link(operator: Operator, use: Use): Generated;
 }
 
-/** The place of an expression: the function that is being written, and the names that the expression may use. */
+/** The context of an expression: the function that is being generated, and the names in scope. */
 export class Context {
   readonly generator: Generator;
   readonly source: Source;

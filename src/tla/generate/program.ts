@@ -31,7 +31,7 @@ export class Program implements Generator {
   readonly #noValues: readonly undefined[];
   readonly #functions = { value: new Map<Operator, Generated>(), action: new Map<Operator, Generated>() };
 
-  /** `isMarking` is needed for `predicate`. */
+  /** With `isMarking`, the generated code records in `readFlags` which variables it reads. `predicate` needs that. */
   constructor(registers: Registers, variables: number, isMarking = false) {
     this.readFlags = isMarking ? new Uint8Array(variables) : undefined;
     this.#registers = registers;

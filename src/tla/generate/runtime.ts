@@ -126,7 +126,7 @@ export function replaced(f: FunctionValue, key: Value, old: Value, value: Value)
   return value === old ? f : f.with(key, canonical(value));
 }
 
-/** Only the interpreter has a shortcut for a long interval. */
+/** Falls back to the interpreter for a long interval, because only the interpreter has a fast path for it. */
 function leaveLong(set: SetValue): void {
   if (isLongInterval(set)) giveUp();
 }

@@ -1,4 +1,7 @@
-/** The text of one generated function. Of the specification it contains only literals; all names in it are numbers. */
+/**
+ * The text of one generated function. Only literals are copied from the specification; all identifiers are generated
+ * (`c0`, `v1`).
+ */
 export class Source {
   readonly #constants = new Map<unknown, string>();
   readonly #kept: string[] = [];

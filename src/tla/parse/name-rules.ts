@@ -21,7 +21,7 @@ export class NameRules {
   readonly #origin: Origin;
   /** Names bound around the expression that is being checked. */
   readonly #bound = new Map<string, SourceLocation>();
-  /** Definitions that come later or are being checked: the position from which each may be used, and its place. */
+  /** Definitions that come later or are being checked: the offset from which each may be used, and its location. */
   readonly #later = new Map<string, { readonly from: number; readonly at: SourceLocation }>();
 
   constructor(origin: Origin) {

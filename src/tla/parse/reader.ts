@@ -4,7 +4,7 @@ import type { SyntaxNode } from "./syntax.ts";
 /** Maximum nesting of expressions. The parser and the compiler are recursive, and must not exhaust the stack. */
 const mostDepth = 500;
 
-/** Gives access to the syntax tree of one module: text and place of a node, and its meaningful children. */
+/** Gives access to the syntax tree of one module: text and location of a node, and its meaningful children. */
 export class Reader {
   readonly source: Source;
   #depth = 0;

@@ -141,7 +141,7 @@ class Product implements Graph {
     return undefined;
   }
 
-  /** Whether no formula is postponed at all of `edges`, and so for ever. */
+  /** Whether a cycle over `edges` postpones no formula forever, that is, on every edge. */
   #fulfilsAll(edges: readonly number[]): boolean {
     const [first] = edges;
     return this.#postponed[first!]!.every((formula) => edges.some((edge) => !this.#postponed[edge]!.includes(formula)));

@@ -13,7 +13,7 @@ export class Verdicts {
   readonly #specification: Specification;
   readonly #definition: string;
   readonly #ofStep: boolean;
-  /** The places of the variables that the predicate reads. */
+  /** The indexes of the variables that the predicate reads. */
   readonly reads: readonly number[];
   readonly #key: Int32Array;
   #table: TupleTable | undefined;

@@ -20,13 +20,13 @@ export function textAt(location: SourceLocation): string {
   return location.source.text.slice(location.start, location.end).replace(/\s+/g, " ").trim();
 }
 
-/** An error in a specification, or an expression that has no value in TLA+, with its place. */
+/** An error in a specification, or an expression that has no value in TLA+, with its source location. */
 export class TlaError extends Error {
   override readonly name = "TlaError";
   readonly module: string;
   readonly line: number;
   readonly column: number;
-  /** The message without the place. */
+  /** The message without the source location. */
   readonly what: string;
 
   constructor(what: string, location: SourceLocation | undefined) {
@@ -38,12 +38,12 @@ export class TlaError extends Error {
   }
 }
 
-/** An error from code that does not know its place in the text. The enclosing expression adds it. */
+/** An error without a source location. The enclosing expression adds the location. */
 export class Fault extends Error {
   override readonly name = "Fault";
 }
 
-/** Returns `error` with `location` if it is an error of the specification without a place; other errors unchanged. */
+/** Adds `location` to an error of the specification that has none. Returns other errors unchanged. */
 export function located(error: unknown, location: SourceLocation): unknown {
   if (error instanceof Fault) return new TlaError(error.message, location);
   if (error instanceof RangeError && /call stack/i.test(error.message)) {

@@ -163,7 +163,7 @@ export class FiniteSetBuilder {
   }
 }
 
-/** Intervals of natural numbers below this one exist once, with their lists of elements. */
+/** Intervals of natural numbers below this limit are interned, together with their lists of elements. */
 const sharedEnd = 64;
 const sharedIntervals = Array.from<Interval | undefined>({ length: sharedEnd * sharedEnd });
 

@@ -122,7 +122,7 @@ export function visitEntries(node: TrieNode | undefined, visit: (entry: Entry) =
   else for (const child of node.slots) visitEntries(child, visit);
 }
 
-/** Branches with the same mark have equal entries. A mark refers to no branch, so it keeps none alive. */
+/** Branches with the same token have equal entries. A token is an empty object, so it keeps no branch alive. */
 const tokens = new WeakMap<Branch, object>();
 
 /**

@@ -44,7 +44,7 @@ export function receive(dataDir: string, data: Uint8Array, isFirst: boolean): vo
   writeFileSync(arrivingIn(dataDir), data, { mode: 0o600 });
 }
 
-/** Adds the file that has arrived. Returns false if it is damaged, or has less than `expected` says. */
+/** Archives the received file. Returns false if it is damaged, or has fewer lines than `expected`. */
 export function admit(dataDir: string, expected: StoredTrace | StoredCheckpoint): boolean {
   try {
     return "hash" in expected ? admitCheckpoint(dataDir, expected) : admitTrace(dataDir, expected);

@@ -1,4 +1,4 @@
-/** Names of the files in the archive. A file never changes, so its name can say what a listing needs. */
+/** Names of the files in the archive. The files are immutable, so their names carry metadata for listings. */
 
 import { join } from "node:path";
 import { archiveDirectory, type StoredCheckpoint, type StoredTrace } from "./stored-file.ts";
@@ -35,7 +35,7 @@ const offeredPaths = [
   /^trace-archive\/checkpoints\/\d+-[0-9a-f]{64}\.json$/,
 ];
 
-/** The data directory also has keys and disks, which no caller may read. */
+/** Whether `path` is a trace file or a checkpoint. Callers must not read the keys and disks in the data directory. */
 export function isOffered(path: string): boolean {
   return offeredPaths.some((pattern) => pattern.test(path));
 }

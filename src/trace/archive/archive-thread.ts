@@ -1,4 +1,4 @@
-/** Thread that reads and changes the files that a member holds; see `trace-store.ts`. */
+/** Thread that reads and changes the trace files and checkpoints that a member stores; see `trace-store.ts`. */
 
 import { workerData } from "node:worker_threads";
 import { unreachable } from "../../base/assert.ts";

@@ -1,6 +1,4 @@
-/**
- * Lists the files that a member holds (`stored-file.ts`). A file that cannot be read is left out. Blocks the thread.
- */
+/** Lists the files that a member stores (`stored-file.ts`), except unreadable ones. Blocks the thread. */
 
 import { existsSync, fstatSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -28,7 +26,7 @@ import {
 import { extentOf } from "./file-extent.ts";
 import type { StoredCheckpoint, StoredFiles, StoredTrace } from "./stored-file.ts";
 
-/** A reader waits for each part only for a limited time. */
+/** The listing is sent in small parts, because the reader has a timeout for each part. */
 const filesInPart = 200;
 
 /** The last file of the nodes in `closedOnly` is left out, unless it is in the archive. */
@@ -49,7 +47,7 @@ export function* archivedFiles(dataDir: string): Generator<StoredFiles, void, un
   yield { traces: [], checkpoints };
 }
 
-/** Returns the paths of the directories in `directory`. Like this one, they are relative to `dataDir`. */
+/** Returns the subdirectories of `directory`. All paths are relative to `dataDir`. */
 export function directoriesIn(dataDir: string, directory: string): readonly string[] {
   const entries = ifReadable(() => readdirSync(join(dataDir, directory), { withFileTypes: true })) ?? [];
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(directory, name));

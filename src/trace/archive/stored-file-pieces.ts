@@ -1,4 +1,4 @@
-/** Cuts a file that a member holds into compressed pieces, for a reader on another machine. Blocks the thread. */
+/** Cuts a file that a member stores into compressed pieces, for a reader on another machine. Blocks the thread. */
 
 import { basename, join } from "node:path";
 import { compressedSuffix } from "../reading/trace-bytes.ts";

@@ -1,4 +1,4 @@
-/** Asks members which trace files and checkpoints they hold, and reads these. Daemons and commands do it alike. */
+/** Lists and reads the trace files and checkpoints that members store. Both daemons and commands use this module. */
 
 import { setMaxListeners } from "node:events";
 import { inParallel } from "../../base/serial-queue.ts";

@@ -1,8 +1,8 @@
 /**
- * The trace files and checkpoints that a member holds in its data directory:
+ * The trace files and checkpoints that a member stores in its data directory:
  *
  *     traces/                    its own trace
- *     checkpoints/               the last checkpoints of the permanent check
+ *     checkpoints/               the last checkpoints of continuous verification
  *     checkpoints/traces/NODE/   the copies that the check has made, if it ever ran here
  *     trace-archive/traces/ID/   on a voter, copies of the traces of all other members and former members
  *     trace-archive/checkpoints/ on a voter, the last checkpoint of each day
@@ -14,7 +14,7 @@ import { isBefore, parseTraceFileName, type TraceFileName } from "../trace-file-
 export const archiveDirectory = "trace-archive";
 
 export interface StoredTrace {
-  /** Below the data directory of the holder. */
+  /** Relative to the data directory of the member that stores the file. */
   readonly path: string;
   /** The id and the name of the node that has written the file. */
   readonly node: string;
@@ -43,7 +43,7 @@ export interface StoredFiles {
   readonly checkpoints: readonly StoredCheckpoint[];
 }
 
-/** A file with the id of the member that holds it. */
+/** A file with the id of the member that stores it. */
 export type Offer<File> = File & { readonly holder: string };
 
 export interface Offers {
@@ -58,7 +58,7 @@ export function isInArchive({ path }: { readonly path: string }): boolean {
   return path.startsWith(`${archiveDirectory}/`);
 }
 
-/** Ids, names of files and hashes that another machine has sent become parts of paths. */
+/** Validates the id, file name or hash that another machine has sent, because they become parts of paths. */
 export function isWellFormed(stored: StoredTrace | StoredCheckpoint): boolean {
   if ("hash" in stored) return /^[0-9a-f]{64}$/.test(stored.hash);
   return (

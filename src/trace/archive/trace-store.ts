@@ -1,4 +1,4 @@
-/** The files that this member holds (`stored-file.ts`). All work on them is done in a thread. */
+/** The files that this member stores (`stored-file.ts`). A thread does all work on them. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -57,8 +57,8 @@ export class TraceStore {
   }
 
   /**
-   * Adds a file to the archive. Calls must not overlap. Returns false if the file is damaged, or has less than
-   * `expected` says. Throws `StoreError` if it cannot be written.
+   * Adds a file to the archive. Calls must not overlap. Returns false if the file is damaged, or has fewer lines than
+   * `expected`. Throws `StoreError` if it cannot be written.
    */
   async add(
     expected: StoredTrace | StoredCheckpoint,
@@ -72,7 +72,7 @@ export class TraceStore {
     return !isFirst && (await this.#change({ kind: "admit", expected })) === true;
   }
 
-  /** Removes files of the archive, and old copies of the check of nodes that are not among the `members`. */
+  /** Removes files from the archive. Also removes the check's old copies of the traces of nodes not in `members`. */
   async remove(paths: readonly string[], members: readonly string[]): Promise<void> {
     await this.#change({ kind: "remove", paths, members });
   }

@@ -65,7 +65,10 @@ export class ChainReader {
     return { kind, body: this.parse(body) };
   }
 
-  /** Traces may be saved in any form. An export must have exactly the bytes that were written. */
+  /**
+   * Returns the next line. Throws if the encoding or line ends were changed: unlike a trace, an export must keep its
+   * exact bytes.
+   */
   nextText(): string | undefined {
     const { file } = this;
     const isFirst = file.number === 0;

@@ -17,7 +17,7 @@ export type KillReason =
   /** The log says that the VM has ended, because a late report of an earlier daemon was committed. */
   | "reported-ended"
   | "not-owner"
-  /** The process has no deadline, although its VM is not bound to this worker. */
+  /** The process has no deadline, although its VM is not pinned to this worker. */
   | "survivor";
 
 /**

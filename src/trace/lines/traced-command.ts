@@ -56,11 +56,11 @@ export interface TracedVmCommand {
   readonly size?: TracedSize;
   /** Only for a `vm-set` that names the priority. */
   readonly priority?: number;
-  /** Only for a `vm-create` that binds the VM, and a `vm-set` that names the setting. */
+  /** Only for a `vm-create` that pins the VM, and a `vm-set` that names the setting. */
   readonly failover?: "never" | "lease";
   /** Only for a `vm-set` that names the network interfaces. */
   readonly connects?: true;
-  /** Only for `lease-off`: who has asserted that the machine is off, and why. */
+  /** Only for `lease-off`: who gave the fencing confirmation, and why. */
   readonly asserted?: string;
   /** Only for `vm-preempt`: the VM that preempts this one. */
   readonly by?: string;

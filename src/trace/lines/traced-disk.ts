@@ -4,7 +4,7 @@
 export interface TracedDisk {
   /** The owner of the VM, or `""` if there is no VM with a disk. */
   readonly home: string;
-  /** The file at the home. `unknown`: the VM is older than level 4, and its owner has not reported yet. */
+  /** The state of the primary copy. `unknown`: the VM is older than level 4, and its owner has not reported yet. */
   readonly state: "none" | "unknown" | "absent" | "made" | "given-up";
   /** The worker to which a move copies the disk, or `""`. */
   readonly target: string;

@@ -2,16 +2,16 @@
 
 export type TracedAmounts = Readonly<Record<"cpus" | "memoryMib" | "diskMib" | "vms", number>>;
 
-/** An applied entry has written a project, or, with the further fields, has changed what a VM takes of one. */
+/** An applied entry has written a project or, if the optional fields are present, changed a VM's quota usage. */
 export interface TracedQuotaChange {
   readonly index: number;
   /** `""` if the VM is gone, or in no project. */
   readonly project: string;
-  /** Those of the project after the entry. */
+  /** The limits of the project after the entry. */
   readonly limits: Partial<TracedAmounts>;
   readonly vm?: string;
   readonly uuid?: string;
-  /** What the VM takes of its project after the entry. */
+  /** How much of the project's quota the VM uses after the entry. */
   readonly share?: TracedAmounts;
   /** The VM was not in this project before. */
   readonly joins?: true;

@@ -3,15 +3,15 @@
  * shard that would have it if there were 16.
  */
 
-/** What a shard has when it is founded. */
+/** The initial state of a shard. */
 export interface TracedShare {
   /** The shard count from which this shard computes which keys it owns. */
   readonly count: number;
-  /** The entry of its parent that gave it the keys; 0 after a recovery. */
+  /** Index of the entry in which the parent gave this shard its keys; 0 after a recovery. */
   readonly parted: number;
   /** Number of sessions of clients. */
   readonly sessions: number;
-  /** It has finished the batches up to this id, except those that are `pending`. */
+  /** The shard has finished the batches up to this id, except those that are `pending`. */
   readonly batchesUpTo: number;
   readonly pending: readonly number[];
   readonly locks: readonly { readonly batch: number; readonly slots: readonly number[] }[];

@@ -1,11 +1,11 @@
-/** Recognises a file to which several trace files were joined, as by `cat`. Its first node hides all the others. */
+/** Detects concatenated trace files, as from `cat`. Readers would attribute the whole file to its first node. */
 
 import { TraceFault } from "../fault.ts";
 import { FileBeginning, quoted } from "./file-forms.ts";
 import { LineFile } from "./line-file.ts";
 
 const headerPattern = /"event":\s*"Header"/;
-/** `$8` is the node of a line. Each header begins a new file for its node. */
+/** An awk program that splits such a file. `$8` is the node of a line; each header begins a new file for its node. */
 const splitProgram = `-F '"' '/"event":"Header"/ { f[$8] = "split/" NR ".jsonl" } { print > f[$8] }'`;
 
 /** Throws `TraceFault` if the file has the header of another file after its own. */

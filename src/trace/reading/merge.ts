@@ -113,7 +113,10 @@ export function* mergeLines(sources: readonly LineSource[]): Generator<PlacedLin
   }
 }
 
-/** A header that tells of lost lines depends on no line, and must come before those that depend on the lost ones. */
+/**
+ * Sorts a header with `lostFromSeq` first: it depends on no line, and must precede the lines that depend on the lost
+ * ones.
+ */
 function isBefore(a: PlacedLine, b: PlacedLine): boolean {
   if (a.lostFromSeq !== undefined || b.lostFromSeq !== undefined) return b.lostFromSeq === undefined;
   return a.line.clock < b.line.clock || (a.line.clock === b.line.clock && a.line.node < b.line.node);

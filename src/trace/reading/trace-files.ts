@@ -106,7 +106,7 @@ export function findFiles(paths: readonly string[]): FoundFiles {
   };
 }
 
-/** A shell expands `verify unpacked/*` to the content of a directory, whose period applies nevertheless. */
+/** Returns the parent directory if it has a period file, so that the period also applies to `verify unpacked/*`. */
 function periodAround(path: string): string | undefined {
   return existsSync(join(dirname(path), periodFile)) ? dirname(path) : undefined;
 }

@@ -46,7 +46,7 @@ export class TraceCopy {
       this.#position = { file, offset, afterSeq };
   }
 
-  /** Returns the place from which the node must send. The rest of an interrupted gzip stream is not expected. */
+  /** Returns the position from which the node must send. The rest of an interrupted gzip stream is not expected. */
   resume(): TracePosition {
     this.#isInStream = false;
     return this.#position;

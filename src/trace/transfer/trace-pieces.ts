@@ -28,7 +28,7 @@ export interface TracePiece {
   /** In the format gzip. It is a complete stream, unless `continues`. */
   readonly data: Uint8Array;
   readonly continues: boolean;
-  /** Place in the plain form at which the content begins. */
+  /** Offset of this piece in the uncompressed file. */
   readonly offset: number;
   /** The `offset` with which a reader continues after this piece. */
   readonly nextOffset: number;

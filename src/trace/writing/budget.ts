@@ -9,7 +9,7 @@ export interface TraceSizes {
 
 /** Part of a file system that traces may use by default. */
 export const defaultShare = 0.1;
-/** A budget has room for this number of files at least, so that a removal takes only a small part of the traces. */
+/** At least this many files fit into a budget, so that removing one loses only a small part of the traces. */
 const fewestFiles = 8;
 /** Files that may be written until the upkeep has compressed a closed file and removed others. */
 const spareFiles = 2;

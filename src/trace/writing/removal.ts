@@ -33,7 +33,7 @@ export interface RemovalRules {
   readonly mostBytes: number;
   /** Number of the last line that was checked and is not needed for the next check. */
   readonly checkedSeq: number;
-  /** Files that were checked are removed after this time, even if there is room. Default: never. */
+  /** Checked files are removed after this time, even if the traces are within their budget. Default: never. */
   readonly retentionMs?: number;
 }
 

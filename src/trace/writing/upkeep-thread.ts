@@ -23,7 +23,7 @@ function report(message: UpkeepReport): void {
 }
 
 for (const path of uncompressedFiles(directory, open)) {
-  // Compression makes room without a loss, so files are removed after it, except on a disk that is almost full.
+  // Compression frees space without losing lines, so it comes before removal unless the disk is almost full.
   if (isAlmostFull()) keepBudget();
   if (!existsSync(path)) continue;
   try {

@@ -13,8 +13,8 @@ const remote: Caller = {
 };
 
 /**
- * Returns a function that accepts connections of root and of the user of this process, and takes all others for
- * strangers. `open`: it accepts all users of this machine.
+ * Returns a function that accepts connections of root and of the user of this process, and treats all others as
+ * unauthenticated. `open`: accept all users of this machine.
  */
 export function identifyOwner(open: boolean): (socket: Ends & Partial<Socket>) => Caller | Promise<Caller> {
   const owners = new SocketOwners();

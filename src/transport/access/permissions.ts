@@ -12,7 +12,7 @@ export type Requirement = keyof typeof bits;
 /** Users who are limited to projects get these bits instead of `bits`. Only methods open to such users have them. */
 const projectBits = { viewer: 128, operator: 256 } as const;
 
-/** The meaning of a method for a user who is limited to projects. The head of `blixard.proto` explains the words. */
+/** How a user who is limited to projects may use a method. The top of `blixard.proto` explains the values. */
 export type ProjectAccess = "closed" | "open" | "checked" | `vm ${string}`;
 
 const isRequirement = (text: string): text is Requirement => Object.hasOwn(bits, text);

@@ -71,7 +71,7 @@ export class SocketOwners {
       const questions = this.#waiting;
       this.#waiting = new Map();
       const startMs = performance.now();
-      // After a failure, the next reading may succeed. Without an answer, the callers are strangers.
+      // Retry after a failed reading. Callers whose owner stays unknown count as unauthenticated.
       for (let reading = 0; reading < mostReadings && questions.size > 0; reading++)
         await answerByLists(questions).catch(logUnexpected);
       for (const { answer, isUnaccepted, isRoots } of questions.values())

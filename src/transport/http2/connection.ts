@@ -198,7 +198,7 @@ export class Connection implements CallConnection, IncomingEvents {
   }
 
   count(call: ServedCall): void {
-    // The memory of a call that has ended is free, although it may still hold messages.
+    // Count 0 bytes for a call that has ended, even if it still buffers messages.
     this.#countBytes(call, this.#calls.get(call.stream) === call ? call.bufferedBytes : 0);
   }
 
@@ -232,7 +232,7 @@ export class Connection implements CallConnection, IncomingEvents {
     const lacksContent = last && (request.contentLength ?? 0) > 0;
     if (dependsOnItself || lacksContent || isMalformedRequest(fields))
       return this.#resetStream(stream, errorCode.protocol);
-    // Every call passes here, so this is the only check.
+    // This is the only check of a method's required roles, because every call passes here.
     const may = this.#parts.permissions.of(request.path);
     if (may === undefined) return this.#refuse(stream, refusalOf(request), last);
     const sender = request.secret === undefined ? this.caller : this.#holderOf(request.secret, request.source);

@@ -178,7 +178,7 @@ export type TakeFrame = (type: number, flags: number, stream: number, bytes: Buf
 export class FrameReader {
   readonly #take: TakeFrame;
   readonly #largest: number;
-  /** Buffer whose first `held` bytes are an incomplete frame. */
+  /** Buffer whose first `#bufferedBytes` bytes are an incomplete frame. */
   #rest: Buffer | undefined;
   #bufferedBytes = 0;
 

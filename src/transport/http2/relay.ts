@@ -57,7 +57,7 @@ export class Relay {
   #taken = 0;
   /**
    * Bytes of data that grpc-js accepts on the whole connection. The client has a larger window, so frames that exceed
-   * this value wait in `held`.
+   * this value wait in `#buffered`.
    */
   #window = firstWindow;
   #buffered: Buffer[] = [];
@@ -154,7 +154,7 @@ export class Relay {
     if (this.#streams.delete(stream)) this.#ended();
   }
 
-  /** Relays a frame of the client, after the frames that are held. */
+  /** Relays a frame of the client, after the frames that are already buffered. */
   #forward(frame: Buffer): void {
     this.#buffered.push(frame);
     if (this.#buffered.length === 1) this.#forwardBuffered();

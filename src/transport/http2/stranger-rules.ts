@@ -1,4 +1,4 @@
-/** Limits for the calls on one connection of a stranger (see `limits.ts`). Throws `Http2Error`, which ends it. */
+/** Limits for one connection of an unauthenticated peer (`limits.ts`). A violation closes it with `Http2Error`. */
 
 import { Allowance } from "../serving/allowance.ts";
 import type { Limits } from "../serving/limits.ts";
@@ -25,7 +25,7 @@ export class StrangerRules {
     if (!this.#resets.use(performance.now())) throw new Http2Error(errorCode.calm, "too many streams were reset");
   }
 
-  /** Counts a part of a request for grpc-js, which accepts larger ones than a stranger may send. */
+  /** Counts request bytes that are relayed to grpc-js, whose own limit is too high for unauthenticated peers. */
   countRelayed(bytes: number): void {
     this.#relayedBytes += bytes;
     if (this.#relayedBytes > this.#limits.strangerRequestBytes)

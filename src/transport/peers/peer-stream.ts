@@ -119,7 +119,7 @@ export class PeerStream implements StreamEvents {
   }
 }
 
-/** Former releases send only the number of their starts. */
+/** Older releases send no `instance`, only their `incarnation`. */
 function instanceOf({ instance, incarnation }: Hello): string {
   return instance || `start ${incarnation}`;
 }

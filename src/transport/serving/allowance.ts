@@ -12,14 +12,14 @@ export class Allowance {
     this.#left = most;
   }
 
-  /** Returns false if the allowance is used up. `nowMs` must not decrease. */
+  /** Returns whether a token is available. `nowMs` must not decrease. */
   has(nowMs: number): boolean {
     this.#left = Math.min(this.#most, this.#left + ((nowMs - this.#atMs) / 1000) * this.#perSecond);
     this.#atMs = nowMs;
     return this.#left >= 1;
   }
 
-  /** Uses the allowance once. Returns false if it is used up. */
+  /** Takes one token. Returns false if the bucket is empty. */
   use(nowMs: number): boolean {
     if (!this.has(nowMs)) return false;
     this.#left -= 1;

@@ -1,8 +1,8 @@
 /**
  * Limits for connections and requests. They apply before memory is allocated or a signature is computed.
  *
- * A *stranger* is a caller that has not proved to belong to the cluster. Administrators of this machine, nodes and
- * users have no limits for the number of their connections and cancelled calls: programs may use thousands of both.
+ * In identifiers, `stranger` means an unauthenticated peer. Administrators of this machine, nodes and users have no
+ * limits for the number of their connections and cancelled calls: programs may use thousands of both.
  */
 
 import { readFileSync } from "node:fs";
@@ -18,14 +18,14 @@ export interface Limits {
   readonly handshakesPerSecond: number;
   /** Time for the first byte of a connection, and for a handshake while no other one waits. */
   readonly handshakeMs: number;
-  /** Connections of strangers. */
+  /** Connections of unauthenticated peers. */
   readonly strangers: number;
   readonly strangersPerAddress: number;
-  /** Size of a request of a stranger. */
+  /** Size of a request of an unauthenticated peer. */
   readonly strangerRequestBytes: number;
-  /** Seconds that a stranger has to complete its request, and until it begins the next call. */
+  /** Seconds that an unauthenticated peer has to complete its request, and to begin its next call. */
   readonly strangerTimeoutS: number;
-  /** Streams that a stranger may reset at once, and per second after that. */
+  /** Streams that an unauthenticated peer may reset at once, and per second after that. */
   readonly resets: number;
   readonly resetsPerSecond: number;
   /** Memory for the unfinished requests of all connections together. */
@@ -46,7 +46,7 @@ export const defaultLimits: Limits = {
   unfinishedBytes: 512 * 1024 * 1024,
 };
 
-/** Returns whether the caller has not proved to belong to the cluster. Removed nodes are strangers, too. */
+/** Returns whether the caller is an unauthenticated peer or a removed node. */
 export const isStranger = ({ kind }: Caller): boolean => kind === "stranger" || kind === "former";
 
 /** The daemon needs files of its own: without them it could not write its data, and would stop. */

@@ -7,7 +7,7 @@ export interface StreamParts<Message> {
   readonly messages: AsyncIterable<Message>;
   /** Maximum time for which the reader may take nothing while the buffer of the stream is full. */
   readonly readerTimeoutMs: number;
-  /** What a reader can do that was disconnected for that. */
+  /** Advice for a reader that was disconnected after `readerTimeoutMs`. */
   readonly advice: string;
   /** Registers a function that ends the stream when the daemon stops; returns a function that removes it. */
   readonly register: (end: (error: unknown) => void) => () => void;

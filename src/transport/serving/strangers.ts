@@ -1,4 +1,4 @@
-/** Counts the connections of strangers (see `limits.ts`). */
+/** Counts the connections of unauthenticated peers (see `limits.ts`). */
 
 import type { Socket } from "node:net";
 import type { Limits } from "./limits.ts";

@@ -57,7 +57,7 @@ export class KeyFiles<Name extends string> {
 
   async #replace(name: string, content: string): Promise<void> {
     const path = join(this.#directory, name);
-    // A draft may exist after a crash, with another mode.
+    // A crash may have left a temporary file with different permissions.
     await rm(path + draftSuffix, { force: true });
     await writeWhole(path, content, "intact");
   }

@@ -28,10 +28,10 @@ export interface CheckpointContent {
   readonly previous: string;
   /** SHA-256 of the modules and the configuration of the specification. */
   readonly specification: string;
-  /** Number of lines that were checked, since the first checkpoint began. */
+  /** Total number of checked lines, including those of all earlier checkpoints. */
   readonly lines: number;
   readonly nodes: readonly CheckpointNode[];
-  /** The members that a line has named last. */
+  /** The members of the latest configuration in the checked lines. */
   readonly members: readonly string[];
   /** Nodes whose traces are lost, by name or id. */
   readonly lost: readonly string[];

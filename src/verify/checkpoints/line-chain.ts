@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { TraceFault } from "../../trace/fault.ts";
 import type { PlacedLine } from "../../trace/reading/reader.ts";
 
-/** A place in the trace of a node. */
+/** A position in the trace of a node. */
 export interface TracePosition {
-  /** Number of the last line before this place. */
+  /** Number of the last line before this position. */
   readonly seq: number;
   readonly clock: number;
   /** Older checkpoints lack it. */

@@ -8,7 +8,7 @@ import type { BrokenInvariant } from "../verdict.ts";
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
-/** `conjunct` is the false conjunct before which the most others were true. */
+/** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenAgreement(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   switch (line.event) {
     case "Apply":
@@ -107,7 +107,7 @@ function firstOf(sequence: Value | undefined): Value | undefined {
   return sequence instanceof FunctionValue ? sequence.get(1) : undefined;
 }
 
-/** Returns the owner of a VM after the entry at `index`, as far as the history of outcomes has it. */
+/** Returns the owner of a VM after the entry at `index`, if the variable `outcomes` covers that entry. */
 function ownerAt(
   index: number,
   { vm, uuid }: { readonly vm: string; readonly uuid: string },
@@ -130,7 +130,7 @@ function rows(
   if (conjunct.includes("EmptyDigest"))
     return { law: invariant, facts: `${node} has applied no entry, and its digest is not that of the empty state` };
   const first = facts.of("digests", index);
-  // No line has applied this entry, so the history of outcomes may end before it.
+  // No line has applied this entry, so `outcomes` may not cover it yet.
   if (first === undefined) return undefined;
   for (const record of vms) {
     const owner = ownerAt(index, record, facts);

@@ -11,7 +11,7 @@ type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
 const invariant = (name: string, facts: string): BrokenInvariant => ({ law: name, facts });
 
-/** `conjunct` is the false conjunct before which the most others were true. */
+/** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenCause(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply" && conjunct.includes("CommittedEntriesTakeEffect")) return ignored(line, facts);
   return ofDeadline(line, conjunct) ?? ofLease(line, conjunct) ?? ofKill(line, conjunct) ?? ofAgreement(line, conjunct);

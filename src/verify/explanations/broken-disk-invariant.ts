@@ -1,10 +1,10 @@
-/** Names the invariant of `Volumes.tla` or `Replicas.tla` that needs the condition which a line breaks. */
+/** Names the invariant of `Volumes.tla` or `Replicas.tla` that a violated condition protects. */
 
 import type { TracedDiskChange, TraceLine } from "../../trace/event.ts";
 import type { TracedDisk } from "../../trace/lines/traced-disk.ts";
 import type { BrokenInvariant } from "../verdict.ts";
 
-/** `conjunct` is the false conjunct before which the most others were true. */
+/** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenDiskInvariant(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply")
     return line.diskChanges

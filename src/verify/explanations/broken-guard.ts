@@ -9,7 +9,7 @@ type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
 const invariant = (name: string, facts: string): BrokenInvariant => ({ law: name, facts });
 
-/** `conjunct` is the false conjunct before which the most others were true. */
+/** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenGuard(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   const ofCause = brokenCause(line, facts, conjunct);
   if (ofCause !== undefined) return ofCause;
@@ -39,7 +39,7 @@ function ofQuotas({ node, index }: Step<"Apply">, conjunct: string): BrokenInvar
   return undefined;
 }
 
-/** The invariant that needs the conditions of a command. Those of the other commands protect `NoStaleStart`. */
+/** The invariant that the preconditions of each command protect. For other commands, it is `NoStaleStart`. */
 const invariantOfCommand: Readonly<Record<string, string>> = {
   "volume-made": "InSyncMeansAll",
   "volume-copied": "InSyncMeansAll",

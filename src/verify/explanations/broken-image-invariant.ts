@@ -3,7 +3,7 @@
 import type { TraceLine } from "../../trace/event.ts";
 import type { BrokenInvariant } from "../verdict.ts";
 
-/** By the name that `Broken` in the specification gives to the condition. */
+/** The keys are the names of the conditions in the specification's operator `Broken`. */
 const ofEntries: Readonly<Record<string, readonly [law: string, does: string]>> = {
   life: ["ImageHasEntry", "creates, uses or gives up an image in a way that its command may not"],
   doubt: ["OneWriter", "uses an image of a recovered cluster without the writers in its metadata"],
@@ -12,7 +12,7 @@ const ofEntries: Readonly<Record<string, readonly [law: string, does: string]>> 
   replacement: ["NoMixtureStarts", "uses an image whose replacement is open, or misstates whether it is"],
 };
 
-/** `conjunct` is the false conjunct before which the most others were true. */
+/** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenImageInvariant(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply") {
     const entry = `an entry up to ${line.index}`;

@@ -14,7 +14,7 @@ import { Facts, field } from "./state-facts.ts";
  * Returns the invariant or property of `spec/` that a rejected line violates, with the facts that show it. The facts
  * contain names of VMs and ids of nodes. Returns undefined if the state shows no violation; then the false conjunct
  * alone must explain the rejection. `state` is the state before the line, or after it if an invariant is violated.
- * `conjunct` is the false conjunct before which the most others were true.
+ * `conjunct` is the false conjunct of the branch that got furthest.
  */
 export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): BrokenInvariant | undefined {
   const ofGuard =

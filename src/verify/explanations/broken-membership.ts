@@ -14,7 +14,7 @@ const losses: Readonly<Record<string, string>> = {
   KeepsAppliedDigest: "begins with another state than its entries have made",
 };
 
-/** `conjunct` is the false conjunct before which the most others were true. */
+/** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenMembership(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   const { node } = line;
   if (line.event === "Recover") {

@@ -14,7 +14,7 @@ export class DuplicateNames {
   /** By name: the node that has written a line since several members have had this name. */
   readonly #writer = new Map<string, string>();
 
-  /** `members` are those that a line before these traces has named. */
+  /** `members` are the members of the cluster at the point where these traces begin. */
   constructor(nodes: readonly { readonly node: string; readonly name: string }[], members: readonly string[] = []) {
     for (const { node, name } of nodes)
       if (nodes.some((other) => other.node !== node && other.name === name)) this.#names.set(node, name);

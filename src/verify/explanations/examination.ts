@@ -32,7 +32,7 @@ export class Examination {
   from: CheckpointReference | undefined;
   invariants: readonly string[] = [];
   properties: readonly string[] = [];
-  /** The steps of shards that were allowed together, and the invariants of that check. */
+  /** The number of steps that the cross-group check of shards has accepted, and the invariants of that check. */
   shardSteps = 0;
   shardInvariants: readonly string[] = [];
   readonly #startedMs = performance.now();
@@ -67,7 +67,7 @@ export class Examination {
     if (node !== undefined) node.lines++;
   }
 
-  /** Takes back `read` for a line that is left for another check. */
+  /** Undoes `read` for a line that is deferred to the next check. */
   unread(line: TraceLine): void {
     this.lines--;
     const node = this.#nodes.get(line.node);

@@ -30,7 +30,7 @@ export interface RejectedLine {
 export function explain(rejected: RejectedLine, examination: Examination): Explanation {
   const { line, objection, finding } = rejected;
   const state = objection.kind === "broken" ? objection.before : objection.states[0];
-  // Other specifications give the events their own meaning.
+  // Use this wording only if its invariant is checked: a user's specification may give the event another meaning.
   const words = refusedSteps.get(line.event);
   const isKnown = words !== undefined && examination.coverage.has(words.law);
   const step = `${line.node} ${isKnown ? filled(words.does, line) : `takes the step ${line.event}`}`;
@@ -84,7 +84,7 @@ function ofInvariant(line: TraceLine, step: string, { law, after }: Extract<Obje
   return { law, facts: `${line.node} gives \`${vm}\` ${shared.claim}, which \`${other}\` has` };
 }
 
-/** The line gives an entry another effect than its command has. */
+/** Explains an `Apply` line that reports an effect which the command of the entry cannot have. */
 function ofEntry({ line, finding, specification }: RejectedLine, state: State | undefined): Cause | undefined {
   const conjunct = finding.differences[0]?.conjunct;
   if (line.event !== "Apply" || state === undefined || conjunct !== "replay.ok") return undefined;

@@ -92,8 +92,8 @@ export function overviewOf(lines: Iterable<PlacedLine>): Overview {
 }
 
 /**
- * Returns a cause that lies in the collection of files. Lines may be missing after the end of a trace. If the rejected
- * line is allowed when the traces that have ended before count as lost, nobody is accused.
+ * Returns an error if the set of files, not a node, may have caused the rejection: the files mix several clusters, or
+ * the line would be allowed if traces that end before it had lost their last lines.
  */
 export async function otherCause(
   stop: Omit<Stop, "after">,
@@ -108,14 +108,14 @@ export async function otherCause(
   return needed.length === 0 ? undefined : new MissingEnd(needed, placed);
 }
 
-/** Returns those of the nodes in `ended` with whose later lines the rejected line could be allowed. */
+/** Returns the nodes in `ended` whose missing last lines could explain the rejected line. */
 export async function neededNodes(
   { objection, placed: { line }, value }: Omit<Stop, "after">,
   ended: readonly string[],
   { specDirectory, module = "BlixardTrace", bound = defaultBound, interpret }: RunCheckOptions,
   constants: ReadonlyMap<string, Value>,
 ): Promise<readonly string[]> {
-  // Other specifications need not know lost nodes.
+  // A user's specification may lack the constant `Lost`.
   if (ended.length === 0 || module !== "BlixardTrace" || objection.kind === "undecided") return [];
   const states = objection.kind === "refused" ? objection.states : objection.before && [objection.before];
   const lost = (constants.get("Lost") as SetValue | undefined)?.elements() ?? [];
@@ -144,8 +144,8 @@ export function severalClusters(overview: Overview, group: string): TraceFault |
 }
 
 /**
- * A machine that is rolled back loses the end of its trace, and goes on without a gap. The node that has received its
- * messages in that time is then refused, although it is honest.
+ * Returns advice if the sender of a message may have been rolled back. Such a machine loses the end of its trace
+ * without a visible gap, so the check rejects the correct node that received its messages.
  */
 export function rollbackAdvice(
   { event: line, differences, nodes }: Finding & Examined,

@@ -7,7 +7,7 @@ import type { TraceLine } from "../../trace/event.ts";
 
 export interface StepWords {
   readonly law: string;
-  /** Follows the name of the node. `{field}` stands for a field of the line. */
+  /** The verb phrase that follows the node's name in a sentence. `{field}` stands for a field of the line. */
   readonly does: string;
 }
 

@@ -66,7 +66,7 @@ export class Facts {
     return processes.map((process) => String(field(process, "server")));
   }
 
-  /** Returns the last change of a VM up to the entry at `index`, as far as the history of outcomes has it. */
+  /** Returns the last change of a VM up to the entry at `index`, among those in the variable `outcomes`. */
   lastChange(uuid: string, index: number): Value | undefined {
     this.#changesByVm ??= changesByVm(this.variable("outcomes"));
     return this.#changesByVm.get(uuid)?.findLast((change) => Number(field(change, "index")) <= index);
@@ -83,7 +83,7 @@ export class Facts {
   }
 }
 
-/** Returns the changes in the history of outcomes by the uuid of their VM, the oldest first. */
+/** Groups the changes in the variable `outcomes` by the uuid of their VM, the oldest first. */
 function changesByVm(outcomes: Value | undefined): ReadonlyMap<Value, readonly Value[]> {
   const byVm = new Map<Value, Value[]>();
   const changes = items(outcomes).flatMap((told) => (told instanceof FunctionValue ? (told.get(1) ?? []) : []));

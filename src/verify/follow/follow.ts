@@ -408,8 +408,8 @@ class Follower {
   }
 
   /**
-   * Checks the beginning of a file before its turn, because it may show that lines of its node are lost. These lines
-   * depend on no other node. Returns whether there was such a line.
+   * Checks a waiting `Header` or `Restart` line ahead of the queue order, because it may show that its node has lost
+   * lines. These lines depend on no other node. Returns whether such a line was accepted.
    */
   #takeRestart(): boolean {
     const mayShowGap = ({ line }: PlacedLine): boolean => line.event === "Header" || line.event === "Restart";

@@ -15,9 +15,9 @@ import type { PlacedLine } from "../../trace/reading/reader.ts";
 interface WaitingLine {
   readonly placed: PlacedLine;
   readonly pass: number;
-  /** The last pass that had reached the end of the node's trace before the line was there. */
+  /** The last pass that read the node's trace to its end without finding this line. */
   readonly notBefore: number;
-  /** The last of these passes in which that end was certain. */
+  /** Like `notBefore`, but counts only passes that are known to have read all that the node had written. */
   readonly certainlyNotBefore: number;
   readonly readMs: number;
 }
@@ -90,8 +90,8 @@ export class LineQueue {
   }
 
   /**
-   * Takes the first waiting line of a node. Returns whether the line may depend on other waiting lines, and the nodes
-   * on whose unread lines it may depend.
+   * Returns whether the line may depend on other waiting lines, and the nodes on whose unread lines it may depend. The
+   * line must be the first waiting line of its node.
    */
   possibleCauses({ line }: PlacedLine): { readonly isQueued: boolean; readonly nodes: readonly string[] } {
     const pass = this.#queueOf(line.node).head?.pass ?? this.#pass;

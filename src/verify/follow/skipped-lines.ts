@@ -41,7 +41,7 @@ export class SkippedLines {
     return new Set([...this.#open.values()].map(({ node }) => node));
   }
 
-  /** Begins to skip the lines of `nodes` in the group of the violating line, which is the first one. */
+  /** Begins to skip the lines of `nodes` in the group of `violating`, starting with that line itself. */
   begin(violating: TraceLine, nodes: Iterable<string>): void {
     for (const node of nodes) {
       const range = { node, group: violating.group, firstSeq: 0, lastSeq: 0, count: 0, isOpen: true };

@@ -1,13 +1,13 @@
-/** Brings the traces of a running cluster into the directories that are followed. */
+/** Copies the traces of a running cluster into the directories that the check follows. */
 
 export interface TraceSource {
   /** Time from the beginning of one round to that of the next. */
   readonly roundMs: number;
-  /** There is no room for more lines until a member that has failed returns or is removed. */
+  /** The copies have reached their size limit, and cannot shrink until a failed member returns or is removed. */
   readonly isFull?: boolean;
   /** Asks the members for their new lines, except those for which `isWanted` is false. */
   fetch(isWanted: (node: string) => boolean, signal: AbortSignal): Promise<readonly MemberCopy[]>;
-  /** Brings what the cluster has kept of the traces of these nodes, which are no members. */
+  /** Fetches what the members have stored of the traces of these former members. */
   fetchFormer?(nodes: readonly string[], signal: AbortSignal): Promise<void>;
 }
 

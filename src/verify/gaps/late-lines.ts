@@ -1,8 +1,8 @@
 /**
- * Lines that are checked after lines of other nodes which may depend on them, because their node could not be read in
- * time. The specification refuses a line whose cause is missing, so that this line waits. The exception is the question
- * of a follower for a read index: the leader answers without a line that names it. `DropHistory` may even have dropped
- * the answer, because no follower seemed to wait for it.
+ * Handles lines that arrive after lines which depend on them, because their node could not be read in time. Usually the
+ * specification refuses the dependent line, which then waits. A follower's `AskReadIndex` is the exception: no line of
+ * the leader refers to the request, so nothing waits for it. `DropHistory` may even have dropped the leader's answer,
+ * because no follower seemed to need it.
  */
 
 import { State } from "../../tla/search/state.ts";

@@ -1,6 +1,7 @@
 /**
- * Decides whether a step of shards may have its cause in the lost lines of a node. A shard replies when its leader has
- * applied an entry, so this node may be the only one with the line. After its removal it answers nothing.
+ * Decides whether the cause of a shard step may be in the lost lines of a node. A shard replies once its leader has
+ * applied an entry, so only that leader may have traced the entry. A removed node sends no replies, so it cannot be the
+ * cause for work that began after its removal.
  */
 
 import type { TracedConfiguration, TraceLine } from "../../trace/event.ts";

@@ -1,19 +1,20 @@
 /**
- * Checks lines around the gap that a power cut leaves. `verify`, the permanent check and the export all use this class.
+ * Checks the lines around a gap that a power cut leaves in a trace, for `verify`, continuous verification and exports.
  *
- * A node that has lost the end of its trace uses the numbers and clocks of the lost lines again. So its new lines come
- * too early in the merged order:
+ * A node that has lost the end of its trace reuses the sequence numbers and logical clocks of the lost lines. So its
+ * new lines come too early in the merged order:
  *
  *     n1   ... 201 | lost: 202 ... 238 |
  *     n1            202 Header, Restart, Resume, ... 254 first line with a leader
  *     n2   ... 200   203 ... 239, which depend on the lost lines            ... 252
  *
- * If the node restarts with more than its lines explain, it is unknown, and what others receive from it is believed.
- * Its new lines are postponed until it leads or follows a leader. Then they are checked, from its line `Resume` on.
+ * If the node restarts with a term, a vote or entries that its trace does not explain, the checker sets its role to
+ * `Unknown`, and accepts its messages without a line that sent them. The checker postpones the node's new lines until
+ * the node leads or follows a leader, and then checks them from the `Resume` line on.
  *
- * Otherwise its check goes on, and it is believed only for refused lines that its lost lines can explain
- * (`restarts.ts`). If its own trace does not show the gap, such a line may as well be a violation. So the verdict is
- * undecided then.
+ * Otherwise the checker keeps the node's state. It accepts a refused line of another node only if the lost lines can
+ * explain that line (`restarts.ts`). If the restarted node's own trace shows no sign of a gap, such a line could also
+ * be a real violation, so the verdict is `undecided`.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -66,7 +67,7 @@ interface Postponed {
   readonly lines: PendingLine[];
 }
 
-/** A node that finds no leader for a long time must not fill the memory. */
+/** Limits the memory for the postponed lines of a node that finds no leader for a long time. */
 const mostPostponed = 50_000;
 
 const reasons = {
@@ -204,7 +205,7 @@ export class PowerCuts {
     return undefined;
   }
 
-  /** Returns `gap` if the node has lost lines before this one, and is unknown now. */
+  /** Checks one line. Returns `gap` if the node has lost lines before it, which makes the node's state unknown. */
   #step({ placed, restart }: PendingLine, checker: GroupChecker): Refusal | "gap" | undefined {
     const { line } = placed;
     // The node may have lost all lines of the group.
@@ -272,8 +273,8 @@ export class PowerCuts {
   }
 
   /**
-   * Returns the nodes whose lines from before a power cut may come after lines from after it. That happens if a quorum
-   * has lost lines: it begins a new term at clocks that the others have passed.
+   * Returns the nodes whose lines from before a power cut may be merged after other nodes' lines from after it. That
+   * happens if a quorum has lost lines, and begins a new term at logical clocks that the other nodes have already used.
    */
   #outOfOrder(line: TraceLine, state: State, gaps: readonly Restart[]): readonly string[] {
     const nodes = nodesOf(state);
@@ -327,13 +328,13 @@ function keyOf({ node, group }: { readonly node: string; readonly group: string 
   return `${node} ${group}`;
 }
 
-/** `line` is the first one of its group after a restart. */
+/** Whether lost lines can explain `line`, which is the first line of its group after a restart. */
 function mayFollowGap(line: TraceLine, state: State): boolean {
   if (line.event !== "Restart") return line.event !== "Recover";
   return !hasLostDurable(line, state) && line.term > 0;
 }
 
-/** Returns whether the state in `line`, right after `Restart` and `RestoreRows`, is not that of the restart. */
+/** Whether the `Resume` line directly after `Restart` and `RestoreRows` contradicts the state in `restart`. */
 function disproves(line: TraceLine, restart: TraceLine): boolean {
   if (line.event !== "Resume" || restart.event !== "Restart" || line.seq !== restart.seq + 2) return false;
   const fields = ["term", "role", "votedFor", "lastLogIndex", "commitIndex"] as const;

@@ -11,7 +11,7 @@ export type RestartLine = Extract<TraceLine, { readonly event: "Restart" }>;
 export type DiskState = Pick<RestartLine, "term" | "votedFor" | "lastLogIndex">;
 
 interface GroupRestart extends DiskState {
-  /** The first term in which the node has led or followed a leader since. */
+  /** The first term in which the node has led or followed a leader after the restart. */
   readonly joinedTerm?: number;
 }
 
@@ -28,7 +28,7 @@ export interface Restart {
   readonly groups: Record<string, GroupRestart | null>;
 }
 
-/** A node that fails again and again must not fill the checkpoints. */
+/** Maximum number of restarts kept for each node, so that a crash loop does not fill the checkpoints. */
 const keptRestarts = 4;
 
 export class Restarts {
@@ -60,7 +60,7 @@ export class Restarts {
     return this.#all.findLast((restart) => restart.node === node);
   }
 
-  /** Takes the next line of a node. */
+  /** Updates the restarts of a node from its next line. */
   note(line: TraceLine): void {
     for (const { node, groups } of this.#all) {
       if (node !== line.node) continue;
@@ -105,9 +105,12 @@ export function joinedTerm(line: TraceLine): number | undefined {
   }
 }
 
-/** A node makes a term durable before it acts in it. Only a pre-vote is about a later term. */
+/**
+ * Whether the restarted node may have acted in the term that `line` concerns. A node persists a term before it acts in
+ * it, so only a pre-vote can concern a later term than `found.term`.
+ */
 function concernsTerm(line: TraceLine, term: number, found: GroupRestart): boolean {
-  // A granted pre-vote has the term of the question, however far its sender is behind.
+  // A granted pre-vote carries the term of the request, even if the voter's own term is much lower.
   if (line.event === "HandlePreVoteResponse" && line.granted)
     return line.messageTerm <= (found.joinedTerm ?? Infinity) + 1;
   const concerned = "messageTerm" in line ? line.messageTerm : term;

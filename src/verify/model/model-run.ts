@@ -73,7 +73,7 @@ export async function runModel(options: ModelRunOptions): Promise<ModelReport> {
   const warnings = liveness ? livenessWarnings(model) : [];
   const begun: ModelBegun = { module: source.root, invariants, properties, warnings };
   options.onBegin?.(begun);
-  // Liveness needs all states in one place.
+  // The liveness check needs all states in one thread.
   const alone = workers === 1 || liveness || [...source.modules.values()].some((text) => forOneThread.test(text));
   const limit = alone ? maxStates : Math.min(maxStates, fewStates);
   const result = await explore(source, model, { maxStates: limit, liveness }, onProgress);

@@ -32,7 +32,7 @@ export function* readEdn(text: string, firstLine = 1): Generator<PlacedData, voi
 class EdnReader {
   readonly #text: string;
   #at = 0;
-  /** A place before `#at`, and its line. */
+  /** The offset up to which line breaks are counted, and the line number there. */
   #counted = 0;
   #line: number;
   #depth = 0;
@@ -190,7 +190,7 @@ class EdnReader {
   }
 
   #lineAt(offset: number): number {
-    // An error may be about a place that was passed already.
+    // An error may refer to an offset before `#counted`.
     const isBack = offset < this.#counted;
     const between = this.#text.slice(Math.min(offset, this.#counted), Math.max(offset, this.#counted));
     const breaks = between.split("\n").length - 1;

@@ -42,7 +42,7 @@ export interface ObjectViolation {
   readonly culprit: ObjectOperation;
   /** False if a limit prevented the check from confirming that all earlier results can be explained. */
   readonly isFirst: boolean;
-  /** The operations that had returned by then and have no place in the order. */
+  /** The operations that had returned when `culprit` did, and are not in the order. */
   readonly unplaced: readonly ObjectOperation[];
 }
 

@@ -19,7 +19,7 @@ export interface ModelChoice {
   readonly initial?: Data;
 }
 
-/** V8 has no longer strings. */
+/** The file is read into one string, whose length V8 limits. */
 const historyLimitMib = 500;
 
 /** Throws `TraceFault`, which names the line, if the file is not a history of this model. */
@@ -111,8 +111,8 @@ function operationsOf(events: readonly ClientEvent[]): Unnumbered[] {
 }
 
 /**
- * Adds to each event its place in time. This is its place in the file, unless the events have times that say otherwise,
- * for example because the files of several clients were joined.
+ * Gives each event a time `at`. This is its index in the file, or its timestamp if the timestamps are out of order, for
+ * example because the files of several clients were joined.
  */
 function inTime(events: readonly ClientEvent[]): readonly (ClientEvent & { readonly at: number })[] {
   const timed = events.map((event) => ({ ...event, at: event.time ?? Number.NaN }));

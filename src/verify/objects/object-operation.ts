@@ -14,7 +14,7 @@ export interface ObjectOperation {
   readonly input: Data;
   /** The result. Undefined if the outcome is unknown. */
   readonly output: Data | undefined;
-  /** Places in the history, or times. */
+  /** `invokedAt` and `returnedAt` are either indexes of events or timestamps. */
   readonly invokedAt: number;
   /** Null if the outcome is unknown. Then the operation may take effect at any later time, or never. */
   readonly returnedAt: number | null;

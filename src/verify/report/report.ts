@@ -189,7 +189,7 @@ function warningText(examined: Examined): string[] {
   return warningsOf(examined).map((warning) => `  warning: ${inOneLine(warning)}`);
 }
 
-/** Returns the warnings and the reservations. */
+/** Returns the warnings, including those about overdue guests. */
 export function warningsOf(examined: Examined): readonly string[] {
   return [...overdueTexts(examined), ...examined.warnings];
 }

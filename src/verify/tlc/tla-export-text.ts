@@ -70,7 +70,10 @@ export function linesFooter(chunks: number): string {
 /** No node writes this line. It follows the last known line of a node whose further lines are missing. */
 export const endEvent = "EndOfKnownLines";
 
-/** For each node whose last lines are missing: how many lines are checked before it is believed. */
+/**
+ * For each node whose last lines are missing: the number of lines after which its messages are accepted without a line
+ * that sent them.
+ */
 export type LostAfter = ReadonlyMap<string, number>;
 
 function lostText(lost: LostAfter): string {

@@ -17,7 +17,7 @@ const fenceSeconds = 10 * 365 * 24 * 3_600;
 
 /** Ceph's defaults name files in /etc/ceph, /var/log/ceph and /var/run/ceph, which belong to the machine. */
 const withoutMachineFiles = { log_file: "", admin_socket: "", crash_dir: "" };
-/** librbd blocklists the dead holder of a lock by itself. Nothing could extend its default of an hour. */
+/** librbd blocklists a dead lock holder by itself, by default for an hour. That entry cannot be extended later. */
 const lastingFence = { rbd_blocklist_expire_seconds: String(fenceSeconds) };
 /** By default, a client also accepts unauthenticated monitors. */
 const withCephx = { auth_client_required: "cephx" };

@@ -47,7 +47,7 @@ export async function missingPackage(libraries = "/usr/lib", path = toolPath): P
 
 /**
  * Returns why a write has failed, or null. It removes an attribute of an object that does not exist. That changes
- * nothing and costs little, but needs all that a write needs: monitors, key, rights, an OSD, and room.
+ * nothing and costs little, but needs all that a write needs: monitors, key, rights, an OSD, and free space.
  */
 export async function tryWrite(ceph: CephRunner, options: RunOptions): Promise<CephError | null> {
   try {
@@ -104,7 +104,7 @@ export function hasInactiveGroups(health: CephHealth, usage: CephUsage, cephPool
   return detailsOf(health, "PG_AVAILABILITY").some((line) => line.startsWith(`pg ${id}.`));
 }
 
-/** Returns the room after replication and within the quota. Without a manager, Ceph does not know it. */
+/** Returns the pool's space after replication and within the quota. Without a manager, Ceph does not know it. */
 export function spaceIn(usage: CephUsage, cephPool: string): PoolSpace | null {
   const stats = usage.pools.find(({ name }) => name === cephPool)?.stats;
   if (stats === undefined) return null;

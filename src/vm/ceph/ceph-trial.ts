@@ -111,7 +111,7 @@ async function withServer<T>(image: RbdImage, mode: ServerMode, work: (server: I
   return work(server).finally(() => server.end());
 }
 
-/** The key of a VM opens only its namespace in the pool itself. */
+/** Reports a separate data pool, which the key of a VM could not access: it covers only a namespace of this pool. */
 async function dataPoolProblem(ceph: CephRunner): Promise<string | null> {
   const { cephPool } = ceph.access;
   const setting = "rbd_default_data_pool";

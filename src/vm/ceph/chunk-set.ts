@@ -5,7 +5,7 @@ import { setImmediate as nextFencingEpoch } from "node:timers/promises";
 import { Holes } from "../../system/holes.ts";
 import { chunkBytes } from "../volumes/chunk-reader.ts";
 
-/** The list of a full disk is long, so other work gets a turn after this many extents. */
+/** The list of a full disk is long, so yield to the event loop after this many extents. */
 const extentsPerTurn = 4_096;
 
 export class ChunkSet {

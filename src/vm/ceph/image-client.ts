@@ -21,8 +21,8 @@ const mostLogBytes = 16 * 1024 * 1024;
 const search = { attempts: 8, firstMs: 20, lastMs: Infinity } as const;
 
 /**
- * The key of a VM cannot blocklist, so its client could never take the lock of a dead one otherwise. The lock is no
- * fence anyway. Without a cache, a write that Ceph has answered is durable.
+ * Breaking a lock must not blocklist: a VM's key lacks that right, so its client could never take the lock of a dead
+ * one. Fencing does not rely on the lock. The cache is off, so that an acknowledged write is durable.
  */
 const settings = ["rbd blocklist on break lock = false", "rbd cache = false"];
 

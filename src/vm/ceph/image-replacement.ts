@@ -3,7 +3,7 @@
  *
  *     admit ── snapshot `before-…` ── entry: open ── copy ── flush ── entry: closed
  *
- * The cluster admits no guest while a replacement is open. A turn that finds it open copies the snapshot back. The
+ * The cluster admits no guest while a replacement is open. An epoch that finds it open copies the snapshot back. The
  * metadata repeats both entries, for a cluster that is recovered with an older row.
  */
 

@@ -134,7 +134,7 @@ export class ImageServer {
     });
   }
 
-  /** A server that ends says why only after it has closed the connection. */
+  /** After a failure, waits briefly for the server's error message, which follows the end of the connection. */
   async #explained<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;

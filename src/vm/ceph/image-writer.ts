@@ -2,9 +2,9 @@
  * The one process through which the daemon writes an image. Ceph's `exclusive-lock` does not keep others out: living
  * clients pass it back and forth, and a frozen one takes it again later. Only the blocklist stops a client for good.
  *
- *     a turn begins ── start ── find its address ── commit it ── note it ── it writes ── it ends ── release
+ *     fencing epoch ── start ── find its address ── commit it ── note it ── it writes ── it ends ── release
  *
- * A daemon may die or freeze between any two steps. The next turn then finds the address in the row and fences it, or
+ * A daemon may die or freeze between any two steps. The next epoch then finds the address in the row and fences it, or
  * the process has never written.
  */
 

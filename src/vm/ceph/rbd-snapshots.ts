@@ -1,6 +1,6 @@
 /**
- * The RBD snapshots of an image. Each is created under a reserved temporary name (a *hold*). Its description is then
- * stored under its id, and it is renamed last. So a named snapshot never has a missing or stale description.
+ * The RBD snapshots of an image. Each begins as a point-in-time view with a reserved temporary name. Its description is
+ * then stored under its id, and it is renamed last. So a named snapshot never has a missing or stale description.
  */
 
 import { randomUUID } from "node:crypto";
@@ -47,7 +47,7 @@ export class RbdSnapshots {
     return (await this.#described()).map(({ snapshot }) => snapshot);
   }
 
-  /** Takes a snapshot when `atPoint` calls its argument. It is removed with the release, unless it is kept. */
+  /** Takes a temporary snapshot when `atPoint` calls its argument. `release` removes it, unless `keep` was called. */
   async openView(
     atPoint: AtPoint = (capture) => capture(),
   ): Promise<ImagePointInTimeView & { keep(name: string, note: NewNote): Promise<void> }> {
@@ -92,7 +92,7 @@ export class RbdSnapshots {
     await this.#image.forget(notePrefix + found.id);
   }
 
-  /** Removes the holds that no operation of this daemon has. Only the worker of the VM calls this. */
+  /** Removes the temporary snapshots that this daemon does not use. Only the worker of the VM calls this. */
   async removeFormerViews(): Promise<void> {
     for (const { id, name } of await this.#image.snapshots()) {
       if (!name.startsWith(viewPrefix) || openViews.has(name)) continue;

@@ -22,7 +22,7 @@ export class ProtectedInTrash extends UserError {
   }
 }
 
-/** Leaves an image without the mark alone. Throws `ProtectedInTrash` before the time that the admin has set. */
+/** Skips an image without `marker`. Throws `ProtectedInTrash` until the expiry time that the admin has set. */
 export async function removeFromTrash(
   ceph: CephRunner,
   { namespace, image }: ImageName,
@@ -34,7 +34,7 @@ export async function removeFromTrash(
     if (await isForeign(ceph, location, id, marker)) continue;
     const run = (...verb: readonly string[]) =>
       ceph.rbd([...verb, "--no-progress", ...location, "--image-id", id], { timeoutMs: Infinity });
-    // Ceph checks the time first, so the snapshots stay as long as the image.
+    // Try the removal before purging snapshots: Ceph checks the expiry first, so a protected image keeps them.
     await run("trash", "rm").catch(async (error: unknown) => {
       if (isRefusal(error, "EPERM")) throw new ProtectedInTrash(`${ceph.access.cephPool}/${namespace}`, image);
       if (!isRefusal(error, "ENOTEMPTY")) throw error;

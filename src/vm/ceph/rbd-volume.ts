@@ -77,7 +77,7 @@ export class RbdVolume implements VolumeStore {
     return this.#image.size();
   }
 
-  /** Ceph checks the content itself. */
+  /** Checks only that the image exists, because Ceph verifies the content itself. */
   async inspect(): Promise<Damage | null> {
     return (await this.exists())
       ? null
@@ -117,7 +117,7 @@ export class RbdVolume implements VolumeStore {
     await this.#image.grow(diskMib * chunkBytes);
   }
 
-  /** A new image in the place of a lost one would hide the loss. */
+  /** Creates the image only for a draft. Recreating a lost image would hide the loss. */
   async #create(): Promise<void> {
     if (this.#record.row().state === "draft") return this.#image.create();
     throw new UserError("DISK_FAILED", `the image ${this.#image.spec} is missing in Ceph`, {
@@ -145,7 +145,7 @@ export class RbdVolume implements VolumeStore {
     await this.#image.grow(bytes);
   }
 
-  /** Only the guest's own process may write now. */
+  /** Does nothing: while a guest runs, only its QEMU may write the image. */
   async freeUnused(): Promise<void> {}
 
   async remove(): Promise<void> {
@@ -162,7 +162,7 @@ export class RbdVolume implements VolumeStore {
     return rbdNode(this.#image);
   }
 
-  /** The hold is a snapshot, so the VM may start while it is read. */
+  /** The view is an RBD snapshot, so the VM may start while it is read. */
   async openView(isInUse: () => boolean, tracking?: WriteTracking): Promise<PointInTimeView> {
     if (isInUse()) throw startedMeanwhile();
     return this.#inFencingEpoch(async () => {

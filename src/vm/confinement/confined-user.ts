@@ -43,8 +43,8 @@ export function runsAs(pid: number, user: number): boolean {
 }
 
 /**
- * Kills all processes of this user. It does not wait for their end: the kernel may hold one in a disk that hangs, but
- * none runs another instruction.
+ * Kills all processes of this user, without waiting for their end. A process may stay blocked on a hung disk, but runs
+ * no further instruction.
  */
 export async function killProcessesOf(user: number): Promise<void> {
   const killed = new Set<number>();

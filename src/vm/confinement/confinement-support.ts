@@ -1,6 +1,6 @@
 /**
- * Finds out whether programs can be confined on this machine. Only a definite answer is an obstacle. A trial that
- * fails for lack of time or memory throws, so that no program runs as root because of a bad moment.
+ * Finds out whether programs can be confined on this machine. Only a definite "no" disables confinement. A trial that
+ * fails for lack of time or memory throws, so that a temporary error lets no program run as root.
  */
 
 import { execFile } from "node:child_process";

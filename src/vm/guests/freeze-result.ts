@@ -1,4 +1,4 @@
-/** Whether the file systems of a guest were frozen while its volume was held. */
+/** Whether the file systems of a guest were frozen when a point-in-time view of its volume was taken. */
 
 export interface Freeze {
   readonly frozen: boolean;

@@ -94,8 +94,8 @@ export class GuestAgent implements Agent {
   }
 
   /**
-   * If a daemon dies while the guest writes, QEMU may hold back all further output until the next disconnection. It is
-   * the first connection of the next daemon that stays silent then.
+   * Greets the agent, and reconnects once if it is silent. If a daemon dies while the guest writes, QEMU may withhold
+   * all output until the next disconnection, so the first connection of the next daemon gets no answer.
    */
   async #greet(signal: AbortSignal): Promise<void> {
     const endMs = performance.now() + helloMs;

@@ -63,7 +63,7 @@ export function answerDhcp(asked: Buffer, leaseOf: (mac: string) => Lease | unde
   if (type === discover) return { message: answer(offer, lease.address, leased), to };
   if (type === inform) return own === lease.address ? { message: answer(ack, null, settingsOf(lease)), to } : null;
   if (type !== request || (options.get(codes.server)?.join(".") ?? lease.server) !== lease.server) return null;
-  // A clone asks for the address of its original.
+  // Refuse any other address. A cloned guest, for example, requests that of the original VM.
   if ((options.get(codes.requested)?.join(".") ?? own) !== lease.address)
     return { message: answer(nak, null, []), to: "255.255.255.255" };
   return { message: answer(ack, lease.address, leased), to };

@@ -23,8 +23,8 @@ export interface Rules {
 }
 
 /**
- * A guest sends only with its own addresses, and gets only what is meant for it. The service address always means its
- * present worker, although the guest may remember the MAC address of a former one.
+ * A guest may send only from its own addresses, and receives only its own packets. Packets to the service address go to
+ * the local worker, even if the guest has cached the MAC address of a former worker.
  */
 export function networkRules({ guests, self, serviceAddress, workerRange }: NetworkPlan): Rules {
   const macs = guests.map(({ tap, mac }) => `"${tap}" . ${mac}`);

@@ -1,6 +1,6 @@
 /**
- * Marks the files of a VM as a draft, while its volume is copied into them from a shared pool. They become the volume
- * by an entry of the log. Files without the mark are never overwritten or deleted for such a move.
+ * A marker file that declares the files of a VM a draft, while its volume is copied into them from Ceph. A log entry
+ * makes them the volume. Such a move never overwrites or deletes files that lack the marker.
  */
 
 import { existsSync } from "node:fs";

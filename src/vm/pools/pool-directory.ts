@@ -20,7 +20,7 @@ import { writeWhole } from "../../system/whole-file.ts";
 
 const markerFile = "pool.json";
 export const probeFile = "probe";
-/** Errors of a file system that has failed. A pool that is only full stays usable, so that room can be made. */
+/** Errors of a file system that has failed. A pool that is only full stays usable, so that space can be freed. */
 const failureCodes = new Set(["EROFS", "EIO", "EACCES", "EPERM", "EBADMSG", "EUCLEAN", "ESHUTDOWN"]);
 const mebibyte = 2 ** 20;
 

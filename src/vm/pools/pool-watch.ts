@@ -30,7 +30,7 @@ export class PoolWatch {
   #isRecovered = false;
   #check: Promise<void> = Promise.resolve();
   #nextCheck: Promise<void> | null = null;
-  /** The calls of `bounded` that have begun, and those that wait for their turn. */
+  /** The running calls of `bounded`, and the queued ones. */
   readonly #calls = new Set<Promise<unknown>>();
   readonly #queued: (() => void)[] = [];
   readonly #onStall = new Set<() => void>();

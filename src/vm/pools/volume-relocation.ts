@@ -145,7 +145,7 @@ async function switchLink(dir: RunDir, pool: string | null, copied: readonly Mov
   const at = (name: string): string => join(dir.path, name);
   const present = linkTarget(dir);
   if (present !== null && pool !== null) await symlink(present, at(formerLink));
-  // These marks name the inode of the volume, which the new file may have by chance.
+  // The marker and the bitmaps identify the volume by its inode number, which the new file may have too.
   await removeEqualMarker(dir);
   await dropRestingBitmaps(dir);
   await syncDirectory(dir.path);

@@ -38,7 +38,7 @@ export async function missingSoftware() {
   const busybox = (await problemOf(findBusybox())) === null ? [] : [staticBusybox];
   return {
     packages: [...absent, ...firmware, ...busybox],
-    // No package is named for it: one that is installed would change what the machine boots.
+    // Suggest no kernel package, because installing one would change what the machine boots.
     kernelProblem: await problemOf(findGuestKernel()),
     withoutKvm: await findKvmObstacle(),
   };

@@ -49,7 +49,7 @@ interface MachineBase {
   readonly volume?: Volume | undefined;
   /** The file of the volume, relative to the run directory. Default: that of a VM without a pool. */
   readonly volumeFile?: string;
-  /** The protocol node of a shared volume, in place of the file. The guest then waits for `cont`. */
+  /** The protocol node of a volume in Ceph, which replaces the file. The guest then waits for `cont`. */
   readonly cephNode?: object | undefined;
   /** QEMU bypasses the page cache for the volume (`direct-io.ts`). */
   readonly isDirect?: boolean;
@@ -310,9 +310,9 @@ function volumeArguments(bus: Bus, volume: Volume, machine: MachineBase): readon
     "-blockdev",
     JSON.stringify(frontOf(volumeNode)),
     ...controllers[bus],
-    // A live migration also takes along disks that the guest does not have.
+    // Detached disks get nodes too, because a live migration also transfers them.
     ...nodeRanges(volume).flatMap((range) => ["-blockdev", JSON.stringify(rangeOf(range))]),
-    // Each device writes only to its range, but QEMU would let only one write to the volume.
+    // Without `share-rw`, QEMU lets only one device write to the volume. Each writes only to its own range.
     ...attachedDisks(volume).flatMap((disk) => ["-device", option({ ...diskDevice(bus, disk), "share-rw": "on" })]),
   ];
 }
@@ -326,10 +326,10 @@ export function volumeBlockdev(node: string, filename: string, isDirect = false)
   return rawOver(node, file);
 }
 
-/** Each connection to a shared volume has an address of its own. `ceph-growth.ts` explains the spare one. */
+/** Each connection to a volume in Ceph has its own address. `ceph-growth.ts` explains the spare one. */
 export const connectionNodes = { first: `${volumeNode}-file`, spare: "spare" } as const;
 
-/** Returns how often a QEMU with these arguments opens its shared volume. */
+/** Returns how often a QEMU with these arguments opens its volume in Ceph. */
 export function connectionsIn(argv: readonly string[]): number {
   const nodes = argv.filter((_, index) => argv[index - 1] === "-blockdev").join();
   return Object.values(connectionNodes).filter((node) => nodes.includes(`"node-name":"${node}"`)).length;

@@ -71,7 +71,7 @@ export class QemuControl implements VmControl {
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly admission: QemuAdmission | undefined;
-  /** Undefined if the volume is shared. */
+  /** Undefined if the volume is in Ceph. */
   readonly #file: OpenedFile | undefined;
   readonly #disks: QemuDisks;
   readonly bitmapTracker: BackupBitmaps;
@@ -152,12 +152,12 @@ export class QemuControl implements VmControl {
     if (!(client instanceof QmpClient)) throw new QmpError("qmp_capabilities", client);
   }
 
-  /** Whether QEMU stays until `#endAfterShutdown`: for the bitmaps of a file, or for the TPM of a shared volume. */
+  /** Whether QEMU stays until `#endAfterShutdown`, to save the dirty bitmaps of a file or the TPM state in Ceph. */
   get #outlivesGuest(): boolean {
     return this.admission === undefined ? this.bitmapTracker.areLasting : this.#tpm.exists;
   }
 
-  /** A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. */
+  /** First makes QEMU treat a reboot as a shutdown, because a guest answers ctrl-alt-del with a reboot. */
   async askToStop(again: boolean, deadlineMs: number): Promise<void> {
     const shutdown = this.#outlivesGuest && { shutdown: "pause" };
     await this.#request("set-action", { reboot: "shutdown", ...shutdown }, deadlineMs);

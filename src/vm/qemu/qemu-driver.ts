@@ -84,7 +84,7 @@ export interface QemuDriverOptions {
   readonly qemu?: string;
   /** Guests on the user network may reach other machines. Default: they are isolated. */
   readonly guestAccess?: boolean;
-  /** Whether a server of the shared volume of this VM has an address of this machine. Default: no. */
+  /** Whether a Ceph server of this VM's volume has an address of this machine. Default: no. */
   readonly isServedHere?: (uuid: string) => Promise<boolean>;
   /** Whether every daemon that may adopt a VM that starts now lets its QEMU reach such a server. Default: no. */
   readonly admitsCeph?: () => boolean;

@@ -260,10 +260,10 @@ export class QemuMemory implements VmMemory {
     return (await recordedState(this.#dir)) === "sent" ? { stillMs: 0 } : null;
   }
 
-  /** An earlier daemon may have died while the guest was suspended for the last part. The guest then continues. */
+  /** Ends a migration that an earlier daemon left unfinished. A guest suspended for the switchover continues. */
   async #endFormer(): Promise<void> {
     await this.#qmp.cleanUp(async (qmp) => {
-      // At a target, the transfer that QEMU reports may be one that it still waits for.
+      // Skip a target in `inmigrate`: the migration that it reports may be the one that it still waits for.
       for (let pauseMs = pollMs; (await qmp.runState()) !== "inmigrate"; pauseMs = nextBackoffMs(endPoll, pauseMs)) {
         const { status = "none" } = await qmp.must<MigrationInfo>("query-migrate");
         if (settledWords.has(status)) break;

@@ -1,6 +1,6 @@
 /**
  * The TPM of a guest. `swtpm` emulates it, and keeps its state in a directory of this run. The daemon copies each
- * change into the NVRAM through QEMU, so that a second copy, a migration and a backup get it like a write of the guest.
+ * change into the NVRAM through QEMU, so that a replica, a migration and a backup get it like a write of the guest.
  *
  *     QEMU ── swtpm ── tpm/own/tpm2-00.permall ── daemon ── QEMU: range ── front
  */
@@ -176,8 +176,8 @@ export class TpmWriter {
 }
 
 /**
- * Ends the TPM of a QEMU that has ended. If `isOwn`, the guest has ended here in order, so the volume is still its own,
- * and gets the last change. Returns whether the volume may have changed. Only the first call can change it.
+ * Ends the TPM after its QEMU has exited. If `isOwn` (the guest ended cleanly here, so it still owns the volume),
+ * writes the last TPM state to the volume. Returns whether the volume may have changed. Only the first call writes.
  */
 export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promise<boolean> {
   if (!existsSync(join(dir.path, tpmName))) return false;

@@ -1,6 +1,6 @@
 /**
- * Marks that a volume at rest is equal to its replica, so that the next start needs no comparison. The mark names the
- * row of the copy (`since`), and is void when the file has changed. A mark that is lost costs only the comparison.
+ * A marker file which says that a stopped VM's volume equals its replica, so that the next start needs no comparison.
+ * It names the replica's row (`since`), and is invalid once the volume changes. A lost marker costs only a comparison.
  */
 
 import type { BigIntStats } from "node:fs";
@@ -15,7 +15,7 @@ import { readJson, writeJson, volumePath } from "../run-directory.ts";
 
 const file = "equal.json";
 
-/** Makes the volume durable. Marks it if `makeEqual` resolves, which must leave the copy equal and durable. */
+/** Syncs the volume. Writes the marker if `makeEqual` resolves, which must leave the replica equal and durable. */
 export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Promise<unknown>): Promise<void> {
   const stamp = await stampOf(dir);
   await makeEqual?.();

@@ -15,7 +15,7 @@ export interface JobOrder {
 export interface JobSlot {
   /** Maximum bytes in flight, a power of two; null: unlimited. */
   readonly windowBytes: number | null;
-  /** Returns the speed that the job may have now: 0 while another job has its turn, `Infinity` without a limit. */
+  /** Returns the speed that the job may have now: 0 while it waits for another job, `Infinity` without a limit. */
   bytesPerSecond(): number;
   /** Must be called once, when the job has ended. */
   end(): void;

@@ -111,7 +111,7 @@ export class PatchDraft {
     if (isCheckDue) await this.check();
   }
 
-  /** Makes durable what has arrived. Throws if a write is lost, or if no room would be left to apply the chunks. */
+  /** Syncs what has arrived. Throws if a write is lost, or if too little space would be left to apply the chunks. */
   async check(): Promise<void> {
     await this.#sync();
     await requirePatchSpace(this.#volume, this.#chunksEnd);
@@ -130,8 +130,8 @@ export class PatchDraft {
   }
 
   /**
-   * Changes the copy. `sentBytes`: how much QEMU has sent to the image, whose server must have ended. A server that was
-   * killed has lost entries of its tables, so the patch is refused unless they name that much.
+   * Applies the patch to the replica. QEMU has sent `sentBytes` to the image, whose server must have ended. A killed
+   * server loses qcow2 table entries, so the patch is refused unless the tables cover `sentBytes`.
    */
   async commit(sentBytes: number): Promise<void> {
     const { bytes } = this;

@@ -1,9 +1,8 @@
 /**
- * The note with the stamp of a volume (`machine/model/disks/stamp-note.ts`). It lies beside the volume, in the same
- * pool.
+ * The file with the stamp of a volume (`machine/model/disks/stamp-note.ts`), beside the volume in the same pool.
  *
- * It changes each second while a guest writes two copies. So it is one sector that is overwritten in its place, which
- * is atomic, needs no journal, and on most file systems works also when they are full.
+ * It changes each second while a guest writes two copies. So it is one sector that is overwritten in place, which is
+ * atomic, needs no journal, and works on most file systems even when they are full.
  */
 
 import { constants } from "node:fs";
@@ -41,7 +40,7 @@ export function writeStampNote(dir: RunDir, note: StampNote): Promise<void> {
   return queues.run(dir.path, () => writeNote(dir, note));
 }
 
-/** Runs `replace`, which puts another file in the place of the volume. That file gets the present stamp. */
+/** Runs `replace`, which replaces the volume with another file. That file gets the current stamp. */
 export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise<void> {
   return queues.run(dir.path, async () => {
     const note = await readNote(dir);

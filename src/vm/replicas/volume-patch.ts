@@ -1,12 +1,12 @@
 /**
- * Changes the file of a second copy in its place, as one atomic step (`spec/Resync.tla`). A patch has all that turns
+ * Changes the file of a replica in place, as one atomic step (`spec/Resync.tla`). A patch has all that turns
  * the copy into the volume of one later moment. Applying it again does no harm.
  *
- *     receive ─► sync the patch ─► write the mark ─► apply ─► sync the copy ─► remove the mark ─► delete the patch
+ *     receive ─► sync the patch ─► write the marker ─► apply ─► sync the copy ─► remove the marker ─► delete the patch
  *     └──── the copy is unchanged ─────────────┘ └─ the copy may be a mixture ─┘
  *
  *     disk.raw.patch/chunks, blocks.qcow2    the content (`patch-files.ts`); the blocks are newer than the chunks
- *     disk.raw.patch/complete.json           the mark; without it, the directory is only a draft (`patch-draft.ts`)
+ *     disk.raw.patch/complete.json           the marker; without it, the directory is only a draft (`patch-draft.ts`)
  *
  * So all that reads, names or replaces the file calls `completePatch` first, mostly through `inspectVolume`.
  */
@@ -88,8 +88,8 @@ export function removeDraft(volume: string): Promise<void> {
 }
 
 /**
- * Commits and applies the patch, whose files must be durable. `requireOwnFile` runs when no other user can give the
- * file a second name any more.
+ * Commits and applies the patch, whose files must be durable. `requireOwnFile` runs under the lock, so that no hard
+ * link to the file can be created after its check.
  */
 export function commitPatch(volume: string, marker: PatchMarker, requireOwnFile: () => Promise<void>): Promise<void> {
   return withLock(volume, async () => {

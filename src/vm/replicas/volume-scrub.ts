@@ -40,7 +40,7 @@ export interface Scrub {
 
 class OwnFileError extends Error {}
 
-/** Returns the number of the first chunk that is damaged in one of the files, or null. Reads half of the time. */
+/** Returns the index of the first chunk that is damaged in either file, or null. Sleeps as long as it has read. */
 export async function findDamage(scrub: Scrub): Promise<number | null> {
   const chunks = Math.ceil((await stat(scrub.path)).size / chunkBytes);
   for (let first = scrub.first; first < chunks;) {
@@ -98,7 +98,7 @@ async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<n
   return null;
 }
 
-/** Each worker frees a deleted disk at its own time: that of the copy possibly before QEMU has given the disk up. */
+/** Drops the chunks of deleted disks. The replica's worker may free them even before QEMU has detached the disk. */
 async function amongDisks(
   { path, link, latestLayout }: Scrub,
   chunkIndexes: readonly number[],

@@ -25,7 +25,7 @@ import { readJson, volumePath, writeJson } from "../run-directory.ts";
 export interface DirtyBitmaps {
   /** Size of the volume. */
   readonly bytes: number;
-  /** By `viewName`, the oldest first: a bit for each chunk that may have been written since this hold. */
+  /** By `viewName`, the oldest first: a bit for each chunk that may have been written since that view. */
   readonly holds: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -55,7 +55,7 @@ export function emptyBits(bytes: number): Buffer {
   return Buffer.alloc(Math.ceil(bytes / chunkBytes / 8));
 }
 
-/** Returns the marks of each hold together with later writes. */
+/** Returns the bitmap of each view, merged with the later writes in `written`. */
 export function withWrites({ bytes, holds }: DirtyBitmaps, written: Uint8Array): DirtyBitmaps {
   const joined = [...holds].map(([name, bits]) => [name, bits.map((byte, at) => byte | (written[at] ?? 0))] as const);
   return { bytes, holds: new Map(joined) };
@@ -67,7 +67,7 @@ export function encodeBitmaps({ anchor, bytes, holds }: AnchoredBitmaps): Promis
   return promisify(gzip)(JSON.stringify({ anchor, bytes, holds: texts }), { level: 1 });
 }
 
-/** Returns null if the marks are damaged. */
+/** Returns null if the bitmaps are damaged. */
 export async function decodeBitmaps(encoded: Uint8Array): Promise<AnchoredBitmaps | null> {
   type Stored = Omit<AnchoredBitmaps, "holds"> & { readonly holds: readonly (readonly [string, string])[] };
   try {
@@ -109,14 +109,14 @@ function stampText({ ino, size, mtimeNs }: BigIntStats): string {
   return `${ino} ${size} ${mtimeNs}`;
 }
 
-/** Stores marks whose anchor is a stamp, unless the volume may have got another writer meanwhile. */
+/** Stores bitmaps whose anchor is a stamp, unless the volume may have got another writer meanwhile. */
 export function saveRestingBitmaps(dir: RunDir, bitmaps: AnchoredBitmaps, isInUse: () => boolean): Promise<void> {
   return queues.run(dir.path, async () => {
     if (!isInUse()) await writeBitmaps(dir, restingFile, bitmaps);
   });
 }
 
-/** Removes the marks durably, and returns them. The caller must compare their anchor. */
+/** Removes the stored bitmaps durably, and returns them. The caller must check their anchor. */
 export function takeRestingBitmaps(dir: RunDir): Promise<AnchoredBitmaps | null> {
   return queues.run(dir.path, async () => {
     const bitmaps = await readBitmaps(dir, restingFile);

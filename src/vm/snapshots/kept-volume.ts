@@ -1,6 +1,6 @@
 /**
- * Keeps the file of a volume or of a copy as a snapshot, before something replaces it. The snapshot is a second name of
- * the file, so it takes no time. A resync or a move then writes a new file, and leaves the old one to the snapshot.
+ * Keeps the file of a volume or of a copy as a snapshot, before something replaces it. The snapshot is a hard link, so
+ * it takes no time. A resync or a migration then writes a new file, and leaves the old one to the snapshot.
  */
 
 import { link, lstat } from "node:fs/promises";

@@ -1,7 +1,7 @@
 /**
- * The volume of a VM as it is at one point in time. It can be read until it is released, while the VM continues. For a
- * VM that does not run, this is its file; every read checks that it has not changed. For a VM that runs, it is a copy
- * that shares its blocks with the volume, or what the driver holds.
+ * The volume of a VM as it is at one point in time. The view can be read until it is released, while the VM continues.
+ * For a stopped VM, it is the volume file itself; every read checks that the file has not changed. For a running VM, it
+ * is a reflink copy, or a view that the driver provides.
  */
 
 import { open, rm, stat } from "node:fs/promises";
@@ -19,7 +19,7 @@ export interface WriteTracking {
   readonly series: string;
   /** Unique id of this point-in-time view. */
   readonly id: string;
-  /** Id of the earlier hold on whose backup this one builds, or "". */
+  /** Id of the view of the earlier backup on which this one builds, or "". */
   readonly since: string;
   /** Whether the tracking survives a clean stop and a live migration. */
   readonly lasts?: boolean;
@@ -37,15 +37,13 @@ export interface BitmapTracker {
 
 export interface PointInTimeView extends ChunkSource {
   readonly bytes: number;
-  /** A bit for each chunk, which is set if the chunk may differ from the hold `since`. Absent if that is not known. */
+  /** A bit for each chunk, which is set if the chunk may differ from the view `since`. Absent if that is not known. */
   readonly changed?: Uint8Array;
   /** Throws if the content has changed since the point in time. */
   check(): Promise<void>;
-  /**
-   * Creates a file with this content that shares its blocks. Returns false and creates nothing if that is impossible.
-   */
+  /** Creates a reflink copy of this content. Returns false and creates nothing if that is impossible. */
   reflinkTo?(path: string): Promise<boolean>;
-  /** Makes this content a snapshot of its volume without a copy. Only the store that holds the volume calls it. */
+  /** Turns this view into a snapshot of its volume without a copy. Only the store that opened the view calls it. */
   keepAs?(name: string, description: SnapshotDescription): Promise<void>;
   release(): Promise<void>;
 }
@@ -53,7 +51,7 @@ export interface PointInTimeView extends ChunkSource {
 /** Runs `capture` while the file systems in the guest are frozen, if possible. */
 export type AtPoint = (capture: () => Promise<void>) => Promise<void>;
 
-/** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
+/** Opens a view of the volume of a stopped VM. `isInUse` returns whether the VM runs now. */
 export async function openOfflineView(path: string, isInUse: () => boolean): Promise<PointInTimeView> {
   await completePatch(path);
   await syncVolume(path);
@@ -64,7 +62,7 @@ export async function openOfflineView(path: string, isInUse: () => boolean): Pro
     read: (chunkIndex, total) => reader.read(chunkIndex, total),
     nextData: reader.nextData,
     async check() {
-      // A resync may have failed halfway just before the hold. Its completion changes the time of the file.
+      // A resync may have failed halfway just before the view was opened. Completing it changes the mtime.
       await completePatch(path);
       const now = await stat(path, { bigint: true });
       if (!isInUse() && now.ino === before.ino && now.mtimeNs === before.mtimeNs && now.size === before.size) return;
@@ -80,8 +78,8 @@ export function startedMeanwhile(): UserError {
 }
 
 /**
- * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `capture` while the file systems in
- * the guest are frozen, if possible. Returns null if the file system cannot share the blocks of this file.
+ * Opens a view of a running VM's volume as a reflink copy. `atPoint` runs `capture` while the file systems in the guest
+ * are frozen, if possible. Returns null if the file system cannot reflink this file.
  */
 export async function openReflinkView(path: string, atPoint: AtPoint): Promise<PointInTimeView | null> {
   if (!(await canReflink(dirname(path)))) return null;

@@ -9,7 +9,7 @@ import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { recover } from "../../system/expected-errors.ts";
 
-/** Errors of file systems that cannot share blocks, or not between these two places. */
+/** Errors of file systems that support no reflinks, or none between these two paths. */
 const unable = ["ENOTSUP", "EOPNOTSUPP", "EXDEV", "ENOTTY", "ENOSYS", "EPERM"];
 /**
  * Errors for one file: Btrfs refuses if only one of both has checksums (`chattr +C`), and ZFS may refuse while the

@@ -1,6 +1,6 @@
 /**
- * Copies a held volume to a file of the same worker: snapshots and clones are such copies. The file shares its blocks
- * with the volume if the file system can do this. Otherwise it gets all data, but no holes.
+ * Copies a point-in-time view to a file on the same worker, for snapshots and clones. The file is a reflink if the file
+ * system supports that. Otherwise all data is copied, and holes are skipped.
  */
 
 import { open } from "node:fs/promises";
@@ -19,15 +19,15 @@ export type OnBytes = (bytes: number, total: number) => void;
 
 export interface ViewCopyOptions {
   readonly onBytes: OnBytes;
-  /** Throws if a file system has no room for `bytes` more. */
+  /** Throws if the file system lacks the free space for `bytes` more. */
   readonly requireSpace: (bytes: number) => Promise<void>;
   /** Ends the copy with an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Creates the file `path`. Resolves when it is durable and has the content that the volume had when it was held. If
- * this fails, the caller deletes the file.
+ * Creates the file `path`. Resolves when it is durable and has the content of the view. If this fails, the caller
+ * deletes the file.
  */
 export async function copyViewToFile(volume: PointInTimeView, path: string, options: ViewCopyOptions): Promise<void> {
   const isReflinked = (await volume.reflinkTo?.(path)) === true;

@@ -1,4 +1,4 @@
-/** Limits what backups, snapshots and clones read of a held volume. */
+/** Limits what backups, snapshots and clones read of a point-in-time view. */
 
 import { rm } from "node:fs/promises";
 
@@ -36,9 +36,9 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
 }
 
 /**
- * Reads the chunks that QEMU has marked as changed without a search for holes, which is dear while a guest writes
- * (`system/holes.ts`). A discard marks chunks, too, such as all free space after `fstrim`. So the search is used while
- * most of the chunks that were read are zeros.
+ * Reads dirty chunks without searching for holes, which is expensive while a guest writes (`system/holes.ts`). But a
+ * discard also makes chunks dirty, such as all free space after `fstrim`. So the search is used while most of the
+ * chunks that were read are zeros.
  */
 export function guidedByBitmaps<View extends PointInTimeView>(view: View): View {
   const { changed, nextData } = view;

@@ -93,7 +93,7 @@ export async function describeSnapshot(dir: RunDir, name: string, description?: 
   else await writeFile(path, JSON.stringify(description), { mode: 0o600, flush: true });
 }
 
-/** Copies a held volume with these disks to the snapshot `name`. If the copy is aborted, nothing of it remains. */
+/** Copies a point-in-time view with these disks to the snapshot `name`. An aborted copy leaves nothing behind. */
 export async function createSnapshot(
   dir: RunDir,
   name: string,

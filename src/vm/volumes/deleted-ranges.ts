@@ -24,7 +24,7 @@ export function freeDeletedRanges(dir: RunDir, layout: Volume, isRead: () => boo
     if (isRead() || (await stat(path)).nlink !== 1) return "deferred";
     const gaps = await gapsWithData(path, layout);
     if (gaps.length === 0) return "freed";
-    // These marks depend on the time of the file.
+    // The marker and the bitmaps depend on the file's timestamp, which punching holes changes.
     await removeEqualMarker(dir);
     await dropRestingBitmaps(dir);
     return (await punchGaps(path, gaps)) ? "freed" : "impossible";

@@ -107,7 +107,7 @@ export class FileVolume implements VolumeStore {
   async remove(): Promise<void> {
     const dir = this.#dir;
     if (!(await runDirectoryExists(dir))) return;
-    // These marks name the inode of the volume, which a later file may have by chance.
+    // The marker and the bitmaps identify the volume by its inode number, which a later file may reuse.
     await removeEqualMarker(dir);
     await dropRestingBitmaps(dir);
     await removeSizeRecord(dir);

@@ -5,7 +5,7 @@
  *     UUID.incoming/disk.raw     incomplete; deleted when the daemon starts
  *     UUID/disk.raw              complete
  *
- * In a pool, the file has its final place from the beginning. Only the directory with the link to it is renamed.
+ * In a pool, the file has its final path from the beginning. Only the directory with the link to it is renamed.
  */
 
 import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises";
@@ -50,9 +50,9 @@ export interface NewVolume {
   readonly bytes: number;
   /** Size of the data without holes, as far as it is known. */
   readonly dataBytes: number;
-  /** A volume with this content. If the new one can share its blocks, it is complete at once. */
+  /** A view with the same content. If it can be reflinked, the new volume is complete at once. */
   readonly like?: PointInTimeView | undefined;
-  /** Copy `like` if its blocks cannot be shared. */
+  /** Copy `like` if it cannot be reflinked. */
   readonly copying?: Pick<ViewCopyOptions, "onBytes" | "signal"> | undefined;
   /** Fetches the content from another worker. */
   readonly fetching?: Pick<ReceiveOptions, "ask" | "onProgress"> | undefined;

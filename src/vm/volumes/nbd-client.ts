@@ -1,6 +1,6 @@
 /**
- * Uses a block device that QEMU exports over a Unix socket, by the NBD protocol (doc/proto.md of its project). It knows
- * only what is needed for this: the handshake with an export name, reads, writes, and the marks of a bitmap. One call
+ * Uses a block device that QEMU exports over a Unix socket, by the NBD protocol (doc/proto.md of its project). It
+ * implements only the handshake with an export name, reads, writes, and the block status of a dirty bitmap. One call
  * runs at a time.
  */
 
@@ -21,10 +21,10 @@ const commands = { read: 0, write: 1, flush: 3, writeZeros: 6, blockStatus: 7 } 
 const structuredMagic = 0x668e33ef;
 const lastChunkFlag = 1;
 const blockStatusChunk = 5;
-/** Most bytes that one request for marks covers, and that its answer may have. */
+/** Maximum bytes that one block status request covers, and maximum size of its reply. */
 const statusRangeBytes = 2 ** 31;
 const statusAnswerBytes = 1024 * 1024;
-/** So many requests for marks are sent at once: on a busy machine, each round trip waits for a processor. */
+/** Number of block status requests in flight: on a busy machine, each round trip waits for a processor. */
 const mostOpenStatuses = 256;
 const headerBytes = 16;
 /** So many writes may wait for their replies, so that the latency of a remote storage does not limit a copy. */
@@ -106,8 +106,8 @@ export class NbdClient {
   }
 
   /**
-   * Yields the marks of one reply, and takes its request out of `open`, whose keys are the cookies. A reply may cover
-   * more or less than was asked. Returns the range that it lacks.
+   * Yields the flagged ranges of one reply, and removes its request from `open`, whose keys are the cookies. A reply
+   * may cover more or less than was asked. Returns the requested range that the reply does not cover.
    */
   async *#readStatus(open: Map<number, Range>): AsyncGenerator<Range, Range> {
     const header = await this.#readBytes(20);

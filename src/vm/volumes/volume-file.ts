@@ -52,8 +52,8 @@ export async function hadVolume(dir: RunDir): Promise<boolean> {
 }
 
 /**
- * Throws if the volume is damaged, or missing although the VM ran here. A disk that became larger gets its place in the
- * volume, which can take long.
+ * Throws if the volume is damaged, or missing although the VM ran here. Relocates enlarged disks within the volume,
+ * which can take long.
  */
 export async function requireVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
   if (volume.diskMib === 0 || !(await hadVolume(dir))) return;
@@ -68,7 +68,7 @@ export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promis
     throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");
 }
 
-/** Creates an empty file for the volume that a VM brings along in a live migration. */
+/** Creates an empty file for the volume that arrives in a live migration. */
 export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<void> {
   if (diskMib === 0) return;
   await withFile(arrivingPath(dir), "w", (file) => file.truncate(diskMib * 1024 * 1024));
@@ -81,7 +81,7 @@ export async function syncArrivingVolume(dir: RunDir): Promise<number> {
   return bavail * bsize;
 }
 
-/** Puts the complete volume in its place. An older copy is replaced. The process of the VM keeps the file open. */
+/** Installs the received volume, and replaces any older copy. The process of the VM keeps the file open. */
 export async function installArrivedVolume(dir: RunDir): Promise<void> {
   await installVolume(dir, arrivingPath(dir));
 }

@@ -21,13 +21,13 @@ const mebibyte = 1024 * 1024;
 const syncEveryBytes = 64 * mebibyte;
 
 /**
- * Copies disks to larger places in the volume, and enlarges it. No process uses it meanwhile. The size of the
- * volume shows which copies are complete, so this can end at any step and be repeated.
+ * Copies disks to their larger ranges, and enlarges the volume. No process may use it meanwhile. The size of the volume
+ * shows which copies are complete, so this can be interrupted at any step and repeated.
  */
 export async function fitVolume(device: BlockDevice, volume: Volume): Promise<void> {
   for (const relocation of relocationsOf(volume, (await device.size()) / mebibyte)) {
     const size = await device.size();
-    // The disk is smaller than its new place, so this is less than `untilMib`.
+    // The disk is smaller than its new range, so this is less than `untilMib`.
     await device.reserve((relocation.toMib + relocation.diskMib) * mebibyte);
     await copyRange(device, device, relocation, size);
     await device.flush();
@@ -70,8 +70,8 @@ export async function copyRange(
 }
 
 /**
- * Frees the room of ranges that no disk uses any more. A range that is free is left alone, because the time of the file
- * would change (`equal-marker.ts`, `dirty-bitmaps.ts`).
+ * Frees the space of ranges that no disk uses any more. Skips ranges that are holes already, because the timestamp of
+ * the file would change (`equal-marker.ts`, `dirty-bitmaps.ts`).
  */
 export async function freeGaps(path: string, volume: Volume): Promise<void> {
   await punchGaps(path, await gapsWithData(path, volume));

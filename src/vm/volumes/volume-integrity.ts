@@ -1,9 +1,9 @@
 /**
- * Compares the file of a volume with what is known about it. `disk.json` has the size that this worker has last given
- * the file. A file that is shorter than that is truncated. One that is only shorter than its VM's disks waits for
- * growth. A file of an earlier release has no record until it is first used.
+ * Checks the file of a volume against its size record. `disk.json` has the size that this worker last gave the file. A
+ * shorter file is truncated. A file that is only shorter than its VM's disks has not been enlarged yet. A file of an
+ * earlier release has no record until it is first used.
  *
- * The record never says more than is durable: it grows after the file, and shrinks before a smaller file replaces it.
+ * The record never exceeds the durable size: it grows after the file, and shrinks before a smaller file is installed.
  */
 
 import { constants } from "node:fs";

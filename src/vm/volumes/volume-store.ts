@@ -94,16 +94,16 @@ export interface VolumeStore {
   /** Returns the options of QEMU's protocol node, without a name. Its paths are relative to the run directory. */
   blockNode(): object;
 
-  /** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
+  /** Opens a point-in-time view of the volume of a stopped VM. `isInUse` returns whether the VM runs now. */
   openView(isInUse: () => boolean, tracking?: WriteTracking): Promise<PointInTimeView>;
-  /** Holds the volume of a running VM. Returns null if the storage cannot do that, so that the driver must. */
+  /** Opens a view of a running VM's volume. Returns null if the storage cannot do that, so that the driver must. */
   openRunningView(atPoint: AtPoint): Promise<PointInTimeView | null>;
-  /** Removes the holds that a daemon has left when it died. Also while a guest runs. */
+  /** Removes the views that a crashed daemon has left. May be called while a guest runs. */
   releaseFormerViews(): Promise<void>;
 
   /** Sorted by name. This and the next three also work while a guest runs. */
   listSnapshots(): Promise<readonly VolumeSnapshot[]>;
-  /** Keeps a hold of this volume, which has the disks `layout`, as a snapshot. The caller releases the hold. */
+  /** Keeps a view of this volume, which has the disks `layout`, as a snapshot. The caller releases the view. */
   createSnapshot(
     name: string,
     view: PointInTimeView,

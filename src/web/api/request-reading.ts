@@ -94,7 +94,7 @@ function valueOf(type: string, text: string): unknown {
   return type !== "string" && /^\d+(\.\d+)?$/.test(text) ? Number(text) : text;
 }
 
-/** The form of the ids of clients in the log, with room for the number of the user. */
+/** The syntax of client ids in the Raft log, but shorter, so that the user's number can be added. */
 export const keyPattern = /^[A-Za-z0-9][A-Za-z0-9._:-]{0,49}$/;
 
 /** Returns the request id from the header `Idempotency-Key`. Some clients put quotes around the key. */

@@ -191,7 +191,7 @@ export function BackupFiles({ schedule }: { schedule: string }) {
   const after = queried("after");
   const [outcome, setOutcome] = useState<Outcome<FilesData> | null>(null);
   const [reads, setReads] = useState(0);
-  // Each list costs a worker a process, and may cost money in S3. So the page does not poll it.
+  // Do not poll: each listing starts a process on a worker, and may incur S3 charges.
   useEffect(() => {
     let isWanted = true;
     setOutcome(null);

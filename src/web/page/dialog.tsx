@@ -166,7 +166,7 @@ const units = ["MiB", "GiB", "TiB"];
 const unitIn = (text: string): string | undefined =>
   units.find((unit) => unit[0] === /\d\s*([mgt])i?b?\s*$/i.exec(text)?.[1]?.toUpperCase());
 
-/** A size with its unit in sight. The value always has the unit, which the user may also type. */
+/** A size field that shows its unit. The value always includes the unit, which the user may also type. */
 export function SizeField(props: Omit<FieldProps, "options"> & { readonly unit: "MiB" | "GiB" }) {
   const { label, value, onInput, placeholder, help } = props;
   const [{ text, unit }, setSize] = useState({

@@ -1,4 +1,4 @@
-/** Long work of the server for this user. It stays in sight on all pages until the user closes it. */
+/** The user's long-running server jobs. Each stays visible on all pages until the user dismisses it. */
 
 import { useEffect, useState } from "preact/hooks";
 import type { JobData } from "../page-data.ts";

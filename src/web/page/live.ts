@@ -19,7 +19,7 @@ const silenceMs = 20_000;
 /** `token` counts the tokens that the page has got. */
 export function useLive(address: string, token: number): Live {
   const [live, setLive] = useState<Live>({ update: null, address: "", lostMs: null, refusal: null });
-  // The request leaves before the first paint.
+  // Use a layout effect, so that the request is sent before the first paint.
   useLayoutEffect(() => {
     let heardMs = Date.now();
     return whileVisible(async (hidden) => {

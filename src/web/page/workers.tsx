@@ -1,4 +1,4 @@
-/** Workers with their room, and their page. */
+/** Shows workers with their capacity, and the page about workers. */
 
 import { useState } from "preact/hooks";
 import type { WorkerRow, WorkersPage } from "../page-data.ts";

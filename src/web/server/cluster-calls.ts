@@ -15,7 +15,7 @@ import { flagsIn } from "./form-flags.ts";
 import { changeProject } from "../../client/vms/project-change.ts";
 import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
-/** A worker waits some seconds for packets that are lost. */
+/** Timeout of the network probes. A worker waits several seconds before it counts a packet as lost. */
 const probesMs = 20_000;
 
 const reading = (run: (parts: CallParts) => Promise<unknown>): Call => ({ is: "read", run });

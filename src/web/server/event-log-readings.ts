@@ -1,4 +1,4 @@
-/** Reads the parts of the history of events that the timeline shows, once for all tabs. */
+/** Reads the parts of the event log that the timeline shows, once for all tabs. */
 
 import { userErrorOf } from "../../client/session/user-error.ts";
 import type { HistoryResponse } from "../../transport/messages.generated.ts";
@@ -41,7 +41,7 @@ export class EventLogReadings {
 
   async #read({ about, beforeIndex, toMs }: EventsWanted, entry: Entry): Promise<void> {
     const { session, signal } = this.#link;
-    // One more event than a page has shows that there are earlier ones.
+    // Ask for one extra event, to learn whether there are earlier ones than the page shows.
     const request = { vm: about, beforeIndex, toMs, latest: mostRows + 1 };
     const messages: HistoryResponse[] = [];
     entry.dueMs = Infinity;

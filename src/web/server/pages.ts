@@ -111,7 +111,7 @@ export class Pages {
     return read === null ? readingTraces : messagesPage(mirror, check, about, read, landmarks);
   }
 
-  /** The story begins with the oldest event that the cluster keeps about the workload, or with its last change. */
+  /** The timeline begins with the oldest event that the cluster keeps about the workload, or with its last change. */
   #story(about: string): Reading<Landmark> | null {
     const kind = kindOf(about);
     const name = shortName(about);

@@ -1,4 +1,4 @@
-/** Reads the parts of the traces that pages show, once for all tabs, and follows them while they are in sight. */
+/** Reads the parts of the traces that pages show, once for all tabs, and follows them while they are visible. */
 
 import { setTimeout as delay } from "node:timers/promises";
 import { inParallel } from "../../base/serial-queue.ts";
@@ -33,7 +33,7 @@ interface Source<Item> {
 
 class Follower<Item> {
   seenMs = 0;
-  /** The entry at which a story begins. */
+  /** The index of the entry at which a workload's timeline begins. */
   fromIndex: number | undefined;
   /** The nodes to read besides the voters. Null: all members. */
   nodes: readonly string[] | null = null;

@@ -9,10 +9,10 @@ import { EventLogReadings } from "./event-log-readings.ts";
 import { Pages } from "./pages.ts";
 import { TraceReadings } from "./trace-readings.ts";
 
-/** Its parts are made when they are first used, because a program that makes single calls needs no mirror. */
+/** A web session. Its parts are created lazily, because a program that makes single calls needs no mirror. */
 export class Visitor {
   readonly link: DaemonLink;
-  /** Asks the daemon whether the login is still valid, and closes this visitor if it is not. */
+  /** Asks the daemon whether the login is still valid, and closes this session if it is not. */
   readonly verify: () => Promise<void>;
   readonly #settings: WebSettings;
   readonly #onRefusal: OnRefusal | undefined;

@@ -107,7 +107,7 @@ export class Visitors {
 
   async #end(secret: string, visit: Visit): Promise<void> {
     if (this.#visits.get(secret) === visit) this.#visits.delete(secret);
-    // Streams of the HTTP API end with an error of their own when their visitor is closed.
+    // Streams of the HTTP API end with an error of their own when their web session is closed.
     (await visit.visitor.catch(reportedElsewhere))?.close();
     for (const { response } of visit.open) if (!response.writableEnded) response.destroy();
   }

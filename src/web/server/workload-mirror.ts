@@ -17,11 +17,11 @@ import { type ListedSnapshots, noSnapshots } from "../views/workload-page.ts";
 const pollMs = 2_000;
 /** An item counts as visible for this long after a page has reported it, which pages do about every second. */
 const inSightMs = 4_000;
-/** A list up to this length is one request, which is cheaper than a request for each row in sight. */
+/** A list up to this length takes one request, which is cheaper than a request for each visible row. */
 const shortList = 500;
 const mostSingleReads = 50;
 const requestsAtOnce = 8;
-/** No event names a new address of a guest, so long lists in sight are read again after this time. */
+/** No event reports a guest's new address, so long lists that are visible are reread after this time. */
 const longListMs = 60_000;
 
 export class WorkloadMirror {

@@ -1,4 +1,4 @@
-/** Reads the trace of one node line by line, and keeps the few lines that tell the story of one workload. */
+/** Reads the trace of one node line by line, and keeps the few lines that one workload's timeline needs. */
 
 import type { TraceLine } from "../../trace/event.ts";
 

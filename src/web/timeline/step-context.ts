@@ -17,7 +17,7 @@ export interface StepContext {
   readonly events: readonly ClusterEvent[];
   /** Up to which line each node is checked. Null: no check runs. */
   readonly checked: ReadonlyMap<string, number> | null;
-  /** The lines before these places that were not checked, because they follow an acknowledged violation. */
+  /** Lines below the positions in `checked` that the check skipped, because they follow an acknowledged violation. */
   readonly skipped?: readonly SkippedLines[];
   readonly violation: Violation | null;
 }
@@ -27,13 +27,13 @@ export interface NodeStep extends Omit<Step, "lane" | "stored"> {
   readonly node?: string | undefined;
   readonly stored?: readonly string[] | undefined;
   readonly isUnchecked?: boolean | undefined;
-  /** It is unchecked, and will stay so. */
+  /** The check has skipped this row's line, and will never check it. */
   readonly isSkipped?: boolean | undefined;
 }
 
 export type NodeStretch = Omit<Stretch, "lane"> & { readonly node: string };
 
-/** The browser gets no more rows of a timeline. */
+/** Maximum number of timeline rows that are sent to the browser. */
 export const mostRows = 2_000;
 
 export const stepId = ({ node, seq }: Pick<TraceLine, "node" | "seq">): string => `${node}:${seq}`;

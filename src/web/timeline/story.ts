@@ -52,7 +52,7 @@ class Teller {
   readonly #reported = new Set<string>();
   /** The nodes whose process has no deadline. */
   readonly #free = new Set<string>();
-  /** The nodes that have lost their lease while they had the workload, and have none yet. */
+  /** The nodes that lost their lease while they hosted the workload, and have no new lease yet. */
   readonly #expired = new Set<string>();
   /** For each node, the last generation for which its own lines show a process. */
   readonly #started = new Map<string, number>();
@@ -65,7 +65,7 @@ class Teller {
     this.#context = context;
   }
 
-  /** `later` returns the happenings that follow. */
+  /** `later` returns the timeline entries after this one. */
   tell(happening: Happening, later: () => readonly Happening[]): void {
     if (happening.is === "change") this.#change(happening);
     else if (happening.is === "lease") this.#lease(happening);
@@ -191,7 +191,7 @@ class Teller {
     const { owner, generation, fromObserved, toObserved, toDesired } = change;
     const before = this.#last;
     this.#last = change;
-    // The lines begin while the workload runs.
+    // True if the workload was already running before the first change in the trace lines.
     const wasAlive = before === undefined && change.fromDesired !== "absent" && alive.includes(fromObserved);
     if (wasAlive && alive.includes(toObserved) && !this.#started.has(owner)) this.#beginReported(change, -1);
     const text = changeSentence(change, before, this.#context.nameOf);

@@ -10,7 +10,7 @@ import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 export interface CheckState extends StepContext {
   readonly verdict: Frame["verdict"];
-  /** The check has accepted all lines up to its present place, without a gap, a failed member or an overdue guest. */
+  /** The check has accepted all lines so far, without a gap, a failed member or an overdue guest. */
   readonly isWhole: boolean;
 }
 

@@ -63,7 +63,7 @@ export function namesIn(state: ClusterState): (node: string) => string {
   return (node) => names.get(node) ?? node;
 }
 
-/** Whether a node does not answer the daemon, or the leader. Every text about that asks here. */
+/** Whether a node does not answer the daemon or the leader. All texts about silent nodes use this function. */
 export function lacksAnswer({ statuses, silentSinceMs }: ClusterState, node: string): boolean {
   return statuses.get(node) === null || silentSinceMs.has(node);
 }

@@ -1,4 +1,4 @@
-/** What `cluster health` says beyond silent nodes, shards and the check, for the overview. */
+/** Findings of `cluster health` for the overview, except those about silent nodes, shards and trace checks. */
 
 import type { WarningTopic } from "../../client/monitoring/health-warnings.ts";
 import { peerState } from "../../client/cluster/cluster-wait.ts";

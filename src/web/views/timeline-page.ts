@@ -32,7 +32,7 @@ export interface EventsWanted {
   readonly toMs: number;
 }
 
-/** The part of the history of events that the server has read. */
+/** The part of the event log that the server has read. */
 export interface PastEvents {
   readonly events: readonly ClusterEvent[];
   readonly gaps: readonly HistoryGap[];
@@ -42,7 +42,7 @@ export interface PastEvents {
   readonly vmUuid: string;
   /** Other workloads that had its name before. */
   readonly earlierUuids: readonly string[];
-  /** Why the history could not be read, or empty. */
+  /** Why the event log could not be read, or empty. */
   readonly problem: string;
 }
 
@@ -88,7 +88,7 @@ function endOfDay(day: string): number {
   );
 }
 
-/** Returns true if the latest events, which the server follows, do not answer the question. */
+/** Returns true if the recent events in the mirror do not suffice for the query. */
 export function needsEventLog(state: ClusterState, wanted: EventsWanted): boolean {
   return wanted.about !== "" || state.events.filter((event) => isInTime(event, wanted)).length <= mostRows;
 }
@@ -97,7 +97,7 @@ function isInTime({ index, timeMs }: ClusterEvent, { beforeIndex, toMs }: Events
   return index < (beforeIndex || Infinity) && timeMs < (toMs || Infinity);
 }
 
-/** Returns the events of the history, and those that have come since it was read. */
+/** Returns the events from the event log, and those that have arrived since it was read. */
 function eventsOf(state: ClusterState, wanted: EventsWanted, past: PastEvents | null): readonly ClusterEvent[] {
   const { about } = wanted;
   const { events: read = [], vmUuid = "" } = past ?? {};
@@ -107,7 +107,7 @@ function eventsOf(state: ClusterState, wanted: EventsWanted, past: PastEvents | 
   return [...read, ...state.events.filter((event) => isNew(event) && isInTime(event, wanted))];
 }
 
-/** `past` is null while the history is being read, and if it is not needed. */
+/** `past` is null while the event log is being read, and if it is not needed. */
 export function eventsPage(
   state: ClusterState,
   check: CheckState,
@@ -130,7 +130,7 @@ export function eventsPage(
       mayTrace: mayTrace(state),
       datesElections: datesElections(state),
     }),
-    // The events of one entry may be cut in two.
+    // The earlier page includes the first entry of this one, because its events may be split between the pages.
     ...(first !== undefined && first !== all[0] ? { earlier: href(String(first.index + 1)) } : {}),
     ...(beforeIndex === 0 && toMs === 0 ? {} : { later: href("") }),
   };

@@ -1,4 +1,4 @@
-/** Workers with their room. Bars show reservations, because these decide where a VM fits. */
+/** Workers with their capacity. Bars show reservations, because these decide where a VM fits. */
 
 import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
 import type { WorkerView } from "../../transport/messages.generated.ts";

@@ -39,7 +39,7 @@ export interface Workload extends Pick<VmView, "name" | "cpus" | "memoryMib" | "
   readonly words: string;
 }
 
-/** What the workloads of one worker take. */
+/** The workloads that use the capacity of one worker. */
 export interface Load {
   /** Those that run or should, the largest first. */
   readonly reserving: readonly Workload[];

@@ -30,7 +30,7 @@ export function cephProblems(machine: MachineState): readonly Problem[] {
   });
 }
 
-/** Returns the workers that cannot use a pool which others can. That is also so for the first seconds of an outage. */
+/** Returns the workers that cannot use a pool which others can. An outage looks the same in its first seconds. */
 export function cutOffWorkers(machine: MachineState): readonly Problem[] {
   return listCephPools(machine).flatMap((row) => {
     const reports = reportsOn(machine, row);

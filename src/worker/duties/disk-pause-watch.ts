@@ -8,9 +8,9 @@ import type { NodeId } from "../../machine/model/records.ts";
 import { getVmByUuid, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
-/** The exclusion of a failed replica pauses a guest for a moment, too. */
+/** Shorter pauses open no incident: the exclusion of a failed replica also pauses a guest briefly. */
 const graceMs = 5_000;
-/** A guest is continued from time to time to try its disk. Pauses with less than this between them belong together. */
+/** A paused guest is resumed periodically to retry its disk. Pauses less than this far apart count as one. */
 const calmMs = 30_000;
 
 export interface GuestObservation {

@@ -45,7 +45,7 @@ export type DutyEvent =
   | { readonly kind: "renewal-requested"; readonly request: number; readonly node: NodeId; readonly epoch: number }
   /** Answer to `confirm-leadership`: a quorum has confirmed that this node led. */
   | { readonly kind: "leadership-confirmed"; readonly renewal: PendingRenewal }
-  /** An operator asserts that the machine of a worker is off (row W8). `asserted` is the text of the operator. */
+  /** A fencing confirmation: the machine of a worker is off (row W8). `asserted` is the text of the operator. */
   | { readonly kind: "off-asserted"; readonly request: number; readonly node: NodeId; readonly asserted: string }
   /** Answer to `submit`. */
   | { readonly kind: "submit-answered"; readonly submission: Submission; readonly answer: CommandAnswer };

@@ -11,7 +11,7 @@ import { isAlive, listWorkers } from "../../machine/state/query.ts";
 import { shutdownOf } from "../../machine/state/shutdown.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
-/** A move takes capacity twice for a while, and a restart hides the lack. Neither opens or closes an incident. */
+/** Shorter changes open or close no incident: a migration reserves capacity twice, and a restart hides a shortage. */
 const graceMs = 60_000;
 
 interface Finding extends BlockedFailover {

@@ -45,9 +45,9 @@ class LastingProblems {
   }
 }
 
-/** A new or restarted VM is without its copy for a moment, and may fail its health check. */
+/** Shorter problems open no incident: a new or restarted VM briefly lacks its replica, and may be unhealthy. */
 const graceMs = 60_000;
-/** Nodes renew their certificates long before. */
+/** Nodes normally renew their certificates long before this warning. */
 const expiryWarningMs = 14 * 86_400_000;
 
 export interface CertificateEnd {

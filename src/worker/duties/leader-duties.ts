@@ -35,7 +35,7 @@ import { ValidationDuty } from "./validation-duty.ts";
 
 export interface LeaderDutiesOptions {
   readonly policy: FailoverPolicy;
-  /** Time after which the leader tries again to place a VM for which there was no room. */
+  /** Time after which the leader tries again to place a VM for which there was no capacity. */
   readonly noCapacityPauseMs: number;
 }
 
@@ -139,7 +139,7 @@ export class LeaderDuties {
     if (!this.#refusals.isPaused(`${command.kind} ${about}`, nowMs)) return false;
     // No command of a duty depends on the time.
     if (validateCommand(machine, command, 0) === undefined) return false;
-    // Thousands of VMs may wait for room, and each dry run examines all workers.
+    // Thousands of VMs may wait for capacity, and each dry run examines all workers.
     if (command.kind === "vm-reassign") this.#busyUntilMs.set(about, nowMs + this.#noCapacityPauseMs);
     return true;
   }

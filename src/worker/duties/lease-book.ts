@@ -177,7 +177,7 @@ export class LeaseBook {
    */
   moves(state: MachineState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));
-    // The failover of a rack waits for minutes, in which the leader must not sort all VMs again and again.
+    // Return early: a large failover is rate-limited for minutes, and sorting all VMs in each call would be costly.
     if (lost.size === 0 || this.#pace.left(nowMs) === 0) return [];
     const leaving = listVms(state).filter((vm) => lost.has(vm.owner) && mustLeave(state, vm) && !isBusy(vm.spec.name));
     return this.#pace.allow(inFailoverOrder(leaving), nowMs);

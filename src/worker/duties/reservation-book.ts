@@ -35,9 +35,9 @@ export class ReservationBook {
 
   /**
    * Returns the starts that must be rolled back now. `isRenewing` tells whether a worker renews its lease. A silent
-   * worker loses its lease first, because a rollback would not free its room any sooner. A VM that may have a volume on
-   * its worker, or is bound to it, is not rolled back, because no other worker could start it. Neither is one
-   * in Ceph, because all workers would wait for the same pool.
+   * worker loses its lease first, because a rollback would not free its capacity any sooner. A VM that may have a
+   * volume on its worker, or is pinned to it, is not rolled back, because no other worker could start it. Neither is
+   * one in Ceph, because all workers would wait for the same pool.
    */
   lapsed(
     state: MachineState,

@@ -14,7 +14,7 @@ import { machineName, type RoundCommand, type RoundRecord } from "../../machine/
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
-/** Returns the machines that have not had their turn. One that an earlier round has left drained is the first. */
+/** Returns the machines that still need maintenance. One that an earlier round has left drained comes first. */
 export function pendingMachines(
   state: MachineState,
   { machines, done }: Pick<RoundRecord, "machines" | "done">,
@@ -106,7 +106,7 @@ export class RoundDuty {
   }
 }
 
-/** A move of a large disk may take longer than any step. */
+/** Returns whether a VM migrates from or to `node`. A large disk may take longer than the timeout of a step. */
 function hasMove(state: MachineState, node: NodeId): boolean {
   const vms = [...state.migrating].flatMap((name) => state.vms.get(name) ?? []);
   return vms.some(({ owner, migration }) => owner === node || migration?.to === node);

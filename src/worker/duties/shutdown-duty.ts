@@ -1,6 +1,6 @@
 /**
  * What the leader does in the shutdown and the startup of the cluster (row W15). Everything follows from the replicated
- * state, except how long a VM has held up the next ones. A new leader gives each VM that time again.
+ * state, except how long a VM has delayed the next ones. A new leader gives each VM that time again.
  */
 
 import { validateCommand } from "../../machine/apply.ts";
@@ -34,7 +34,7 @@ export class ShutdownDuty {
     return due.map(({ spec: { name } }) => ({ kind: "vm-stop", name, force: false, shutdown: since }));
   }
 
-  /** Returns null when the startup is complete. A VM whose start would be refused holds up no other. */
+  /** Returns null when the startup is complete. A VM whose start would be refused does not delay the others. */
   #starts(state: MachineState, startup: number, nowMs: number): readonly ShutdownDutyCommand[] | null {
     if (startup !== this.#startup) this.#bootingSinceMs.clear();
     this.#startup = startup;

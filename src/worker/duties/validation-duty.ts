@@ -11,7 +11,7 @@ const abandonAfterMs = 60_000;
 const searchEveryMs = 1_000;
 
 export class ValidationDuty {
-  /** When this leader first saw the last renewal. No command can renew during an election, so a term begins anew. */
+  /** When this leader first saw the last renewal. A new term restarts the timer, because elections block renewals. */
   #seen = { term: 0, renewedIndex: 0, atMs: 0 };
   #nextSearchMs = 0;
 

@@ -36,7 +36,7 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   }
   for (const read of others) {
     const vm = getVmByUuid(worker.machine, read.uuid) ?? read;
-    // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
+    // Keep this worker's VMs and incoming live migrations. Stop the others; `checkBonds` stops the pinned ones.
     const isExpected = vm.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
     if (!isExpected && worker.processes.get(vm.uuid)?.isFree !== true) yield* endForeign(worker, vm);
   }
@@ -46,7 +46,7 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   workBeside(worker, removeLeftDirectories(worker));
 }
 
-/** Tries until the process has ended. The kernel may hold it for long, and the adoption must go on afterwards. */
+/** Retries until the process has ended. It may be stuck in the kernel, and the adoption must continue afterwards. */
 function* endForeign(worker: Worker, vm: VmRecord): Steps {
   for (;;) {
     try {
@@ -145,8 +145,8 @@ function* noteSuspension(worker: Worker, vm: VmRecord): Steps {
 }
 
 /**
- * Whether an earlier daemon left the guest suspended for a move: its memory was sent, or it arrived with its memory and
- * has not continued.
+ * Whether an earlier daemon left the guest suspended for a live migration: its memory was sent, or it arrived here and
+ * was not resumed.
  */
 function* isStill(worker: Worker, vm: VmRecord, { uuid }: Process): Steps<boolean> {
   if (yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" })) return true;

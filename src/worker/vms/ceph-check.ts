@@ -57,7 +57,7 @@ function inBackground(worker: Worker, key: string, begin: () => Steps): void {
     watchOnce(worker, `work on ${key}`, () => attempt(worker, key, begin()));
 }
 
-/** After a failure, a later check tries again. Other images have their turn meanwhile. */
+/** After a failure, a later check tries again. Other images are handled meanwhile. */
 function* attempt(worker: Worker, key: string, steps: Steps): Steps {
   try {
     yield* steps;
@@ -121,7 +121,7 @@ function forgetDrafts({ machine, drafts, lostDrafts }: Worker): void {
   }
 }
 
-/** A draft of this worker that this daemon does not know has lost its client with the former daemon. */
+/** Returns whether a draft has no client: it is idle, an earlier daemon created it, or its worker is lost. */
 function isAbandoned(worker: Worker, volume: CephVolumeRecord): boolean {
   const { machine, options, nowMs, drafts, lostDrafts } = worker;
   const { image, node, state } = volume;

@@ -55,7 +55,7 @@ export function* delayStart(worker: Worker, vm: VmRecord, reason: string): Steps
   yield* sleep(worker, worker.poolPauses.begin(vm.uuid, worker.nowMs), isOver);
 }
 
-/** Forgets why VMs waited that run, or are not to start here any more. */
+/** Deletes the `poolWaits` of VMs that are not waiting to start here any more. */
 export function forgetWaits({ machine, options, poolWaits }: Worker): void {
   for (const uuid of poolWaits.keys()) {
     const vm = getVmByUuid(machine, uuid);
@@ -103,7 +103,7 @@ function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boo
     );
     yield* patiently(commit(worker, { kind: "shared-use", image, node: worker.options.self, turn: fencingEpoch }));
   } finally {
-    // `ceph-check.ts` drops it, unless it is in use.
+    // `ceph-check.ts` drops the draft, unless it is in use.
     worker.drafts.delete(image);
   }
 }
@@ -128,7 +128,7 @@ export function startPaused(
   return withImageLock(worker, image, steps(), isOver);
 }
 
-/** Lets a held process write. It stays held after `StartDelayed`, and can continue here. */
+/** Admits a paused process as a writer. After `StartDelayed` it stays paused, and the call may be repeated. */
 export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOver: () => boolean): Steps {
   const { uuid } = running;
   const { sharedImage: image = "" } = latestOf(worker.machine, vm);
@@ -152,7 +152,7 @@ export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOv
   worker.poolWaits.delete(uuid);
 }
 
-/** After a conflict with another cluster, only a new turn can admit a process. */
+/** After a conflict with another cluster, only a new fencing epoch can admit a process. */
 function* letWrite(worker: Worker, what: Extract<Request, { kind: "let-write" }>, isOver: () => boolean): Steps {
   try {
     yield* request(worker, what, isOver);

@@ -143,7 +143,7 @@ export type ImageRequest = { readonly volume: CephVolumeRecord } & (
 /** A request about a volume in Ceph. It fails with `POOL_UNAVAILABLE` if Ceph refuses or does not answer in time. */
 export type CephImageRequest =
   | ImageRequest
-  /** Returns the addresses of all connections of a held process. Fails if they are in doubt. */
+  /** Returns the addresses of all connections of a process that awaits admission. Fails if they are in doubt. */
   | { readonly kind: "find-writers"; readonly uuid: string }
   /** Note the addresses in the metadata. From then on, `resume` may continue the guest. May be repeated. */
   | {
@@ -229,7 +229,7 @@ export type Request =
       readonly waits: Waits;
       /** The guest waits for the link with the copy of this row, or for `unlink-copy`. */
       readonly linkedSince?: number;
-      /** The process opens this image, and is held: it writes nothing before `let-write` and `resume`. */
+      /** The process opens this image, and stays paused: it writes nothing before `let-write` and `resume`. */
       readonly volume?: CephVolumeRecord;
     }
   /** Wait until the guest has reported that it is up. Fails at the deadline. */
@@ -276,7 +276,7 @@ export type Request =
   | { readonly kind: "find-addresses"; readonly uuid: string; readonly spec: VmSpec }
   /**
    * Receive the memory of a VM from its owner into the process that waits for it. With `diskMib`, the volume comes
-   * first; at the end it is equal to that of the owner, durable, and in its place.
+   * first; at the end it is equal to that of the owner, durable, and at its final location.
    */
   | {
       readonly kind: "fetch-memory";

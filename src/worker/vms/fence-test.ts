@@ -12,7 +12,7 @@ import type { Process, Steps, Worker } from "./worker.ts";
 
 const sightEveryMs = 50;
 
-/** This time after the kill budget tells a watchdog on an overloaded machine from one that does not kill. */
+/** Extra time after the kill budget, to distinguish a slow watchdog on an overloaded machine from a broken one. */
 const graceMs = 15_000;
 
 export function checkFenceTests(worker: Worker, own: readonly VmRecord[]): void {

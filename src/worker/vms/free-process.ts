@@ -25,7 +25,7 @@ export function countOutliving(worker: Worker, machine: MachineState): number {
 export function checkBonds(worker: Worker): void {
   const { machine, mayRun, options } = worker;
   for (const running of worker.processes.values()) {
-    // The move decides about a guest that is suspended for it.
+    // Skip a suspended guest: its live migration decides whether it continues.
     if (running.isSuspended || running.isFenced || outlivesLease(worker, machine, running)) continue;
     const { name, uuid, generation } = running;
     const vm = getVmByUuid(machine, uuid);

@@ -1,6 +1,6 @@
 /**
  * What may happen to one VM on one worker at the same time (`docs/internals/jobs.md`). A stop, a kill, the end of a
- * lease and the exclusion of a failed copy have no column: they ask nobody, so no job can delay them.
+ * lease and the exclusion of a failed copy have no column: they need no admission, so no job can delay them.
  */
 
 import { present } from "../../base/assert.ts";
@@ -53,7 +53,7 @@ export const jobTable: JobTable = {
   relocate: [W,  C,  R,  R,  R,  W,  R,  R,  R,  R,  R,  _,  _,  _,  _,  _],
   resync:   [W,  W,  R,  R,  R,  W,  R,  R,  R,  R,  _,  _,  _,  _,  _,  _],
   link:     [W,  W,  W,  W,  W,  W,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
-  // A client may stall for any time, so nothing waits for a reader. It notices a change of the file, and fails.
+  // A client may stall indefinitely, so no job waits for a reader. The reader fails if the file changes.
   read:     [_,  _,  _,  R,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
   send:     [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
   backup:   [_,  _,  _,  _,  _,  _,  _,  _,  R,  R,  _,  R,  R,  _,  _,  C],

@@ -12,7 +12,7 @@ import { admit, type JobKind, type Refusal, refusalBy, type Verdict, type Wanted
 import { RequestFailed, wakeAt } from "./work.ts";
 import type { Job, Steps, Worker } from "./worker.ts";
 
-/** An adoption takes milliseconds. But without a quorum, that of another worker's VM does not begin. */
+/** How long a job waits for an adoption. That takes milliseconds, but needs a quorum if the VM has another owner. */
 const adoptionWaitMs = 60_000;
 
 export type RunningJob = Pick<Job, "id" | "user" | "isEnding"> & { readonly kind: JobKind };
@@ -139,7 +139,7 @@ function waitLimitMs(worker: Worker, first: RunningJob, job: Job): number {
   if (first.kind === "adopt") return adoptionWaitMs;
   if (verdictOn(worker, first, job.kind) !== "refuse") return Infinity;
   if (first.isEnding) return hangMs;
-  // A client that has ended is noticed a moment later, and its next command must not fail because of that.
+  // Wait briefly: the daemon notices a client's exit late, and that must not fail the user's next command.
   const holds = (kind: JobKind): boolean => kind === "backup" || kind === "snapshot";
   return holds(first.kind) && holds(job.kind) && [first.kind, job.kind].includes("backup") ? briefMs : 0;
 }

@@ -1,8 +1,7 @@
 /**
- * Live migrations: moves of VMs with their memory (row V5, `decisions/migrations/live-migration.ts`). The target starts
- * a process that waits, and asks the source for the memory. The source sends it while the guest runs, then suspends the
- * guest and sends the rest. When the target has all of it, it submits a command to become the owner. Only the applied
- * state determines the owner.
+ * Live migrations (row V5, `decisions/migrations/live-migration.ts`). The target starts a process that waits, and asks
+ * the source for the memory. The source sends it while the guest runs, then suspends the guest and sends the rest. When
+ * the target has all of it, it submits a command to become the owner. Only the applied state determines the owner.
  */
 
 import { hasLostCopy, type LiveMigratingVm } from "../../machine/decisions/migrations/live-migration.ts";

@@ -60,7 +60,7 @@ function* fetchMemory(worker: Worker, vm: LiveMigratingVm): Steps {
     yield* submitStep(worker, vm, { kind: "volume-copied", name, uuid, node, move, failure: null });
   }
   if (isOver()) return;
-  // It may have ended while the volume was reported. The source still has the guest.
+  // The process may have ended while the volume was reported. The source still has the guest.
   if (worker.processes.get(uuid) !== running) throw new RequestFailed("the process that has received it has ended");
   trace(worker, { event: "AskHandOver", vm: name, uuid, generation, move });
   yield* submitStep(worker, vm, { kind: "vm-hand-over", name, uuid, node, generation, move });

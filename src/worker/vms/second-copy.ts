@@ -1,5 +1,5 @@
 /**
- * Keeps the second copy of a volume in sync while the VM runs here (row D5, `spec/Replicas.tla`):
+ * Keeps the replica of a volume in sync while the VM runs here (row D5, `spec/Replicas.tla`):
  *
  *     place ─► fill and link ─► report `in-sync` ─► watch ─► the link fails ─► exclude ─► unlink ─┐
  *                  ▲                                                                              │
@@ -98,7 +98,7 @@ export function* prepareCopy(worker: Worker, vm: VmRecord): Steps<number | undef
   return undefined;
 }
 
-/** The stamp advances first, so that no write which the copy lacks has a stamp of the copy. */
+/** Excludes the replica. The stamp advances first, so that the two files have different stamps once they differ. */
 function* exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: string): Steps {
   const stamps = yield* advanceStamp(worker, uuid, "exclusion");
   yield* report(worker, {
@@ -115,7 +115,7 @@ export function watchSecondCopies(worker: Worker, own: readonly VmRecord[]): voi
   for (const vm of own) {
     const running = worker.processes.get(vm.uuid);
     if (running === undefined || running.isSuspended) continue;
-    // Linking stops the guest for a moment, and filling takes its disk, so a boot is left undisturbed.
+    // Wait until the guest has booted: linking pauses it briefly, and the resync loads its disk.
     const isUp = vm.observedGeneration === vm.generation && (vm.observed === "running" || vm.observed === "paused");
     if ((wantsSecondCopy(vm.spec) && isUp) || running.mayBeLinked)
       watchOnce(worker, running, () => keepSecondCopy(worker, running));
@@ -140,7 +140,7 @@ function* keepSecondCopy(worker: Worker, running: Process): Steps {
       if (!running.mayBeLinked && leavesAlone(worker, running)) break;
       reportReplicaFailure(worker, vm.uuid, error.message);
       const before = circumstances(worker, running);
-      // The guest may wait for the end of a link.
+      // Do not back off while a link may exist, because the guest may be paused until it is unlinked.
       yield* sleep(
         worker,
         running.mayBeLinked ? pause.firstMs : pauseMs,
@@ -199,7 +199,7 @@ function* link(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord)
       () => isOver() || leavesAlone(worker, running),
     );
   } catch (error) {
-    // No report says that the copy is in sync, so none must be withdrawn.
+    // The replica was not reported as in sync, so it needs no exclusion before the unlink.
     if (error instanceof RequestFailed) yield* unlink(worker, running);
     throw error;
   }

@@ -10,7 +10,7 @@ import { isTask } from "../../machine/model/vms/task-state.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { Worker } from "./worker.ts";
 
-/** Whether the rule applies. Tasks have their own: an attempt that has begun is never started again. */
+/** Whether each generation starts only once. Tasks have their own rule: an attempt is never started again. */
 export function startsOnce({ machine }: Worker, vm: VmRecord): boolean {
   return levelOf(machine) >= startLevel && !isTask(vm);
 }

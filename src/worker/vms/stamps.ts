@@ -8,10 +8,10 @@ import type { Steps, Worker } from "./worker.ts";
 
 type Occasion = Extract<Request, { kind: "advance-stamp" }>["occasion"];
 
-/** A disk that hangs must not keep a VM from its replica. */
+/** Time limit for writing a stamp, so that a hung disk cannot block the VM's move to its replica. */
 const advanceWithinMs = 10_000;
 
-/** Returns undefined if the file keeps its stamp. A failure must not keep a guest waiting, or a VM from its stop. */
+/** Returns undefined if the file keeps its stamp. A failure must not block a guest or the stop of a VM. */
 export function* advanceStamp(worker: Worker, uuid: string, occasion: Occasion): Steps<StampReport | undefined> {
   const vm = getVmByUuid(worker.machine, uuid);
   if (vm?.stamps === undefined || vm.owner !== worker.options.self || vm.disk !== "made") return undefined;

@@ -1,5 +1,5 @@
 /**
- * Sees to the replica of a volume while its VM is stopped: the copy leaves a worker that is drained or gone, and is
+ * Maintains the replica of a volume while its VM is stopped: the copy leaves a worker that is drained or gone, and is
  * filled from the file. No link is needed, because every change of the file begins with an exclusion.
  */
 

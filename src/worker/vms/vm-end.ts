@@ -62,7 +62,7 @@ export function* endVm(
   } else {
     traceKill(worker, running, reason);
   }
-  // A guest that is suspended or held does not respond to requests.
+  // A guest that is suspended or awaits admission does not respond to requests.
   const isStill = running.isSuspended || running.pendingAdmission !== null;
   yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || isStill);
   return lastExit(worker, vm);

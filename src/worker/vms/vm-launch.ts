@@ -58,7 +58,7 @@ function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Proce
   return running;
 }
 
-/** Admits a held process as the writer of its volume, and lets its guest begin. */
+/** Admits a paused process as the writer of its volume, and lets its guest begin. */
 export function* admitAndResume(worker: Worker, vm: VmRecord, running: Process): Steps {
   const { uuid } = running;
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
@@ -113,7 +113,7 @@ export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process
       ? startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked)
       : startPaused(worker, vm.sharedImage, isOver, startOn);
   const running = yield* asJob(worker, { uuid, kind: "start", isOver }, steps);
-  // The admission comes before the memory, so that the guest is not suspended for it.
+  // Admit the writer before the memory transfer, so that the admission does not add to the guest's downtime.
   if (running.pendingAdmission !== null) yield* admitGuest(worker, vm, running, isOver);
   running.mayBeLinked = migration.copy !== undefined;
   return running;

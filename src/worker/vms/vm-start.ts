@@ -50,8 +50,8 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
   yield* reportVm(worker, vm, "starting");
   const boot = yield* awaitGuest(worker, vm, running);
   if (boot.kind === "failed") return yield* reportFailedStart(worker, vm, before, boot.reason, "boot-timeout");
-  // If the request has changed, the next check handles it. If the guest is suspended, the worker that continues with
-  // its memory reports it.
+  // If the request has changed, the next check handles it. If the guest is suspended, the worker that resumes it
+  // reports it.
   if (isSuperseded(worker.machine, vm) || running.isSuspended) return;
   if (worker.processes.get(uuid) !== running) return yield* handleOwnEnd(worker, vm);
   if (mustWait()) return;
@@ -77,8 +77,8 @@ function* processFor(worker: Worker, vm: VmRecord): Steps<Process> {
 }
 
 /**
- * Resumes the process that arrived with its memory, because this worker is the owner. If the process is gone, the start
- * fails; the VM is never booted instead.
+ * Resumes the process that arrived by live migration, because this worker is the owner. If the process is gone, the
+ * start fails; the VM is never booted instead.
  */
 function* continueWithMemory(worker: Worker, vm: VmRecord, running: Process | undefined): Steps<Process> {
   if (running === undefined) throw new RequestFailed("its memory was lost on its way here");
@@ -138,7 +138,7 @@ export function* handleOwnEnd(worker: Worker, read: VmRecord): Steps {
   const vm = latestOf(machine, read);
   const ended = worker.ended.get(vm.uuid);
   const restarts = restartReason(worker, vm, ended);
-  // The VM must not boot here while the target of its move may continue with its memory.
+  // The VM must not boot here while the target of its live migration may resume the guest.
   if (isMigratingLive(vm) && restarts !== null) return yield* giveUpMigration(worker, vm, restarts);
   const isLost = restarts !== null || endedWithWorker(machine, vm, ended?.exit, worker.seen.has(vm.uuid));
   // A validation must see how its test guest has ended.

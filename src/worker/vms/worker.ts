@@ -52,7 +52,7 @@ export interface Process {
   readonly launchedMib?: number;
   /** Whether the guest is suspended for a live migration, here or at the source. */
   isSuspended: boolean;
-  /** Since when the guest is suspended, if it arrived with its memory. */
+  /** Since when the guest is suspended, if it arrived by live migration. */
   stillSinceMs: number | null;
   /** Whether the process has no deadline, or is about to lose it (`free-process.ts`). It never gets one again. */
   isFree: boolean;

@@ -174,7 +174,7 @@ export function isAdmitted({ options }: Worker, { writers }: CephVolumeRecord, a
   return writers.some((one) => one.address === address && one.node === options.self && one.isFenced !== true);
 }
 
-/** Releases the writers of this worker, unless the VM has a process here. The caller holds the image. */
+/** Releases the writers of this worker, unless the VM has a process here. Needs `withImageLock`. */
 export function* releaseEnded(worker: Worker, image: string, isOver?: () => boolean): Steps {
   const volume = rowOf(worker, image);
   const addresses = ownAddresses(worker, volume);

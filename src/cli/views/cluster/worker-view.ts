@@ -74,7 +74,7 @@ export function workerStatus(node: string, response: WorkerListResponse, taken: 
   const [freshness = null] = [response.freshness, taken.freshness].sort(
     (a, b) => (a?.appliedIndex ?? 0) - (b?.appliedIndex ?? 0),
   );
-  // A VM that moves here with its memory has resources reserved on this worker, too.
+  // The target of a live migration also reserves resources for the VM.
   const reservations = taken.reservations.filter(
     ({ nodeId, toId }) => nodeId === worker.nodeId || toId === worker.nodeId,
   );
@@ -119,7 +119,7 @@ function stayingNotes(worker: WorkerView): readonly string[] {
   return [...waits, ...blocked, ...stayingSnapshots(worker)];
 }
 
-/** Says how far the return of the VMs is that `worker undrain --return` has asked for. */
+/** Reports the progress of `worker undrain --return`. */
 export function returnNotes({ worker }: WorkerResponse): readonly string[] {
   if (worker === null) return [];
   if (worker.drain === null) return [`no VM returns: the cluster has no record of a drain of ${worker.name}`];

@@ -19,7 +19,7 @@ import type { ReachedNode } from "../../../client/cluster/node-survey.ts";
 /** A group for programs. Unknown values are null. */
 export interface GroupRow {
   readonly group: string;
-  /** Of its Raft group in traces. */
+  /** The id of the Raft group, as traces show it. */
   readonly id: string | null;
   readonly state: string;
   readonly health: Health | null;

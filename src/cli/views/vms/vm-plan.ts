@@ -16,7 +16,7 @@ const tones: Readonly<Record<PlannedWorker["verdict"], Tone>> = {
   rejected: "bad",
 };
 
-/** Shows the plan, and whether there is room for the VM. */
+/** Shows the plan, and whether the cluster has capacity for the VM. */
 export function vmPlanned(
   name: string,
   { plan: json, freshness }: VmPlanResponse,

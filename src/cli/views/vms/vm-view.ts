@@ -88,7 +88,7 @@ export function vmStatus({ vm, freshness }: VmResponse): Answer {
   };
 }
 
-/** Shows all details: as JSON for programs; for people the fields, the process and the history. */
+/** Shows all details: as JSON for programs; for people the fields, the process and the VM's events. */
 export function vmInspected({ vm, freshness, record, history, run, missing }: VmInspectResponse): Answer {
   const events = parsed<readonly VmEvent[]>(history) ?? [];
   const process = parsed<Run>(run);
@@ -155,7 +155,7 @@ export function stateOf({ observed, desired }: VmView): string {
   return observed === "pending" && desired === "stopped" ? "stopped" : observed;
 }
 
-/** Ends the answer of a change with the state, unless `done` has named it, and with the wanted state if it differs. */
+/** Returns a suffix with the VM's state, plus the desired state if that differs. Empty if `done` says it all. */
 export function stateAfter(done: string, vm: VmView): string {
   const state = stateOf(vm);
   if (state !== vm.desired) return `: ${state}, wanted ${vm.desired}`;

@@ -40,7 +40,7 @@ interface GroupHealth {
   readonly peers: readonly PeerState[];
 }
 
-/** Each member reports its own state. The cluster is as well as its worst group. */
+/** Each member reports its own state. The least healthy group determines the health of the cluster. */
 export function clusterHealth(
   survey: ClusterSurvey,
   warnings: readonly string[] = [],

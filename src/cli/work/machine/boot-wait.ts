@@ -20,8 +20,8 @@ interface Missing {
 }
 
 /**
- * A service that is starting holds up the boot, and so perhaps the program that would bring the address. After this
- * time the daemon fails with a status after which systemd starts it again, and then it waits again.
+ * A starting service delays the boot, and so perhaps the program that configures the address. After this time the
+ * daemon therefore exits with a status that makes systemd restart it, and the wait begins again.
  */
 const longestWaitMs = 60_000;
 const pauseMs = 250;

@@ -80,7 +80,7 @@ function hasService(): boolean {
   return existsSync("/run/systemd/system") && existsSync(usualNodeFile) && systemctl("cat").status === 0;
 }
 
-/** Returns a warning if the note cannot be written. Daemons of early releases do not name their directory. */
+/** Records the node's data directory, and returns a warning if that fails. Early releases report no `dataDir`. */
 function noteNode(dataDir: string, isService: boolean): readonly string[] {
   const notes = isService ? serviceNotes : userNotes();
   if (notes === undefined || dataDir === "") return [];

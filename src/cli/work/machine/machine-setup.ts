@@ -34,7 +34,7 @@ export async function initMachine(options: SetupOptions, wantsWeb: boolean): Pro
         .then(() => true, unlessDone));
     // Register a worker only in a cluster of one. In a larger one, a member that is not a worker is a witness.
     const worker = await ensureWorker(daemon, before, members.length <= 1);
-    // Only with the first worker, so that a later run does not undo `cluster web --off`.
+    // Enable the web console only in the first setup, so that a later run does not undo `cluster web --off`.
     if (wantsWeb && (isFounded || worker.isRegistered))
       await changeWeb(daemon, { isOn: true }).catch((error: unknown) =>
         options.notify(`warning: the web console was not switched on: ${withAdvice(error)}`),

@@ -21,7 +21,7 @@ export function decideApiToken(state: MachineState, known: User, command: ApiTok
     : decideRevocation(known, command.id);
 }
 
-/** It also deletes the expired tokens of the user. */
+/** Decides the creation of a token, and deletes the user's expired tokens. */
 function decideCreation(
   state: MachineState,
   known: User,

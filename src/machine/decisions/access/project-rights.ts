@@ -83,7 +83,7 @@ function commandRefusal(state: MachineState, command: Command, projects: Project
       return unlessOwn(command.subject);
     case "backup-run":
       return command.vm === undefined ? closed : unlessOwn(command.vm);
-    // Only daemons write this command, about what they have refused to the user.
+    // Only daemons submit this command, to record requests of the user that they have refused.
     case "access-refused":
     case "web-logout":
       return null;
@@ -93,8 +93,8 @@ function commandRefusal(state: MachineState, command: Command, projects: Project
 }
 
 /**
- * Returns why a user of `projects` may not give a VM these settings, or null. `before` is the VM, if it exists. It
- * keeps what an operator of the whole cluster has given to it, as long as it stays in its project.
+ * Returns why a user of `projects` may not give a VM these settings, or null. `before` is the VM, if it exists. A VM
+ * may keep the settings that a cluster-wide operator has given it, as long as it stays in its project.
  */
 export function settingsRefusal(
   state: MachineState,

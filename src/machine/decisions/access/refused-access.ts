@@ -6,7 +6,7 @@ import { recordEvent } from "../../state/events.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
-/** The event belongs to the history of the workload. It has no project, so that no user of projects can read it. */
+/** The event belongs to the workload's event log. It has no project, so that project users cannot read it. */
 export function decideRefusedAccess(state: MachineState, command: RefusedAccess): Decision {
   const { what, subject, node, isWorkload, code, message, count } = command;
   if (count === 0) return accept({});

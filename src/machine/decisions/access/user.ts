@@ -55,7 +55,7 @@ export function loginEnds(
   );
 }
 
-/** Returns null if there is room for a further user. */
+/** Returns a refusal if the cluster has the maximum number of users, otherwise null. */
 export function fullRefusal(state: MachineState): Decision | null {
   const users = state.credentials.keys().filter((subject) => subject.startsWith(userSubject("")));
   return users.length >= userLimit ? refuse("OVERLOADED", "too-many-users", userLimit) : null;

@@ -89,7 +89,7 @@ function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: str
   return own.length < mostSlots && own.every(({ schedule }) => schedule !== name);
 }
 
-/** Any worker can write the state of the cluster. After a failure the next one tries. */
+/** Chooses the worker for a backup: the VM's owner, or for the cluster state the next worker after each failure. */
 export function workerFor(
   state: MachineState,
   { failures }: BackupRecord,

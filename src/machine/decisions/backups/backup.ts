@@ -102,7 +102,7 @@ function revokeSlots(state: MachineState, subjects: ReadonlyMap<string, Subject>
 
 function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before: ScheduleRecord, at: Moment): Decision {
   if (due !== undefined && due.sinceMs !== before.sinceMs) return refuse("CONFLICT", "run-outdated", name);
-  // Files name their run by this time, so it must differ from that of the run before.
+  // Backup files identify their run by this time, so it must differ from the time of the previous run.
   const wantedMs = due?.dueMs ?? at.dateMs;
   const runMs = wantedMs === before.runMs ? wantedMs + 1 : wantedMs;
   const subjects = subjectsOf(state, name, before);
@@ -148,7 +148,7 @@ function decideAlone(state: MachineState, name: string, vm: string, schedule: Sc
   if (key === undefined || subject === undefined) return refuse("NOT_FOUND", "backup-not-covered", name, vm);
   const was = state.backups.get(key);
   if (was?.state === "running") return refuse("WRONG_STATE", "backup-in-progress", name, vm);
-  // Files name their run by this time, so it must differ from that of the run before.
+  // Backup files identify their run by this time, so it must differ from the time of the previous run.
   const runMs = at.dateMs === was?.runMs ? at.dateMs + 1 : at.dateMs;
   const { retryMs: _, ...kept } = was ?? ({} as Partial<BackupRecord>);
   const record: BackupRecord = {

@@ -134,7 +134,7 @@ function mixtureRefusal({ image, replacing }: CephVolumeRecord): Refused | null 
   return replacing === undefined ? null : refuse("WRONG_STATE", "image-half-replaced", image, replacing);
 }
 
-/** The draft is the first volume of the VM, or a copy of its present one, which may then be deleted. */
+/** Makes the draft the VM's volume. If the draft is a copy of an existing volume, that volume may be deleted. */
 function decideUse(
   state: MachineState,
   vm: VmRecord,

@@ -1,4 +1,4 @@
-/** The disks of a VM in Ceph after a recovery. The image knows them better than the log. */
+/** Updates the disk layout of a VM in Ceph after a recovery, when the image may have a newer layout than the log. */
 
 import type { Command, WorkerAnswered } from "../../model/commands.ts";
 import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
@@ -45,8 +45,8 @@ function withLayout(vm: VmRecord, layout: Volume): VmSpec {
 
 /**
  * Returns why a request must not change the disks of a VM yet, or null. A changed layout could by chance have the size
- * of an image of 0.4.0 whose disks are elsewhere. The node that takes the request asks this, because such a cluster is
- * at level 7, whose decisions are frozen.
+ * of an image of 0.4.0 whose disks are elsewhere. The node that receives the request runs this check, because such a
+ * cluster is at level 7, whose decisions are frozen.
  */
 export function diskChangeRefusal(state: MachineState, command: Command): Refused | null {
   if (state.unsettledImages.size === 0 || !("name" in command)) return null;

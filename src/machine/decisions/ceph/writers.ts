@@ -91,7 +91,7 @@ function decideFence(
   const marked = volume.writers.map((one): Writer =>
     addresses.includes(one.address) ? { ...one, isFenced: true } : one,
   );
-  // Only a worker can report the end of a process.
+  // Forget fenced writers whose node is not a worker, because nobody would report the end of their processes.
   const kept = marked.filter(({ node, isFenced }) => isFenced === true && state.workers.has(node));
   const writers = [...kept.slice(-mostFencedWriters), ...marked.filter(({ isFenced }) => isFenced !== true)];
   return changed({ ...volume, turn: index, writers });

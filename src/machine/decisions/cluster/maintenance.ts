@@ -40,7 +40,7 @@ export function decideMaintenance(state: MachineState, command: MaintenanceComma
   }
 }
 
-/** A failure of the power cannot wait for a round, so the round ends. */
+/** Ends a running maintenance round, because a shutdown during a power failure cannot wait for it. */
 function withoutRound(state: MachineState, decision: Decision): Decision {
   const round = runningRound(state);
   const ended = round && decideEnd(state, round, { outcome: "stopped", reason: "the cluster shuts down" });

@@ -1,6 +1,6 @@
 /**
- * Decides whether a VM starts by itself from a disk that a former worker has brought (`spec/Recovery.tla`). It does so
- * only if no machine that has survived can have newer data.
+ * Decides whether a VM starts automatically from a disk that was adopted from a former worker (`spec/Recovery.tla`). It
+ * does so only if no machine that has survived can have newer data.
  */
 
 import { isBound } from "../../model/vms/bond.ts";
@@ -129,8 +129,8 @@ function pendingStarts(state: MachineState): readonly ReturnCommand[] {
 }
 
 /**
- * Returns whether the VM is held back on the recovered node and has no process. That node does not start the VM, so its
- * disk can be given up although the node is alive.
+ * Returns whether the VM is blocked from starting on the recovered node and has no process. That node does not start
+ * the VM, so its disk can be given up although the node is alive.
  */
 export function isIdleOnFounder(state: MachineState, vm: VmRecord): boolean {
   const mayRun = ["starting", "running", "paused"].includes(vm.observed);
@@ -146,7 +146,7 @@ function pendingSettlements(state: MachineState): readonly ReturnCommand[] {
     const vm = isOpen ? getVmByUuid(state, uuid) : undefined;
     if (vm === undefined) return [];
     const { name } = vm.spec;
-    // No failover takes a VM from a worker that answers.
+    // A failover needs a failed owner. This owner is alive, so migrate the VM instead.
     if (vm.source !== undefined && isAlive(state, vm.owner) && isIdleOnFounder(state, vm))
       return [{ kind: "vm-migrate", name, to: vm.source }];
     const isNewest = !isAwaiting && broughtSource(state, vm)?.kind === "own";

@@ -1,7 +1,8 @@
 /**
- * The guard of all commands that give up a copy of a volume, or a failover. A daemon asks it before the proposal, with
- * the workers that answer at that moment. From level 7 on, the state machine asks it again, with those that have a
- * lease. `vm delete` does not ask, because the loss is its purpose. `failover-guard.ts` guards the settings of a VM.
+ * The safety check for all commands that give up a copy of a volume, or a failover. A daemon runs it before the
+ * proposal, with the workers that answer at that moment. From level 7 on, the state machine runs it again, with those
+ * that have a lease. `vm delete` skips it, because the loss is its purpose. `failover-guard.ts` guards the settings of
+ * a VM.
  */
 
 import { refuse, type Refused } from "../../model/decision.ts";
@@ -33,7 +34,7 @@ export interface StoredCopy {
 
 type Answers = (node: NodeId) => boolean;
 
-/** An objection names so many VMs, and counts the others. */
+/** Maximum number of VMs that an objection names. The others are only counted. */
 const namedLimit = 10;
 
 /** Returns why the command must not be given, or null. */
@@ -56,7 +57,7 @@ export function copyObjection(
   );
 }
 
-/** The guard in the state machine. */
+/** The safety check as the state machine runs it. */
 export function copyRefusal(state: MachineState, sacrifice: Sacrifice): Refused | null {
   const objection = levelOf(state) < copyOrderLevel ? null : copyObjection(state, sacrifice);
   return objection && refuse("WRONG_STATE", "problem-with-advice", objection.problem, objection.advice);
@@ -81,7 +82,7 @@ export function copiesOn(state: MachineState, node: NodeId): readonly StoredCopy
   });
 }
 
-/** Any copy may be the best one that is left when the volume itself is lost. */
+/** Objects to forgetting a copy while the owner does not answer, because the copy may be the best one left. */
 function toForgetting(state: MachineState, uuid: string, node: NodeId, answers: Answers): CopyObjection | null {
   const vm = getVmByUuid(state, uuid);
   if (vm?.disk !== "made" || answers(vm.owner)) return null;

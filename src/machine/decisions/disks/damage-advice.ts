@@ -1,4 +1,4 @@
-/** Says what is left of a VM whose disk is damaged, and how to get it. */
+/** Advice for a VM with a damaged disk: which data remains, and how to recover it. */
 
 import { storedSnapshots } from "../migrations/snapshot-drain.ts";
 import type { Damage } from "../../model/disks/damage-record.ts";

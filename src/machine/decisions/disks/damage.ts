@@ -58,7 +58,7 @@ function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readon
   return [{ table: "copy", key: copyKey(uuid, copy.node), record: givesUp ? { ...kept, isGivenUp: true } : kept }];
 }
 
-/** Returns whether `node` may delete its copy, and the snapshot of it from a scrub, to get room for a resync. */
+/** Returns whether `node` may delete its copy, and the snapshot of it from a scrub, to free space for a resync. */
 export function isGivenUp(state: MachineState, uuid: string, node: NodeId): boolean {
   const copy = secondCopyOf(state, uuid);
   return copy?.node === node && copy.isGivenUp === true && getVmByUuid(state, uuid)?.damages === undefined;

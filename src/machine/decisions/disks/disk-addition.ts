@@ -58,7 +58,7 @@ export function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec
   const moreMib = spec.diskMib - (state.vms.get(name) ?? vm).spec.diskMib;
   if (freeMib < moreMib)
     return refuse("NO_CAPACITY", "disk-without-room", name, worker?.name ?? vm.owner, freeMib, moreMib);
-  // A VM without a volume gets one before its next start. `absent` says that none is lost, although the VM ran.
+  // A VM without a volume gets one before its next start. `absent` keeps that volume from counting as lost.
   return { ...vm, spec, ...(hasVolume(vm.spec) ? {} : { disk: "absent" as const }) };
 }
 

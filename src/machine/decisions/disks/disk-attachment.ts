@@ -1,6 +1,6 @@
 /**
- * Decisions about disks that a VM has, but not its guest (`vm-disks.ts`). The worker gives the guest what it should
- * have, at once or at the next start.
+ * Decisions that attach, detach and delete disks (`vm-disks.ts`). The worker applies the change to the guest, at once
+ * or at the next start.
  */
 
 import type { VolumeCommand } from "../../model/commands.ts";

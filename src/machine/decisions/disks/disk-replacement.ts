@@ -15,7 +15,7 @@ import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import { isVolumeMade } from "../../model/disks/volume-record.ts";
 import { dropDrafts } from "../ceph/ceph-rules.ts";
 
-/** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner asks this by itself. */
+/** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner runs this check. */
 export function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);

@@ -1,6 +1,6 @@
 /**
  * VMs whose volume is on one worker. The leader proposes another owner for such a VM only if that worker has a complete
- * copy of the volume. If the worker fails or has no room, the VM waits until this has changed.
+ * copy of the volume. If the worker fails or has no capacity, the VM waits until this has changed.
  */
 
 import { isExpired } from "../failover/lease.ts";
@@ -65,7 +65,7 @@ export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   return `${worker}, which holds its disk and ${why}`;
 }
 
-/** Returns whether the VM was stopped to make room, or because its start was not confirmed, and is to run again. */
+/** Returns whether the VM was stopped to free capacity, or because its start was not confirmed, and is to run again. */
 export function isGivingWay({ migration }: VmRecord): boolean {
   return migration?.restart === true && (migration.preemptedBy !== undefined || migration.unconfirmed !== undefined);
 }

@@ -38,7 +38,7 @@ export function decideSecondCopy(state: MachineState, command: SecondCopyCommand
     return written(
       ...(copy === undefined || copy.state === "in-sync" ? stamped : [...include(state, vm, copy), ...stamped]),
     );
-  // A released copy may be deleted, and with it the volume that a move has brought there.
+  // Keep the replica on a migration's target: deleting it would also delete the volume that was sent there.
   if (copy !== undefined && copy.node === vm.migration?.disk?.to && levelOf(state) >= takeoverLevel)
     return refuse("CONFLICT", "copy-in-use", name, copy.node);
   const placed = withNewCopy(state, vm, index);
@@ -65,7 +65,7 @@ function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly 
   return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 
-/** Returns the writes for a replica on a worker that has none yet, and reserves its room. */
+/** Returns the writes for a replica on a worker that has none yet, and reserves its disk space. */
 function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly Write[] | Refused {
   const node = placeSecondCopy(state, vm);
   if (typeof node !== "string") return node;

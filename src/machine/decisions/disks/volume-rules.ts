@@ -38,7 +38,7 @@ export function withVolume(state: MachineState, command: Command, decision: Deci
     if (write.record === null) continue;
     const copies = copyWritesFor(state, before, write.record, index);
     if (!("accepted" in copies)) writes.push(...copies);
-    // A backup must be restored also where no second worker is left. The owner asks for a copy when there is one.
+    // A restore must succeed even if no worker can take the replica. The owner requests a replica later.
     else if (copies.code !== "NO_CAPACITY" || !isRestoring(command)) return copies;
   }
   return { ...decision, writes };
@@ -58,7 +58,7 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
       : [write];
   if (!hasVolume(before.spec)) return [write];
   if (record === null) return [write, ...forgetCopies(state, before, command.kind === "vm-reassign", index)];
-  // An older copy at the new owner stays a copy.
+  // The volume is in Ceph, so an older copy on the new owner does not become the primary copy.
   if (before.disk === "shared") return [write];
   return record.owner === before.owner
     ? [write, ...endMigration(state, before, record, index)]
@@ -100,7 +100,7 @@ function changeOwner(
     },
   ];
   if (there !== undefined) writes.push({ table: "copy", key: copyKey(uuid, record.owner), record: null });
-  // The volume and its replica change places.
+  // The primary copy and the replica swap roles.
   const second = cause === "vm-hand-over" ? afterHandOver(before, index) : { state: "behind" as const };
   if (disk === "made") writes.push(copyOf(before, before.owner, index, there?.state === undefined ? {} : second));
   if (disk === "given-up") writes.push(copyOf(before, before.owner, index, { isOnly: true }));

@@ -22,7 +22,7 @@ export function bondProblem(state: MachineState, vm: VmRecord): Refused | null {
     : null;
 }
 
-/** Returns the names of the VMs that are bound to `node`. */
+/** Returns the names of the VMs that are pinned to `node`. */
 export function boundTo(state: MachineState, node: NodeId): readonly string[] {
   return listVms(state, node)
     .filter(isBound)

@@ -23,7 +23,7 @@ export function failoverObjection(state: MachineState, before: VmRecord, after: 
   return problem && { problem, advice: phrase("await-failover", before.spec.name, workerName(state, before.owner)) };
 }
 
-/** The guard in the state machine. */
+/** The safety check as the state machine runs it. */
 export function failoverRefusal(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
   if (levelOf(state) < failoverGuardLevel || isAlive(state, before.owner)) return null;
   const objection = failoverObjection(state, before, after);

@@ -9,7 +9,7 @@ import { failsOverToCopy, mayHaveData } from "../disks/local-volume.ts";
 import { needOf } from "../placement/placement.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";
 
-/** A VM whose only volume is on the worker stays and waits for it, and so does a bound one. */
+/** A VM whose only volume is on the worker stays and waits for it, and so does a pinned VM. */
 export function mustLeave(state: MachineState, vm: VmRecord): boolean {
   if (isOver(vm) || mayRunUnseen(state, vm)) return false;
   return vm.desired === "deleted" || !mayHaveData(vm) || failsOverToCopy(state, vm);

@@ -45,7 +45,7 @@ export function* planFailover(real: MachineState, node: NodeId): Work<readonly F
   const outcomes = new Map(vms.map((vm) => [vm.uuid, stayOf(state, vm)]));
   let open = inFailoverOrder(vms.filter((vm) => mustLeave(state, vm)));
   yield Math.ceil(real.vms.size / 4);
-  // The leader tries again, so a VM that must be near another one follows that one.
+  // Retry as the leader does: a VM with an affinity may fit only after the other VM has moved.
   for (let hasMoved = true; hasMoved;) {
     const left: VmRecord[] = [];
     hasMoved = false;

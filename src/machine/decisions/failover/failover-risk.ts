@@ -1,7 +1,7 @@
 /**
- * Estimates for each place of a VM how many VMs could not fail over afterwards (row W18). Placement prefers the lowest
- * number. It runs inside `apply`, so it counts only processors and memory, from the sums of `state/failover-loads.ts`.
- * `failover-plan.ts` has the exact answer.
+ * Estimates for each possible placement of a VM how many VMs could not fail over afterwards (row W18). Placement
+ * prefers the lowest number. It runs inside `apply`, so it counts only processors and memory, from the sums of
+ * `state/failover-loads.ts`. `failover-plan.ts` has the exact answer.
  */
 
 import type { NodeId, VmSpec, WorkerRecord } from "../../model/records.ts";
@@ -73,7 +73,7 @@ export class FailoverRisk {
     const kind = failoverKind({ spec: this.#spec, ...(isInCeph && { disk: "shared" }) });
     if (kind !== "replicated") return kind === null ? 0 : this.ofCopy(node, null);
     const copy = this.#state.secondCopies.get(vm?.uuid ?? "");
-    // A VM that moves to its replica changes places with it.
+    // If the VM moves to the worker of its replica, the two workers swap roles.
     if (vm !== undefined && copy !== undefined) return this.ofCopy(node, copy === node ? vm.owner : copy);
     const load = this.#loads.get(node) ?? noLoad;
     const { cpus, memoryMib } = this.#spec;

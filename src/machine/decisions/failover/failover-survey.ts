@@ -54,8 +54,9 @@ function needsPlace(state: MachineState, vm: VmRecord): boolean {
 }
 
 /**
- * Tasks are meant to wait for a place. Other warnings cover a VM that has a place but no image, a replica whose worker
- * lacks more than capacity, and a pool in Ceph that not even the owner can use.
+ * Returns whether to warn about this outcome. Tasks are meant to wait for a worker. Other warnings cover a VM whose
+ * target lacks its image, a replica whose worker lacks more than capacity, and a pool in Ceph that not even the owner
+ * can use.
  */
 function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): boolean {
   if (action !== "blocked" || to !== undefined) return false;
@@ -63,7 +64,7 @@ function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): b
   return isToRun(vm) && !isTask(vm) && !isTestGuest(vm) && takeoverProblem(state, vm) === null;
 }
 
-/** Returns true only if all these VMs of one worker find a place, in any order and by any strategy. */
+/** Returns true only if all these VMs of one worker fit on other workers, in any order and by any strategy. */
 function evidentlyFit(state: MachineState, vms: readonly VmRecord[], others: readonly WorkerRecord[]): boolean {
   if (!vms.every((vm) => isIndependent(state, vm))) return false;
   const free = new Map<NodeId, VmSize>(others.map((worker) => [worker.node, freeOn(state, worker, "")]));

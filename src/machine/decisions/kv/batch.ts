@@ -22,7 +22,7 @@ const mebibyte = 2 ** 20;
 const largestBatch = 2 * mebibyte - 32 * 1024;
 const mostPendingBytes = 32 * mebibyte;
 const mostKeptBytes = 16 * mebibyte;
-/** With a limit for each set of shards, batches that wait for a lost shard leave room for the others. */
+/** The limit applies per set of shards, so that batches that wait for a lost shard do not block the others. */
 const mostPendingOfShards = 64;
 
 export function isSpanningCommand(command: { readonly kind: string }): command is SpanningCommand {
@@ -164,7 +164,7 @@ function decideFinish(state: MachineState, share: ShareRecord, command: Step<"ba
   );
 }
 
-/** Returns false if `batch-end` has never dropped an outcome to make room. */
+/** Returns false if `batch-end` has never evicted an outcome. */
 export function mayHaveDroppedOutcomes({ outcomes }: MachineState): boolean {
   return outcomes.size >= mostBatches || outcomes.bytes > mostKeptBytes - largestBatch;
 }

@@ -1,4 +1,4 @@
-/** Decisions of a group that gives keys to a new shard, and what it holds back meanwhile. */
+/** Decisions of a group that gives keys to a new shard, and the requests that it blocks meanwhile. */
 
 import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import { parentOf, shardOf } from "../../model/kv/shard-layout.ts";
@@ -54,7 +54,7 @@ export function decideDrop(state: MachineState, { count }: Extract<ShardCommand,
   return accept({}, ...writes, shareWrite({ ...share, dropped: count }));
 }
 
-/** Returns why the key cannot be written here now, or null. The batch `holder` may have locked it. */
+/** Returns why the key cannot be written here now, or null. A lock of the batch `holder` is ignored. */
 export function writeBlocker(state: MachineState, key: string, holder?: number): Refused | null {
   if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);
   const batch = state.locks.size === 0 ? undefined : state.locks.get(key);

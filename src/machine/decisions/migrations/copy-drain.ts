@@ -16,7 +16,7 @@ export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
 
 /**
  * Returns the VMs with a copy on `node` whose replica can leave it, or is being filled on another worker. A copy that
- * has no other place stays, so that a cluster of two workers can be drained.
+ * no other worker can take stays, so that a cluster of two workers can be drained.
  */
 export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
   if (isDrainedBriefly(state.workers.get(node))) return;

@@ -17,7 +17,7 @@ export interface WorkloadPlan extends PlannedMove {
   readonly vm: VmRecord;
 }
 
-/** Returns the plans by the names of the workloads. Each move takes its room from the later ones. */
+/** Returns the plans by workload name. Each planned migration reduces the capacity for the later ones. */
 export function* planDrain(
   real: MachineState,
   node: NodeId,
@@ -32,7 +32,7 @@ export function* planDrain(
   const former = level < maintenanceLevel ? `a drain at level ${level} moves nothing live` : "--restart was given";
   const plans = new Map<string, WorkloadPlan>();
   let open = listVms(real, node).filter((vm) => !isOver(vm) && vm.desired !== "deleted");
-  // A VM that must be near another one has no place until that one has moved.
+  // A VM that must be near another one cannot be placed until that one has moved.
   for (let hasMoved = true; hasMoved;) {
     const left: VmRecord[] = [];
     hasMoved = false;

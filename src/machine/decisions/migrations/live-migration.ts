@@ -82,7 +82,7 @@ export function decideLiveMigration(
   }
 }
 
-/** Decides the beginning of a live migration. From this entry on, room is reserved at the target as well. */
+/** Decides the beginning of a live migration. From this entry on, capacity is reserved at the target as well. */
 function decideBegin(state: MachineState, command: Command<"vm-carry">, index: number): Decision {
   const { name, to, guest } = command;
   const vm = state.vms.get(name);

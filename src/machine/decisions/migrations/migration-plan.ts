@@ -1,4 +1,4 @@
-/** Dry run of `vm migrate`: asks the decisions that the command would meet, for each worker. */
+/** Dry run of `vm migrate`: evaluates the command with each worker as the target. */
 
 import type { Decision } from "../../model/decision.ts";
 import { levelOf, volumeLevel } from "../../model/level.ts";
@@ -39,7 +39,7 @@ export function planMigration(state: MachineState, vm: VmRecord, guest: Guest): 
     const name = state.workers.get(node)?.name ?? node;
     return { name, freeMemoryMib, hasCopy: node === copy, ...refusalsOf(state, vm, node, guest) };
   });
-  // A move to the own worker passes only the checks that do not depend on the target.
+  // With the VM's own worker as the target, only the checks that do not depend on the target apply.
   return { ...refusalsOf(state, vm, vm.owner, guest), targets };
 }
 

@@ -36,7 +36,7 @@ export type MigrationCommand =
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
-/** Decides the beginning of a move. A VM has one move at a time, and it is stopped only if there is a place for it. */
+/** Decides the beginning of a move. A VM has one move at a time, and it is stopped only if a target can take it. */
 export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -93,8 +93,8 @@ export function volumeTransfer(state: MachineState, vm: VmRecord, to: NodeId): V
 }
 
 /**
- * Adds the copying of a volume to a move that began before the volume was created. If no other worker has room, the VM
- * stays when it has ended.
+ * Adds the copying of a volume to a move that began before the volume was created. If no other worker has capacity, the
+ * VM stays when it has ended.
  */
 export function withVolumeTransfer(state: MachineState, vm: VmRecord): VmRecord {
   if (!lacksCopy(vm)) return vm;
@@ -173,7 +173,7 @@ function placeToSwitch(state: MachineState, vm: VmRecord, { to, disk }: Migratio
 function placeAtVolume(state: MachineState, vm: VmRecord, disk: VolumeTransfer): Placed {
   const worker = state.workers.get(disk.to)?.name ?? disk.to;
   if (disk.state === "failed") return refuse("WRONG_STATE", "disk-not-moved", worker, disk.failure ?? "");
-  // The room for the volume is reserved already.
+  // The disk space for the volume is reserved already.
   if (disk.state === "complete") return placeElsewhere(state, { ...vm, spec: { ...vm.spec, diskMib: 0 } }, disk.to);
   return isLost(state, disk.to)
     ? refuse("WRONG_STATE", "disk-not-moved", worker, phrase("worker-lost", worker))
@@ -186,7 +186,7 @@ function isLost(state: MachineState, node: NodeId): boolean {
 }
 
 /**
- * Returns the changes for a VM that has a new place. After `rollbackLimit` consecutive starts that were not confirmed,
+ * Returns the changes for a VM that has a new worker. After `rollbackLimit` consecutive starts that were not confirmed,
  * the VM has failed instead.
  */
 function placedBy(
@@ -201,8 +201,8 @@ function placedBy(
 }
 
 /**
- * Returns the changes for a VM that has no other place. It fails if its start was not confirmed, and waits for room if
- * it was preempted. Otherwise it stays on its worker, or fails if its room there is taken.
+ * Returns the changes for a VM that no other worker can take. It fails if its start was not confirmed, and waits for
+ * capacity if it was preempted. Otherwise it stays on its worker, or fails if its capacity there is taken.
  */
 function withoutPlace(
   state: MachineState,
@@ -212,7 +212,7 @@ function withoutPlace(
   index: number,
 ): Partial<VmRecord> {
   if (unconfirmed !== undefined) return failed(vm, phrase("start-unconfirmed-without-place", unconfirmed, message));
-  // A VM that had ended before the move had no reserved room that it could keep.
+  // A VM that had ended before the move had no reservation that it could keep.
   const gone = vm.migration?.restart === true ? startProblem(state, vm) : null;
   if (preemptedBy === undefined) {
     return gone === null
@@ -246,7 +246,7 @@ export function pendingMigrations(state: MachineState, pass = 0): readonly Migra
 
 /**
  * Returns the command that continues a move after the VM has ended. A preempted VM with a volume starts again on its
- * own worker as soon as there is room. Other VMs change their owner.
+ * own worker as soon as there is capacity. Other VMs change their owner.
  */
 function pendingSwitch(state: MachineState, vm: VmRecord): readonly MigrationCommand[] {
   const {

@@ -1,6 +1,6 @@
 /**
  * How a workload leaves a worker in a drain, and how it returns (row W12). The worker carries these plans out, and a
- * dry run prints them. Whether a VM can move live is asked of the decision that its command will meet.
+ * dry run prints them. A dry run of the real command decides whether a VM can migrate live.
  */
 
 import { titleOf } from "../../../base/workload-name.ts";
@@ -59,7 +59,7 @@ export function obstructingJob({ spec }: VmRecord, guest: Guest): string | null 
 export interface PlannedMove {
   /**
    * `offline`: the workload moves, and has no process. `stay`: it has no process, or ends by itself. `shutdown`: it
-   * runs until its machine shuts down. `blocked`: it holds up the drain.
+   * runs until its machine shuts down. `blocked`: it blocks the drain.
    */
   readonly action: "live" | "restart" | "offline" | "stay" | "shutdown" | "blocked";
   readonly to?: NodeId;

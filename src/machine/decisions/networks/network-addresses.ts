@@ -77,7 +77,7 @@ function freeAddress(state: MachineState, network: NetworkRecord): string | null
   return null;
 }
 
-/** Returns the addresses that are known to be in use on the bridge of a pool. A worker may have joined after it. */
+/** Returns the known addresses of other machines on a pool's bridge, including workers that joined later. */
 function otherMachines(state: MachineState, { bridge, dns = [] }: NetworkRecord): ReadonlySet<string> {
   if (bridge === undefined || levelOf(state) < poolLevel) return new Set();
   const workers = state.workers.keys().map((node) => state.workers.get(node));

@@ -8,7 +8,7 @@ import { noUsage } from "../../state/views.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
-/** Returns whether the worker accepts new VMs, apart from the question of room. */
+/** Returns whether the worker accepts new VMs, regardless of its capacity. */
 export function acceptsVms(state: MachineState, worker: WorkerRecord): boolean {
   return worker.admin === "active" && state.leases.get(worker.node)?.held !== false;
 }

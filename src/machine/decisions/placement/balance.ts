@@ -36,7 +36,7 @@ export function* planBalance(real: MachineState, mostMoves: number): Planning<Ba
   const { state } = forecast;
   const before = memoryUse(state);
   const running = [...real.active.values()].flatMap((names) => [...names].flatMap((name) => real.vms.get(name) ?? []));
-  // `bin-pack` asks for the opposite of a balance.
+  // Skip VMs with the strategy `bin-pack`, because balancing would undo their packing.
   const movable = new Set(running.filter((vm) => vm.spec.place?.strategy !== "bin-pack" && canMoveNow(state, vm)));
   const wishing = listVms(real).flatMap(({ spec }) => (spec.place === undefined ? [] : [spec.name]));
   const moves: WorkloadPlan[] = [];

@@ -1,6 +1,6 @@
 /**
- * Scheduler: chooses a worker for a VM (row W2). It runs inside `apply`, with the room that is actually free (row W3).
- * The same code places VMs that are created, moved, drained or lost their worker, each time according to their
+ * Scheduler: chooses a worker for a VM (row W2). It runs inside `apply`, with the capacity that is actually free (row
+ * W3). The same code places VMs that are created, moved, drained or lost their worker, each time according to their
  * `PlacementPolicy`.
  */
 
@@ -33,8 +33,8 @@ import { isEmptied } from "../../model/placement/drain-record.ts";
 const explainedLimit = 64;
 
 /**
- * A place for a VM, or a refusal. `writes` are further rows to write when the place is taken. `waits` is the reason why
- * a task has no place and waits for one. `waiting` is the same for a VM.
+ * A placement for a VM, or a refusal. `writes` are further rows to write if the placement is used. `waits` is the
+ * reason why a task must wait for a worker. `waiting` is the same for a VM.
  */
 export type Placed =
   | {
@@ -175,7 +175,7 @@ export function placeAgain(state: MachineState, vm: VmRecord): Placed {
  */
 export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
   const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
-  // The replica is the latest, whenever it was excluded.
+  // The replica counts as the newest copy, regardless of when it was excluded.
   const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
   for (const copy of [...copies].sort((one, other) => age(other) - age(one))) {
     const placed = placeBeside(state, vm, copy);
@@ -201,8 +201,8 @@ export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }:
 
 /**
  * Chooses a worker for a new replica: one on which the VM could start now, or else one that is large enough, or else
- * one with room for the copy. Among these it prefers one that could also start the other VMs of the owner whose copies
- * it has, and then another zone. It overwrites no copy that may have data of its own.
+ * one with disk space for the copy. Among these it prefers one that could also start the other VMs of the owner whose
+ * copies it has, and then another zone. It overwrites no copy that may have data of its own.
  */
 export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
@@ -243,7 +243,7 @@ export function needOf(vm: VmRecord): VmSpec {
   };
 }
 
-/** Returns why a VM cannot be started on its worker, or null. A stopped VM has no reserved room. */
+/** Returns why a VM cannot be started on its worker, or null. A stopped VM has no reservation. */
 export function startProblem(state: MachineState, vm: VmRecord): Refused | null {
   const worker = state.workers.get(vm.owner);
   if (state.reservations.has(vm.spec.name) || worker === undefined) return null;
@@ -322,7 +322,7 @@ function keptForFailover(state: MachineState, { node }: WorkerRecord, spec: VmSp
 
 /**
  * A volume moves into or out of Ceph only on its owner, so another worker needs the pool that has it now. A volume in
- * Ceph needs no more room when its VM gets another worker.
+ * Ceph needs no additional space when its VM gets another worker.
  */
 function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
   const vm = state.cephPools.size === 0 ? undefined : state.vms.get(spec.name);

@@ -1,4 +1,4 @@
-/** Whether a worker has a pool, can use it, and has room in it. The texts follow the name of the worker. */
+/** Whether a worker has a pool, can use it, and has free space in it. The texts follow the name of the worker. */
 
 import { addedPools, defaultPool, poolOn, presentPoolOf, storageOf, usageKey } from "../../model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";

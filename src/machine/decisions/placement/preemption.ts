@@ -1,8 +1,8 @@
 /**
- * Preemption by priority (row W2). If there is no room for a VM that may preempt, it is placed on a worker where VMs of
- * lower priority can make room, and waits there. The leader has these VMs stopped one by one, each by its own entry.
- * Their room stays reserved until the worker has reported their end; only then does the waiting VM get it. The
- * preempted VMs go to another worker, or wait for room themselves.
+ * Preemption by priority (row W2). If there is no capacity for a VM that may preempt, it is placed on a worker where
+ * VMs of lower priority can be stopped, and waits there. The leader has these VMs stopped one by one, each by its own
+ * entry. Their capacity stays reserved until the worker has reported their end; only then does the waiting VM get it.
+ * The preempted VMs go to another worker, or wait for capacity themselves.
  */
 
 import type { VmCommand } from "../../model/commands.ts";
@@ -78,7 +78,7 @@ function victimsOn(state: MachineState, spec: VmSpec, node: NodeId): readonly Ca
 
 /**
  * Returns the VMs on `node` that can be preempted: those with a reservation that should run. A paused VM would lose its
- * memory and a task its work. A VM that is being stopped will free its room anyway.
+ * memory and a task its work. A VM that is being stopped will free its capacity anyway.
  */
 function candidatesOn(state: MachineState, node: NodeId): readonly Candidate[] {
   const candidates: Candidate[] = [];
@@ -139,7 +139,7 @@ function isLess(one: readonly number[], other: readonly number[]): boolean {
   return false;
 }
 
-/** Returns the VMs that were chosen to make room for `vm` and still use room on its worker. */
+/** Returns the VMs that were chosen to be preempted for `vm` and still use capacity on its worker. */
 export function victimsLeft(state: MachineState, vm: VmRecord): readonly VmRecord[] {
   const left: VmRecord[] = [];
   for (const victim of vm.placement.preempts ?? []) {

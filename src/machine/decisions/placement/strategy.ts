@@ -104,10 +104,7 @@ export function compareAble(one: Able, other: Able): number {
   return one.name < other.name ? -1 : 1;
 }
 
-/**
- * Returns for each worker how many others have their turn before it. The mark `turn` contains the position, by name, of
- * the next worker.
- */
+/** Returns each worker's rank in round-robin order. The scalar `turn` is the position, by name, of the next worker. */
 function roundRobinRanks(state: MachineState): ReadonlyMap<NodeId, number> {
   const workers = state.workers.keys().map((node) => state.workers.get(node) as WorkerRecord);
   workers.sort((one, other) => (one.name < other.name ? -1 : 1));
@@ -128,7 +125,7 @@ function similarByValue(state: MachineState, affinity: Affinity, key: string): R
 }
 
 /**
- * Returns the new value of the mark `turn` after round-robin has chosen the worker `name`: the position, by name, of
+ * Returns the new value of the scalar `turn` after round-robin has chosen the worker `name`: the position, by name, of
  * the next worker.
  */
 export function roundRobinCursorAfter(state: MachineState, name: Name): number {

@@ -1,7 +1,7 @@
 /**
- * VMs that wait for room. They should run, but have no reservation and are not started. VMs of higher priority are
- * served first, then those that have waited longest. If VMs are being preempted for one of them, the free room on that
- * worker is kept for it.
+ * VMs that wait for capacity. They should run, but have no reservation and are not started. VMs of higher priority are
+ * served first, then those that have waited longest. If VMs are being preempted for one of them, the free capacity on
+ * that worker is kept for it.
  */
 
 import type { VmCommand } from "../../model/commands.ts";
@@ -18,7 +18,7 @@ type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
 /**
  * Places a waiting VM on the worker where it waits, or on any other if that is impossible. If the user named the worker
- * and VMs are preempted there, or if the VM is bound to it, only this worker is considered.
+ * and VMs are preempted there, or if the VM is pinned to it, only this worker is considered.
  */
 function placeWaiting(state: MachineState, vm: VmRecord): Placed {
   const { spec, owner, placement } = vm;
@@ -29,7 +29,7 @@ function placeWaiting(state: MachineState, vm: VmRecord): Placed {
   return placeNew(state, spec);
 }
 
-/** Decides that a waiting VM gets its room. The room is checked as for any other VM. */
+/** Decides that a waiting VM gets its reservation. The capacity is checked as for any other VM. */
 export function decideAdmit(state: MachineState, { name, uuid, generation }: Of<"vm-admit">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);

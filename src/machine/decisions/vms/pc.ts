@@ -17,7 +17,7 @@ export function bootOf(state: MachineState, spec: VmSpec): VmSpec["boot"] {
   return spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot;
 }
 
-/** Returns why the VM cannot have its settings, or null. Those that it had `before` are no obstacle. */
+/** Returns why the VM cannot have its settings, or null. Only a change from `before` causes a check. */
 export function pcProblem(state: MachineState, spec: VmSpec, before?: VmSpec): Refused | null {
   const { name, cdrom } = spec;
   const field = pcFields.find((one) => spec[one] !== undefined && spec[one] !== before?.[one]);

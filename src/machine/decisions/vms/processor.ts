@@ -28,7 +28,7 @@ const mitigations: ReadonlyMap<string, readonly string[]> = new Map([
 /**
  * Returns the best model of worker `self` that all other workers have, with the mitigations that they all have, such as
  * `Haswell-v4.pcid.md-clear`. `own` is what it has now; its record may be older. Workers with another accelerator, or
- * with KVM and a processor of another maker, do not count, because no guest moves there with its memory.
+ * with KVM and a processor of another maker, do not count, because no guest can migrate there live.
  */
 export function commonModel(state: MachineState, self: NodeId, own: WorkerQemu): string {
   const isKvm = own.accelerator === "kvm";

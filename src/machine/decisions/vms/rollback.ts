@@ -1,6 +1,6 @@
 /**
  * Rollback of starts that were not confirmed in time (row W4). It is unknown whether the VM runs, so its worker must
- * stop it. Its room stays reserved until the worker confirms this or loses its lease. Then the VM goes to another
+ * stop it. Its capacity stays reserved until the worker confirms this or loses its lease. Then the VM goes to another
  * worker, or fails permanently.
  */
 

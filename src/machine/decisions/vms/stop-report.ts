@@ -1,4 +1,4 @@
-/** Records that an orderly stop had to kill its guest, until the next one does not. */
+/** Records that an orderly stop had to kill its guest. The next stop that needs no kill clears the record. */
 
 import { kindOf } from "../../../base/workload-name.ts";
 import { accept, type Decision, refuse } from "../../model/decision.ts";

@@ -1,7 +1,7 @@
 /**
  * Tasks (row W10): programs that run to completion. A task has an owner like a VM, or none (`""`) while no worker has
- * room. The next attempt may begin when the worker has reported the end of the previous one, or has certainly lost it.
- * It runs on another worker if possible. A task without retries runs at most once.
+ * capacity. The next attempt may begin when the worker has reported the end of the previous one, or has certainly lost
+ * it. It runs on another worker if possible. A task without retries runs at most once.
  */
 
 import type { VmCommand } from "../../model/commands.ts";
@@ -22,7 +22,7 @@ export const finishedLimit = 1_000;
 const lookedAt = 16;
 
 /**
- * Places a new task on the named worker, or on the best one. If no worker has room, returns a placement without a
+ * Places a new task on the named worker, or on the best one. If no worker has capacity, returns a placement without a
  * worker, and the reason.
  */
 export function placeTask(state: MachineState, spec: VmSpec, node?: NodeId): Placed {
@@ -36,7 +36,7 @@ function noPlacement({ place }: VmSpec): Placement {
 }
 
 /**
- * Decides the next attempt of a task, or the first one after the task waited for a place. The previous attempt has
+ * Decides the next attempt of a task, or the first one after the task waited for a worker. The previous attempt has
  * ended.
  */
 export function decideRetry(state: MachineState, { name, uuid, generation }: Of<"vm-retry">, index: number): Decision {
@@ -116,8 +116,8 @@ export function reassignTask(state: MachineState, task: VmRecord, index: number)
 }
 
 /**
- * Returns the commands that the leader must propose for tasks: places for the oldest tasks that wait, and the deletion
- * of the oldest results.
+ * Returns the commands that the leader must propose for tasks: placements for the oldest tasks that wait, and the
+ * deletion of the oldest results.
  */
 export function pendingTaskSteps(state: MachineState): readonly Of<"vm-retry" | "vm-delete">[] {
   if ((state.waiting.size === 0 && state.finished.size <= finishedLimit) || !state.cluster.has(clusterKey)) return [];

@@ -34,7 +34,7 @@ export function differencesOf(vm: VmRecord, asked: VmSpec, imageDigest?: string)
     const named = valueOf(setting, wanted);
     const want = setting === "volume" ? withDisks(is as NewDisk[], named as NewDisk[]) : named;
     if (JSON.stringify(is) === JSON.stringify(want) || (isKept === true && !want)) return [];
-    // Each hash of a password has another salt.
+    // Password hashes are salted, so they cannot be compared.
     if (setting === "password-file" && is !== null) return [];
     const values = isSecret === true ? { is: is === null ? null : hidden, wanted: hidden } : { is, wanted: want };
     return [{ setting, ...values, changeable: hasOwnField(setting, present, wanted), needs }];

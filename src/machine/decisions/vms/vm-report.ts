@@ -95,7 +95,7 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
 
 /**
  * Decides the next start of a VM that was interrupted. The restart policy is not asked, and does not count this start.
- * The VM keeps its room, but no live migration, because its memory is lost.
+ * The VM keeps its reservation, but no live migration, because its memory is lost.
  */
 function decideInterruption(state: MachineState, vm: VmRecord, report: VmReport, index: number): Decision {
   const { name, generation, exit, failure } = report;

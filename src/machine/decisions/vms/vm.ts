@@ -3,8 +3,8 @@
  * stop, pause, resume or delete returns `changed: false` (row P6). No request makes a VM `running`; only a report does
  * (row S5, `vm-report.ts`).
  *
- * The entry that requests a start reserves room for the VM, and the room is released when the VM has ended
- * (`reservation.ts`). A stopped VM keeps its worker and its volume, and can start there if there is room.
+ * The entry that requests a start reserves capacity for the VM, and the capacity is released when the VM has ended
+ * (`reservation.ts`). A stopped VM keeps its worker and its volume, and can start there if there is capacity.
  */
 
 import { present } from "../../../base/assert.ts";
@@ -75,7 +75,7 @@ export function decideCreate(state: MachineState, command: Command<"vm-create">,
   return accept(value, { table: "vm", key: spec.name, record }, ...writes, ...addressWrites(state, spec));
 }
 
-/** Returns a place with room, or a place where the VM waits until VMs of lower priority have made room. */
+/** Places the VM on a worker with capacity, or on one where it waits until VMs of lower priority are preempted. */
 function placeOrPreempt(
   state: MachineState,
   spec: VmSpec,

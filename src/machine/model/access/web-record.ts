@@ -22,7 +22,7 @@ export interface OidcSettings {
 
 export interface WebSettings {
   readonly isOn: boolean;
-  /** 0: each node takes a free one. */
+  /** 0: each node chooses a free port. */
   readonly port: number;
   /** How long a login is valid. */
   readonly loginMs: number;

@@ -1,7 +1,7 @@
 /**
  * Checkpoints of traces in the replicated state, from level 4 on. A checkpoint says that all lines of the nodes up to
- * these places were checked (`blixard verify --checkpoint`). Its hash is known to all nodes, so a changed checkpoint is
- * detected, and each node knows which of its trace files are not needed for the next check.
+ * these positions were checked (`blixard verify --checkpoint`). Its hash is known to all nodes, so a changed checkpoint
+ * is detected, and each node knows which of its trace files are not needed for the next check.
  */
 
 import type { NodeId } from "../records.ts";

@@ -1,6 +1,6 @@
 /**
  * A round of maintenance takes the machines in turn (row W14). It is a row of the state, so it outlives the reboot of
- * the leader. The steps of a turn, and who ends each:
+ * the leader. The steps for one machine, and who ends each:
  *
  *     drain ─► drained ─► run ─► running ─► ran ─► reboot ─► rebooting ─► resync ─► return
  *     node     leader     node   node       leader node      node         leader    leader
@@ -47,7 +47,7 @@ export interface RoundRecord {
   readonly settings: RoundSettings;
   readonly machines: readonly RoundMachine[];
   readonly done: readonly NodeId[];
-  /** Absent between two machines. It stays if the round ends early. */
+  /** The machine in maintenance and its step. Absent between two machines; kept if the round ends early. */
   readonly turn?: MaintenanceSlot;
   readonly end?: { readonly outcome: "done" | "failed" | "stopped" | "cancelled"; readonly reason: string };
 }

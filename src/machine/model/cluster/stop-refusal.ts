@@ -79,7 +79,7 @@ function refusalOfCopies(nodes: readonly SurveyedNode[], nodeId: string): StopRe
         next: `Give ${nameOf(keeper)} what it lacks, or stop the VM or the node without --safely. See \`blixard vm status ${vm}\`.`,
       };
     const isBehind = ownerId === nodeId && !inSync;
-    // A copy that is behind takes over no VM, so its worker is not needed.
+    // A replica that is out of sync cannot take over its VM, so its worker is not needed.
     if (!isBehind && (!inSync || status?.stopping === false)) continue;
     const why = status === null ? "does not answer" : isBehind ? "has no copy in sync yet" : "is about to stop, too";
     return {

@@ -1,6 +1,6 @@
 /**
  * Pools in Ceph, from level 7 on. Such a pool belongs to the cluster. Each worker reports whether it reaches the pool
- * (`pool-record.ts`), and the room is counted once.
+ * (`pool-record.ts`), and its capacity is counted once.
  */
 
 import {
@@ -31,7 +31,7 @@ export interface CephPoolSettings {
   readonly secretKey: string;
   /** Settings of `ceph.conf`, such as `mon_host`. */
   readonly config: Readonly<Record<string, string>>;
-  /** The room that placement may assign. */
+  /** The capacity that placement may assign. */
   readonly sizeMib: number;
 }
 

@@ -5,8 +5,8 @@
  *     draft ──► used ──► dropped ──► (no row)
  *       └───────────────────▲
  *
- * All work on an image happens in a turn. The entry that records a fence begins a turn and ends the former one. Later
- * commands name their turn, so a command of a daemon that has died or was frozen cannot take effect in a newer turn.
+ * All work on an image happens in a fencing epoch (the field `turn`). Each recorded fence begins a new one. Later
+ * commands name their epoch, so a command of a daemon that has died or was frozen cannot take effect in a newer one.
  */
 
 import { type Check, isCount, isIdentifier, isListOf, isMessage, isName, isTrue } from "../check-value.ts";
@@ -78,7 +78,7 @@ export type FencedStep =
   | { readonly kind: "shared-leave"; readonly pool: Name }
   /** Opens a replacement of the content. `snapshot` has the present content. */
   | { readonly kind: "shared-replace"; readonly snapshot: string }
-  /** Closes it: the image has all of the new content, or all of the former. */
+  /** Closes the replacement: the image has all of the new content, or all of the former. */
   | { readonly kind: "shared-replaced" };
 
 interface AboutImage {

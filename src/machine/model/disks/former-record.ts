@@ -1,6 +1,6 @@
 /**
- * Former workers and their disks, from level 7 on (`spec/Recovery.tla`). A former member joins again as a new node,
- * its successor, and brings its files. After a recovery, any log may lack moves, failovers and exclusions. So the state
+ * Former workers and their disks, from level 7 on (`spec/Recovery.tla`). A former member joins again as a new node, its
+ * successor, which adopts its files. After a recovery, any log may lack moves, failovers and exclusions. So the state
  * collects what each log says about each disk, and `decisions/disks/brought-disk.ts` compares that.
  */
 
@@ -22,7 +22,7 @@ export interface UnknownDisk {
 
 /** By the id of the former node. */
 export interface FormerWorkerRecord extends FormerWorker {
-  /** Set if a recovery has given it up, and not a removal. */
+  /** Set if the worker was lost in a recovery, rather than removed. */
   readonly isLost?: true;
   readonly successor?: NodeId;
   /** An operator has stated that the machine is off. Only `confirmed` counts for pinned VMs. */
@@ -91,8 +91,8 @@ export type FormerCommand =
     }
   | { readonly kind: "former-dead"; readonly former: NodeId; readonly isConfirmed?: true }
   /**
-   * Lets a VM of the recovered node start if its disk is the newest, or with `isAccepted` in any case. Records a
-   * brought disk that is newer than the one with which a VM has gone on.
+   * Lets a VM of the recovered node start if its disk is the newest, or with `isAccepted` in any case. Records an
+   * adopted disk that is newer than the one from which the VM has started.
    */
   | { readonly kind: "former-settle"; readonly name: Name; readonly uuid: string; readonly isAccepted?: true };
 

@@ -2,7 +2,7 @@
  * Storage pools (row D7). A worker reports its pools, and a VM names one with `storage`. Pools of the same name on
  * several workers are one pool to the VM. The data directory is the pool `default` of every worker.
  *
- * The worker knows where files are. The state follows its reports, so that placement can count the room.
+ * The worker knows where files are. The state follows its reports, so that placement can count the used space.
  */
 
 import { type Check, isCount, isIdentifier, isListOf, isMessage, isName, isOneOf } from "../check-value.ts";
@@ -22,9 +22,9 @@ export interface WorkerPool {
   readonly kind: "directory" | "ceph";
   /** The directory that an admin has named, or the name of the pool in Ceph. */
   readonly path: string;
-  /** The room that placement may assign. For `default`, the worker's `diskMib` counts instead. */
+  /** The capacity that placement may assign. For `default`, the worker's `diskMib` counts instead. */
   readonly sizeMib: number;
-  /** The room of the snapshots in the pool. It is a part of that in `WorkerSnapshots`. */
+  /** The space that snapshots use in this pool. It is included in the total of `WorkerSnapshots`. */
   readonly snapshotMib: number;
   /** Of the file system, at the last check that has succeeded. */
   readonly totalMib: number;
@@ -70,7 +70,7 @@ export function addedPools(worker: HasPools | undefined): readonly WorkerPool[] 
   return worker?.pools?.filter(({ name, kind }) => name !== defaultPool && kind === "directory") ?? [];
 }
 
-/** Returns the key under which the usage of a worker has the room of this pool. */
+/** Returns the key of this worker's pool in the view `usage`. */
 export function usageKey(node: string, pool: Name): string {
   return pool === defaultPool ? node : `${node}/${pool}`;
 }

@@ -130,7 +130,7 @@ export interface BackupRecord {
   /** Stays until a backup succeeds. */
   readonly problem?: { readonly kind: "failed" | "missing"; readonly text: Text };
   readonly good?: BackupFile;
-  /** Of the latest turn that has ended. Absent if its process was killed. */
+  /** The cost of the latest finished attempt. Absent if its process was killed. */
   readonly effort?: BackupEffort & { readonly endedMs: number };
 }
 

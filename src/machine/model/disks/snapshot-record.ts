@@ -1,6 +1,6 @@
 /**
  * What a worker reports about the snapshots that it stores. The files decide which snapshots exist; this summary lets
- * the cluster count their room, wait for them in a drain, and name them while the worker does not answer.
+ * the cluster count their disk space, wait for them in a drain, and name them while the worker does not answer.
  */
 
 import { type Check, isCount, isIdentifier, isListOf, isName, isShape, shape } from "../check-value.ts";

@@ -94,7 +94,7 @@ export function stampVerdict(
   if (isBefore(note.stamp, { run: record.run, tick: record.tick - slack })) return "older";
   if (confirmed !== undefined && isBefore(note.stamp, confirmed)) return "older";
   const verdict = fileVerdict(note, file);
-  // An operator may put an earlier disk in the place of a VM's own file, but not in that of its copy.
+  // An operator may replace the primary copy with an earlier disk on purpose, but not the replica.
   return verdict === "backdated" && note.isCopy === true ? "older" : verdict;
 }
 

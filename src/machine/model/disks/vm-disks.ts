@@ -1,8 +1,8 @@
 /**
  * Several disks of one VM. They are ranges of its volume, so whatever happens to the volume happens to all of them at
- * the same point in time: moves, backups, snapshots, clones. A range is never given to another disk. A disk that has no
- * room to become larger gets another range at the end, and keeps its former ones in its record. So older copies of the
- * volume still have the disks.
+ * the same point in time: moves, backups, snapshots, clones. A range is never given to another disk. A disk that cannot
+ * grow in place gets another range at the end, and keeps its former ones in its record. So older copies of the volume
+ * still have the disks.
  */
 
 import { isCount, isListOf, isShape, isTrue, shape, type Check } from "../check-value.ts";

@@ -42,7 +42,7 @@ export function attachedDisks(volume: Volume): readonly VmDisk[] {
   return disksOf(volume).filter(({ isDetached }) => isDetached !== true);
 }
 
-/** Returns the room that the disks take. Ranges that no disk uses any more are holes. */
+/** Returns the space that the disks use. Ranges that no disk uses any more are holes. */
 export function usedMib(volume: Volume): number {
   const { diskMib: limit, disks } = volume;
   return Math.min(limit, disks?.reduce((total, { diskMib }) => total + diskMib, 0) ?? limit);

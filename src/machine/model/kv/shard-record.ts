@@ -35,7 +35,7 @@ export interface ShardRecord extends ShardMembers {
   readonly isPinned: boolean;
   /** The entry that last changed the wanted members. */
   readonly changedIndex: number;
-  /** Absent until it has been open. */
+  /** Absent until the shard has opened for the first time. */
   readonly indexes?: ShardIndexes;
 }
 

@@ -27,7 +27,7 @@ import { isCidr, isDeviceName, isIp } from "./vm-network.ts";
 export interface NetworkSettings {
   /** Such as `10.100.0.0/16`. */
   readonly range: string;
-  /** Its VMs get no interface on the user network, which is the way out. */
+  /** Its VMs get no interface on the user network, which provides outbound NAT. */
   readonly internal?: true;
   readonly encrypted?: true;
   /** Only VMs of this project may join. Absent: all VMs. */

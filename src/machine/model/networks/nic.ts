@@ -29,7 +29,7 @@ export function nicsOf(spec: Pick<VmSpec, "driver" | "network" | "nics" | "offli
   ];
 }
 
-/** Returns whether the interface is in a private network, which workers carry between their machines. */
+/** Returns whether the interface is in a private network, which workers tunnel between their machines. */
 export function isOverlay({ network, bridge }: Nic): boolean {
   return network !== undefined && bridge === undefined;
 }
@@ -44,7 +44,7 @@ export function portNic({ nics }: Pick<VmSpec, "nics">): Nic | undefined {
 }
 
 /**
- * Returns the MAC address of the interface at this place. By default it is derived from the uuid, so that a VM has the
+ * Returns the MAC address of the interface at this index. By default it is derived from the uuid, so that a VM has the
  * same address on every worker. In a private network it contains the IPv4 address, so it is as unique as that.
  */
 export function macOf(nic: Nic, index: number, uuid: string): string {
@@ -58,7 +58,7 @@ export function macOf(nic: Nic, index: number, uuid: string): string {
   return `52:54:0${index}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
 }
 
-/** MTU of guests in a private network. It leaves room for VXLAN over IPv6 with encryption. */
+/** MTU of guests in a private network. It allows for the overhead of VXLAN over IPv6 with encryption. */
 export const overlayMtu = 1380;
 
 export const tapPrefix = "bln";

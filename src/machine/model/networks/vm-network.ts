@@ -159,7 +159,7 @@ export function connectionsFor(spec: VmSpec, uuid: string): readonly Connection[
   return nicsOf(spec).flatMap((nic, index) => {
     if (isOnUserNetwork(nic)) return [];
     const mac = macOf(nic, index, uuid);
-    // Such a MAC address is taken exactly if the IPv4 address is.
+    // A MAC address that is derived from the IPv4 address needs no uniqueness check of its own.
     const isDerived = isOverlay(nic) && nic.mac === undefined;
     return [
       ...(isDerived ? [] : [{ key: `${linkOf(nic)} ${mac}`, nic, address: mac }]),

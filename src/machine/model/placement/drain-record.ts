@@ -2,7 +2,7 @@
 
 import type { Name, NodeId } from "../names.ts";
 
-/** What a live drain does with a running VM that cannot move live. With `stop`, such a VM holds up the drain. */
+/** What a live drain does with a running VM that cannot move live. With `stop`, such a VM blocks the drain. */
 export type Fallback = "restart" | "shutdown" | "stop";
 
 /** The present drain of a worker, or its last one if the worker is active. */

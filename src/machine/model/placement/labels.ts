@@ -47,14 +47,14 @@ function keyOf(label: string): string {
 }
 
 /**
- * Returns the marks by which affinity counts VMs on a worker: `app=db` for a VM with this label, `!app=db` for a VM
- * that must be kept apart from it.
+ * Returns the keys by which affinity counts VMs on a worker: `app=db` for a VM with this label, `!app=db` for a VM that
+ * must be kept apart from it.
  */
 export function affinityKeysOf({ labels = [], place }: VmSpec): readonly string[] {
   return [...labels, ...(place?.apart ?? []).map((label) => `!${label}`)];
 }
 
-/** Returns the mark by which only the VMs of one project are counted. */
+/** Returns the affinity key that counts only the VMs of one project. */
 export function affinityKeyInProject(affinityKey: string, project: string): string {
   return `${affinityKey} ${project}`;
 }

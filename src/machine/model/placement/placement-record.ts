@@ -25,7 +25,7 @@ export interface Rejection {
   readonly node: NodeId;
   /** For an alternative, from level 2 on: what that worker offered; see `Placement.rank`. */
   readonly reason: Text;
-  /** Free memory in MiB after placement. Set only for alternatives, that is, workers that had room as well. */
+  /** Free memory in MiB after placement. Set only for alternatives, that is, workers that had capacity as well. */
   readonly score?: number;
 }
 
@@ -40,11 +40,11 @@ export interface Placement {
    * the memory of a VM.
    */
   readonly rank?: Phrase;
-  /** VMs that must make room for this one. */
+  /** VMs that are preempted for this one. */
   readonly preempts?: readonly Victim[];
 }
 
-/** A VM that makes room for one of higher priority. */
+/** A VM that is preempted for one of higher priority. */
 export interface Victim {
   readonly vm: Name;
   readonly uuid: string;
@@ -70,7 +70,7 @@ export interface Migration {
   readonly copy?: { readonly node: NodeId; readonly since: number };
   /** The move has given the VM another pool. If the move fails, the VM keeps its present one. */
   readonly setsStorage?: true;
-  /** The VM for which this one makes room. The room is free as soon as this VM has ended. */
+  /** The VM that preempts this one. The capacity is free as soon as this VM has ended. */
   readonly preemptedBy?: Name;
   /** Set when the start was not confirmed in time. The text says on which worker, and after how long. */
   readonly unconfirmed?: Text;

@@ -1,8 +1,8 @@
 /**
- * Reservations (row W4) record the room that a VM takes on a worker. The entry that places a VM or requests its start
- * creates the reservation, the committed report that the VM runs confirms it, and the report that the VM has ended
- * deletes it. A reservation is derived only from the record of its VM, so no command can omit it, and no room is
- * reserved twice.
+ * Reservations (row W4) record the capacity that a VM takes on a worker. The entry that places a VM or requests its
+ * start creates the reservation, the committed report that the VM runs confirms it, and the report that the VM has
+ * ended deletes it. A reservation is derived only from the record of its VM, so no command can omit it, and no capacity
+ * is reserved twice.
  *
  * A start that is not confirmed in time is rolled back (`ReservationBook`). The worker may or may not have started the
  * VM, so the VM is first stopped there and then placed again. The leader measures the time with its own clock; the
@@ -26,14 +26,14 @@ export interface ReservationRecord {
   readonly vm: Name;
   readonly uuid: string;
   readonly node: NodeId;
-  /** Target of a live migration, on which the same room is reserved as well; otherwise null. */
+  /** Target of a live migration, on which the same capacity is reserved as well; otherwise null. */
   readonly to: NodeId | null;
   /** Generation of the VM. A report about another generation does not confirm the reservation. */
   readonly generation: number;
   readonly state: ReservationState;
   readonly cpus: number;
   readonly memoryMib: number;
-  /** Index of the entry that gave the VM this room. */
+  /** Index of the entry that reserved this capacity for the VM. */
   readonly sinceIndex: number;
   /**
    * Only for a start that is not confirmed: when it is rolled back (milliseconds since the epoch), and after how long.
@@ -50,10 +50,7 @@ export function startWithinMs({ startWithinMs: asked, bootDeadlineMs = 0 }: VmSp
   return asked ?? Math.max(defaultStartWithinMs, bootDeadlineMs * 2);
 }
 
-/**
- * Returns the state of the VM's reservation, or null if it needs none. A stopped VM takes no room except for its
- * volume.
- */
+/** Returns the state of the VM's reservation, or null if it needs none. A stopped VM uses only disk space. */
 function reservationState(vm: VmRecord): ReservationState | null {
   if (vm.waiting !== undefined || vm.owner === "") return null;
   const answered = vm.observedGeneration === vm.generation;

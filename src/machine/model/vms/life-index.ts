@@ -1,6 +1,6 @@
 /**
- * Decides which workload an event is about, and whether it creates, renames or deletes that workload. The history, the
- * report of an export and the graphs all follow their events with it. Names change and are used again, so the uuid
+ * Decides which workload an event is about, and whether it creates, renames or deletes that workload. The event log,
+ * the report of an export and the graphs all follow their events with it. Names change and are used again, so the uuid
  * decides. Events from before level 7 have none: then the present holder of the name is meant.
  */
 
@@ -58,7 +58,7 @@ export class LifeIndex<Event extends LifeEvent, Life extends Lifetime<Event> = L
     return this.find(uuid, hasName ? formerNameIn(event) : undefined);
   }
 
-  /** Applies an event to the life that it is about, which may be new. */
+  /** Applies an event to the `Life` of its workload, which may be new. */
   follow(life: Life, event: Event): void {
     this.add(life);
     if (event.what === "created") life.created = event;
@@ -68,7 +68,7 @@ export class LifeIndex<Event extends LifeEvent, Life extends Lifetime<Event> = L
     this.setName(life, null);
   }
 
-  /** Must be called for a life that is known without an event, and when its uuid becomes known. */
+  /** Must be called for a workload that is known without an event, and when its uuid becomes known. */
   add(life: Life): void {
     if (life.uuid) this.#byUuid.set(life.uuid, life);
   }

@@ -16,9 +16,9 @@
 const endedBy = {
   /** A user has paused the guest. */
   user: ["resume"],
-  /** Its memory is being sent, or was sent. QEMU stops it for the last part, after which it may run elsewhere. */
+  /** A live migration sends the memory. QEMU pauses the guest for the last part; then it may run elsewhere. */
   leaving: ["resume", "cancel-move"],
-  /** It arrives by live migration with a replica, and its worker has not resumed it yet. */
+  /** The guest arrives by live migration with a replica, and its worker has not resumed it yet. */
   arriving: ["arrive", "unlink"],
   /** The log says that its replica is in sync, but its writes would not reach that copy yet. */
   "awaits-link": ["link", "unlink"],
@@ -34,9 +34,9 @@ const endedBy = {
   "disk-error": ["retry", "resume", "finish-link-work"],
   /** A flush of its replicated disk has failed, so writes may be lost. An unlink would clear QEMU's error. */
   "lost-writes": [],
-  /** Its disk is in Ceph, and the cluster cannot fence it yet. */
+  /** The disk is in Ceph, and the cluster cannot fence this process yet. */
   "awaits-admission": ["admit"],
-  /** Ceph has put it on its blocklist, so it may run elsewhere. */
+  /** Ceph has blocklisted this process, so the VM may run elsewhere. */
   fenced: [],
 } as const;
 

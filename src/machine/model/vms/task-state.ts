@@ -9,8 +9,8 @@ import type { VmRecord } from "../records.ts";
 import { restartDelayMs } from "./restart-policy.ts";
 
 /**
- * `pending`: the task waits for a place or for its next attempt. `assigned`: a worker has the task but has not reported
- * it as running.
+ * `pending`: the task waits for a worker or for its next attempt. `assigned`: a worker has the task but has not
+ * reported it as running.
  */
 export type TaskState =
   | "pending"
@@ -40,12 +40,14 @@ export function taskState(task: VmRecord): TaskState {
   return exit?.how === "timed-out" ? "timed-out" : "failed";
 }
 
-/** Returns whether a task has ended for good. Then it takes no room, and its worker has nothing more to do for it. */
+/**
+ * Returns whether a task has ended for good. Then it uses no capacity, and its worker has nothing more to do for it.
+ */
 export function isOver(vm: VmRecord): boolean {
   return isTask(vm) && ["completed", "failed", "timed-out", "cancelled"].includes(taskState(vm));
 }
 
-/** Returns whether the workload takes room on a worker. */
+/** Returns whether the workload uses capacity on a worker. */
 export function usesCapacity(vm: VmRecord): boolean {
   return vm.owner !== "" && !isOver(vm);
 }

@@ -1,7 +1,7 @@
 /**
  * The process of a VM keeps the processors, the memory and the other parts of the machine with which it was started. If
- * a user changes them meanwhile, `next` has the new ones until another process runs. Until then the VM reserves room,
- * ports, addresses and images for both.
+ * a user changes them meanwhile, `next` has the new ones until another process runs. Until then the VM reserves
+ * capacity, ports, addresses and images for both.
  */
 
 import type { VmRecord, VmSpec } from "../records.ts";
@@ -9,7 +9,7 @@ import { differingSettings, patched, type SettingName } from "./vm-settings.ts";
 
 export type VmSize = Pick<VmSpec, "cpus" | "memoryMib">;
 
-/** Returns the room that the VM needs on its worker. */
+/** Returns the capacity that the VM needs on its worker. */
 export function neededSize({ spec, next }: Pick<VmRecord, "spec" | "next">): VmSize {
   const { cpus, memoryMib } = spec;
   if (next === undefined) return { cpus, memoryMib };

@@ -1,6 +1,6 @@
 /**
- * What a VM uses of its worker directly: shared folders and PCI devices. Each worker has its own, so the VM cannot move
- * with its memory, and finds there what the next worker has at the same place.
+ * What a VM uses of its worker directly: shared folders and PCI devices. Each worker has its own, so the VM cannot
+ * migrate live. On another worker, it gets whatever that worker has at the same path or address.
  */
 
 import { isListOf, isShape, shape, type Check } from "../check-value.ts";

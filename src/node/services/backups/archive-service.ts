@@ -85,7 +85,7 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
   };
 }
 
-/** Adds the id of the project to the description of a disk that this worker holds. */
+/** Adds the id of the project to the description of a point-in-time view on this worker. */
 function withOwner(parts: VmServiceParts, view: Init<HeldDisk>): Init<HeldDisk> {
   if (view.nodeId !== parts.self || !view.spec) return view;
   const projectId = projectIdOf(parts.replica.machine, (JSON.parse(view.spec) as VmSpec).project);
@@ -138,7 +138,7 @@ async function* openSnapshotView(
   );
 }
 
-/** Holds a copy that a former worker of the VM keeps. */
+/** Opens a point-in-time view of a copy that a former worker of the VM keeps. */
 async function* openCopyView(
   parts: VmServiceParts,
   vm: VmRecord,
@@ -186,8 +186,8 @@ async function* receiveDisk(
 }
 
 /**
- * Chooses the worker as `vm create` would, but prefers that of a volume with the same content, which can share its
- * blocks or is copied fastest there. Throws if the VM cannot be created now.
+ * Chooses the worker as `vm create` would, but prefers one that has a volume with the same content, for a reflink or a
+ * local copy. Throws if the VM cannot be created now.
  */
 function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: ReceiveDiskRequest): NodeId {
   const spec = specOf(parts, text);

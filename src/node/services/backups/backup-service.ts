@@ -16,7 +16,7 @@ import type { GroupSnapshot, SnapshotParts, Snapshots } from "./backup-snapshots
 
 export interface BackupParts extends ServiceParts, SnapshotParts {}
 
-/** A shard that cannot be read is named after this time, or shortly before the deadline of the client. */
+/** The backup reports an unreadable shard after this time, or shortly before the deadline of the client. */
 const shardsWithinMs = 30_000;
 
 /**

@@ -118,7 +118,7 @@ async function openShard(parts: SnapshotParts, shard: number, group: GroupId | n
   throw unreadable(shard, failure);
 }
 
-/** Without a quorum, nothing else ensures that `meta` on this node is later than the snapshot of the shard. */
+/** Throws if the shard is ahead of this node's `meta`. Without a quorum, nothing else rules that out. */
 async function requireKnown({ replica, shards }: SnapshotParts, member: NodeId, group: GroupId, reading: Reading) {
   const { share } = await shards.progressAt(member, group, false, answerTime(reading));
   const { machine, appliedIndex: lastIndex } = replica;
@@ -141,7 +141,7 @@ async function openHere({ storage, loop }: SnapshotParts, group: GroupId, index:
   return { group, applied: reader.applied, next: () => reader.next(pageBytes), close: () => reader.close() };
 }
 
-/** The first page fixes the state. The member sends the others as fast as they are read. */
+/** Fetches a snapshot from a member. The first page fixes its index; the other pages are streamed on demand. */
 async function pull(parts: SnapshotParts, member: NodeId, group: GroupId, index: number): Promise<GroupSnapshot> {
   let applied: AppliedState | null = null;
   const pages = (async function* (): AsyncGenerator<readonly Row[], undefined> {

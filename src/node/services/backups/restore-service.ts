@@ -35,7 +35,7 @@ interface Parts extends ServiceParts {
   readonly targetReadings: TargetReadings;
 }
 
-/** So many workers are asked, one after the other, for a target that all of them reach. */
+/** Number of workers to try, one after the other, for a target that all workers can reach. */
 const sharedReaders = 3;
 const pageFiles = 200;
 const restoresMs = 3_000;

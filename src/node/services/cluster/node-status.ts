@@ -99,7 +99,7 @@ export function secondCopiesOf(machine: MachineState, self: NodeId): readonly In
   return [...machine.secondCopies].flatMap(([uuid, nodeId]) => {
     const vm = getVmByUuid(machine, uuid);
     if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];
-    // Only a running VM fills its copy.
+    // A replica is resynced only while its VM runs.
     if (vm.desired !== "running" || hasNoProcess(vm)) return [];
     const inSync = copyInSync(machine, vm) !== undefined;
     const lacks = worded("lacks", takeoverProblem(machine, vm) ?? "", levelOf(machine));

@@ -1,4 +1,4 @@
-/** Disks that former members have brought: why their VMs wait, and those that have no VM. */
+/** Disks that were adopted from former members: why their VMs wait, and which disks have no VM. */
 
 import { awaitedWorkers, broughtSource } from "../../../machine/decisions/disks/brought-disk.ts";
 import type { FormerWorkerRecord } from "../../../machine/model/disks/former-record.ts";
@@ -44,7 +44,7 @@ export function awaitedWorker(machine: MachineState, node: string): FormerWorker
   return awaitedWorkers(machine, true).find((one) => one.node === node || unambiguousName(machine, one) === node);
 }
 
-/** Returns the brought disks that have no VM. */
+/** Returns the adopted disks that have no VM. */
 export function unknownDisks(machine: MachineState) {
   return listFormerWorkers(machine).flatMap(({ successor, unknown = [] }) => {
     if (successor === undefined || machine.former.has(successor)) return [];

@@ -33,7 +33,7 @@ export interface CephParts extends ServiceParts {
 
 /** A trial of one worker runs two programs, of which each may wait ten seconds. */
 const trialMs = 25_000;
-/** The answer waits so long for the reports of the workers, so that the next command can place a VM. */
+/** How long the response waits for the pool reports of the workers, so that the next command can place a VM. */
 const reportsMs = 15_000;
 const pollMs = 100;
 const mostClaimants = 3;

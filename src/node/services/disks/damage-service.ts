@@ -46,7 +46,7 @@ export async function salvageAtOwner(parts: VmServiceParts, vm: VmRecord, contex
   try {
     return (await callOwner(parts, vm, context, (owner) => owner.vm.salvageDisk({ name: vm.spec.name }))).dataNote;
   } catch (error) {
-    // The caller goes on as for an intact file: it refuses the loss while the worker has its lease.
+    // Treat the file as intact. The caller then refuses the data loss while the worker has its lease.
     if (error instanceof UserError && ["NOT_IMPLEMENTED", "UNREACHABLE"].includes(error.code)) return "";
     throw error;
   }

@@ -1,6 +1,6 @@
 /**
- * Changes of the disks of a VM: the cluster decides them, then its worker gives the guest what it should have. What it
- * cannot do now happens later (`worker/vms/guest-disks.ts`), or at the next start of the VM.
+ * Changes of a VM's disks: the cluster commits them, then the worker applies them to the guest. What the worker cannot
+ * apply now is retried later (`worker/vms/guest-disks.ts`), or at the next start of the VM.
  */
 
 import { withAdvice } from "../../../base/errors.ts";
@@ -13,8 +13,8 @@ import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
 
 /**
- * Lets the worker of the VM give the guest its disks. Returns why the guest does not have the disk `name` as the
- * cluster has decided, or "". Without a name, all disks count. What was decided is valid in any case.
+ * Asks the VM's worker to apply the committed disk changes to the guest. Returns why the change of disk `name`
+ * (default: any disk) is still pending, or "". The changes stay committed in any case.
  */
 export async function fitDisks(
   parts: VmServiceParts,

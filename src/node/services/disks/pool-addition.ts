@@ -1,4 +1,4 @@
-/** `pool add` on its worker: adds the pool, names the disks that other nodes have left in its path, and brings them. */
+/** `pool add` on its worker: adds the pool, lists the disks that other nodes have left in its path, and adopts them. */
 
 import { UserError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../machine/model/records.ts";

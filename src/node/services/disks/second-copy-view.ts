@@ -22,7 +22,7 @@ export interface SecondCopyView {
   readonly state: string;
   /** Why the state is `none`. */
   readonly reason?: string;
-  /** Why the worker could not start the VM. The text follows its name. */
+  /** Why the replica's worker could not start the VM. The text is shown after the worker's name. */
   readonly lacks?: string;
   /** The worker lacks only an image, which it fetches by itself. */
   readonly awaitsImage?: true;
@@ -57,7 +57,7 @@ function whyUnprotected(machine: MachineState, vm: VmRecord): Text {
   return `${workerName(machine, place)} has capacity, but ${workerName(machine, vm.owner)} has not begun the copy yet`;
 }
 
-/** A copy in sync grows with the volume. Its row has the size at which it was last filled. */
+/** An in-sync replica grows with the volume, but its row still has the size at the last resync. */
 export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: CopyRecord): number {
   const vm = state === "in-sync" ? getVmByUuid(machine, uuid) : undefined;
   return vm === undefined ? diskMib : usedMib(vm.spec);

@@ -1,4 +1,4 @@
-/** Creates a VM with a disk that a former member has brought, or that another node has left in the path of a pool. */
+/** Creates a VM with a disk that was adopted from a former member, or that another node has left in a pool's path. */
 
 import { randomUUID } from "node:crypto";
 

@@ -90,7 +90,7 @@ async function listVolumes(
   return { freshness, ...volumePage(sorted, after) };
 }
 
-/** The images in Ceph whose deletion is pending. One whose VM is not known has its own name. */
+/** Returns the Ceph images whose deletion is pending. If the VM is unknown, the image name is shown instead. */
 function droppedImages(machine: MachineState): readonly Init<VolumeView>[] {
   const dropped = unsettledVolumes(machine).filter(({ state }) => state === "dropped");
   return dropped.map(({ image, uuid, deletedVm, diskMib, pool }) => {
@@ -189,7 +189,7 @@ async function deleteVolume(
       next: "Stop or restart the VM, then give the command again.",
     });
   const { index, value } = await execute(parts, request, { kind: "volume-delete", name, disk }, context);
-  // Frees the room at once. Otherwise the next start does it.
+  // Free the space at once. Otherwise the next start does it.
   await fitDisks(parts, vmNamed(parts, name), context);
   return { index, changed: value.changed };
 }

@@ -31,8 +31,8 @@ export function wholeTreeOf(meta: MachineState): TreeSize | null {
 }
 
 /**
- * Returns `opened` for a request about these keys: an index that each group has applied that will decide it. With a
- * higher one, a repeated request may be applied twice. With one that is far lower, it may be refused.
+ * Returns `opened` for a request about these keys: an index that all groups involved have applied. If the index is too
+ * high, a repeated request may be applied twice. If it is far too low, the request may be refused.
  */
 export async function openedFor(
   { replica, shards }: ServiceParts,

@@ -12,7 +12,7 @@ import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 type RecordedCall = Pick<CallContext, "caller" | "deadlineMs">;
 type RecordParts = Pick<ServiceParts, "clusterId" | "replica" | "requests">;
 
-/** A call that may continue without its record waits no longer. The entry can still be committed later. */
+/** How long a call waits for an optional access record. The entry can still be committed later. */
 const optionalRecordMs = 1_000;
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Slows down the guessing of passwords. Failures count against the address that they come from, never against the user
- * alone, so a stranger cannot lock a user out. A browser that has logged in before has a count of its own, which also
- * holds if it shares its address with a stranger.
+ * Slows down the guessing of passwords. Failures count against their source address, never against the user alone, so
+ * an attacker cannot lock a user out. A browser that has logged in before has its own count, even if it shares its
+ * address with an attacker.
  */
 
 import { backoffMs } from "../../../base/backoff.ts";
@@ -31,8 +31,8 @@ export class GuessLimit {
   readonly #counts = new Map<string, Count>();
 
   /**
-   * Returns how long the guesser must wait, or 0. Then the attempt counts as a failure until `succeed` is called, so
-   * that attempts at the same time get no more than those in a row.
+   * Returns how long the client must wait, or 0 if it may try. An allowed attempt counts as a failure until `succeed`
+   * is called, so that concurrent attempts cannot exceed the limit.
    */
   begin(guesser: Guesser, nowMs: number): number {
     const counts = keysOf(guesser).map(([key, allowed]) => {

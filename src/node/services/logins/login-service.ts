@@ -101,7 +101,7 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
   };
 }
 
-/** Each login is an event. Without a limit, a viewer could push all other events out of the history. */
+/** Each login is an event. Without a limit, a viewer could push all other events out of the event log. */
 const loginLimit = { atOnce: 60, perSecond: 1 / 60 };
 
 class Logins {
@@ -138,7 +138,7 @@ class Logins {
     return { ...opened, device: guesser.device ?? deviceToken(hash) };
   }
 
-  /** The secret of a link cannot be guessed. It is checked first, so that strangers cause no hash and no entry. */
+  /** Checks the link's unguessable secret first, so that invalid requests cost no password hash and no log entry. */
   async byLink(
     { name, password, tokenSecret, source }: PasswordRequest,
     context: CallContext,
@@ -188,7 +188,7 @@ class Logins {
       const command = { kind: "web-oidc-login", issuer, subject, names, role, ...projectsField(projects) } as const;
       return this.#open((login) => ({ ...command, login }), known?.user.number, source, context);
     }
-    // An admin needs the spelling of the provider, such as a path or an id.
+    // Log the groups as the provider spells them (paths or ids, for example), so that an admin can map them.
     const spelled = groups?.join(", ").slice(0, 1_000) ?? "(no claim)";
     log.warn("a login was refused, because no group of the user has a role", { subject, source, groups: spelled });
     if (known !== undefined)

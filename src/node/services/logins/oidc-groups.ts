@@ -20,7 +20,7 @@ function fieldOf(object: unknown, name: string): unknown {
 
 /** Throws if the claims leave the user's groups unknown. Unlike an empty list, that must not revoke any rights. */
 export function requireKnownGroups(claims: Claims, name: string): void {
-  // Google has no groups, so addresses take their place. At other providers, users can enter any address.
+  // Google has no groups, so mail addresses serve as groups. Other providers let users enter any address.
   if (name === "email" && String(claims["email_verified"]) === "false")
     throw new UserError("FORBIDDEN", "your mail address decides your role, and the provider has not verified it", {
       next: "Verify the address at the provider, and log in again.",

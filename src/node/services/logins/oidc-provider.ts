@@ -93,7 +93,7 @@ export class OidcProvider {
     }
   }
 
-  /** Strangers can begin logins, so even a failure is kept for some seconds. */
+  /** Caches the discovery. Unauthenticated clients can trigger it, so even a failure is cached for two seconds. */
   #configuration(settings: OidcSettings): Promise<Configuration> {
     const text = JSON.stringify(settings);
     const atMs = performance.now();

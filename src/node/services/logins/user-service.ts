@@ -156,7 +156,7 @@ async function login(
     if (publicKey === undefined)
       throw new UserError("UNAUTHENTICATED", "the connection proves no new key", { next: "Use `blixard login`." });
     const command: Command = { kind: "user-login", name: parseName(name), sha256: hashOfSecret(secret), publicKey };
-    // Check the token before it is proposed, so that strangers cannot fill the log. Time 0 means the time of the log.
+    // Check the token before it is proposed, so that invalid tokens cannot fill the log. Time 0 means the log's time.
     const refusal = validateCommand(replica.machine, command, 0);
     if (refusal !== undefined) throw new UserError(refusal.code, refusal.message, { node: replica.raft.self });
     const { number = 0 } = getUser(replica.machine, name)?.user ?? {};

@@ -1,4 +1,4 @@
-/** Before a voter leaves, a voter that stays or enters gets its history. A removed node stops, and cannot send it. */
+/** Copies the event log of a leaving voter to a remaining or new voter. After its removal, the node cannot send it. */
 
 import { UserError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../machine/model/records.ts";

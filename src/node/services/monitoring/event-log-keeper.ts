@@ -1,4 +1,4 @@
-/** Keeps the history of events on a voter: records new events, writes and deletes files, and copies what it lacks. */
+/** Keeps the event log on a voter: records new events, writes and deletes files, and copies missing events. */
 
 import { join } from "node:path";
 import { nextBackoffMs } from "../../../base/backoff.ts";
@@ -29,7 +29,7 @@ export interface KeeperParts extends Ports<"self" | "replica" | "dialNode" | "cl
 
 const checkEveryMs = 1_000;
 const longestTailMs = 86_400_000;
-/** A learner that is about to replace a voter keeps the history for this time. */
+/** A learner that is about to replace a voter keeps the event log for this time. */
 const standbyMs = 600_000;
 const retryPause = { firstMs: 1_000, lastMs: 600_000 };
 
@@ -88,7 +88,7 @@ export class EventLogKeeper {
     if (this.#isKeeping) this.eventLog.record(replica.machine, replica.appliedIndex);
   }
 
-  /** Keeps the history for a while, also as a learner. */
+  /** Keeps the event log for `standbyMs`, even if this node is a learner. */
   standBy(): void {
     this.#standbyUntilMs = this.#parts.clock() + standbyMs;
   }
@@ -97,7 +97,7 @@ export class EventLogKeeper {
     const { clock, wallClock } = this.#parts;
     if (clock() - this.#checkedMs < checkEveryMs && (this.#problem !== "" || !this.eventLog.hasUnsaved)) return;
     this.#checkedMs = clock();
-    // A snapshot brings events without entries.
+    // A Raft snapshot adds events although no entry is applied.
     this.record();
     this.eventLog.closeTailBefore(wallClock() - longestTailMs);
     if (!this.#isSaving) {

@@ -1,4 +1,4 @@
-/** The calls about the history of events. Voters answer from their files; other members ask a voter. */
+/** Handlers for the event log. Voters answer from their files; other members ask a voter. */
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { briefMs, hungDaemonMs, settlesWithin } from "../../../base/time-limits.ts";
@@ -81,7 +81,7 @@ function queryOf(request: Partial<HistoryRequest>): Omit<EventLogQuery, "life"> 
   return { fromMs, toMs: open(toMs), kinds: new Set(kinds), by, latest: open(latest), beforeIndex: open(beforeIndex) };
 }
 
-/** The history is needed most when the cluster is in trouble, so it also answers without a leader, and says so. */
+/** The event log is needed most in an outage, so it can be read without a leader. The answer is then unconfirmed. */
 async function openReader({ eventLogKeeper: keeper, requests }: EventLogParts, context: CallContext) {
   const waitMs = Math.min(briefMs, memberTimeOf(context));
   const isConfirmed = await succeeds(requests.linearize(waitMs), "no-quorum");

@@ -5,7 +5,7 @@ import type { Caller } from "../../../transport/access/caller.ts";
 import type { ClusterEvent } from "../../../transport/messages.generated.ts";
 import { phraseField } from "../../../base/phrase.ts";
 
-/** A node that asks for a client names that client, which is the caller then. */
+/** If a node forwards a client's request, `caller` is the client and not the node. */
 export function maySeeSources(caller: Caller): boolean {
   return caller.kind === "node" || ("role" in caller && caller.role === "admin");
 }

@@ -41,7 +41,7 @@ export function monitoringPages(parts: MonitoringParts): readonly Page[] {
   const running: Check = () => (isRunning() ? null : "the daemon is starting or stopping");
   return [
     { path: "/metrics", may: ["viewer"], answer: () => ({ status: 200, type: contentType, text: registry.text() }) },
-    // That it answers shows that the event loop runs.
+    // The event loop needs no check: any response proves that it runs.
     { path: "/livez", may: ["stranger"], answer: (query) => answerOf({ disk }, query) },
     { path: "/readyz", may: ["stranger"], answer: (query) => answerOf({ running, reads }, query) },
   ];

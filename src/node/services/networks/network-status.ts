@@ -35,7 +35,7 @@ interface Part extends Pick<NetworkWorker, "pid" | "probes"> {
   readonly findings: readonly Init<NetworkStatusResponse["findings"][number]>[];
 }
 
-/** Wait for a consistent read before falling back to local state. It is longer if the network is unknown here. */
+/** Timeout of the consistent read, after which local state is used. Not applied if the network is unknown here. */
 const catchUpMs = 1_000;
 
 export async function networkStatus(

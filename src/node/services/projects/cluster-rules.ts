@@ -160,7 +160,7 @@ export const imageRules: Rules<"image"> = {
   },
 };
 
-/** `blocked` is the result for the whole cluster, whose survey is too dear to repeat for each user. */
+/** `blocked` is the result for the whole cluster, which is too expensive to compute again for each user. */
 export async function ownRisks(scope: ProjectScope, blocked: Risks["blockedFailovers"]): Promise<Risks> {
   const { machine } = scope;
   // The lists are truncated, so compute them from the user's VMs instead of filtering them afterwards.

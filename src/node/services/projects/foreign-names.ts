@@ -98,7 +98,7 @@ export class ForeignNames {
     for (const [key, field] of Object.entries(value)) {
       if (!field || !/^phrase$|Phrases?$/.test(key)) continue;
       const beside = key === "phrase" ? ("text" in shown ? "text" : "message") : key.replace(/Phrases?$/, "");
-      // Former commands parse events and refusals.
+      // Keep the wording of events and refusals, because older clients parse them.
       const word = key === "phrase" ? textOf : standardText;
       // If a rule has removed the text, drop its phrase too.
       const pair = shown[beside] ? this.#fromPair(String(shown[beside]), field, word) : undefined;
@@ -112,7 +112,7 @@ export class ForeignNames {
     if (settings.has(key)) return field;
     if (key === "preempts" && Array.isArray(field))
       return (field as readonly { readonly vm: string }[]).filter(({ vm }) => this.#scope.hasName(vm));
-    // The log stores only as a text why a VM has not returned after a drain.
+    // Hide why a VM has not returned after a drain: the log has this reason only as plain text.
     if (key === "stays" && typeof field === "object") return { ...field, reason: unknownText };
     if (key === "preemptedBy" && typeof field === "string") return this.#scope.hasName(field) ? field : anotherVm;
     return this.#fromValue(field);

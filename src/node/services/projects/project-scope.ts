@@ -81,8 +81,8 @@ export class ProjectScope {
   }
 
   /**
-   * A VM takes its history along to another project. The events of a deleted VM stay in the project that had the name
-   * at their index.
+   * The events of a VM belong to its current project. Those of a deleted VM belong to the project that they name, but
+   * not to a later project with the same name.
    */
   hasEvent(event: EventFacts): boolean {
     const { index = 0, kind, subject = "", vmUuid = "", project = "" } = event;

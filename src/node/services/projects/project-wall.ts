@@ -66,7 +66,7 @@ export function limitToProjects(parts: ServiceParts, handlers: ServiceHandlers):
 
 class ProjectWall {
   readonly #parts: ServiceParts;
-  /** Each ends its stream if the VM has left the projects of its user. */
+  /** One callback for each open stream, which ends the stream if its VM has left the user's projects. */
   readonly #checks = new Set<() => void>();
 
   constructor(parts: ServiceParts) {

@@ -1,7 +1,7 @@
 /**
- * Keeps users of projects out of the space that is assigned to disks, and projects within their limit of snapshots
- * (row Y8). Disks are sparse, so the file system would accept a copy that a guest later lacks the space for. Work that
- * writes beside the disks claims its space first, on the worker that does it.
+ * Prevents project users from using the space that is assigned to disks, and enforces the snapshot limits of projects
+ * (row Y8). Disks are sparse, so the file system would accept a copy that takes space which a guest needs later. An
+ * operation that writes additional data first reserves the space on its worker.
  */
 
 import { UserError } from "../../../base/errors.ts";
@@ -45,7 +45,7 @@ export class SpareSpace {
     const isTeam = this.#isTeam(context);
     if (!isTeam && this.#limitOf(vm.spec.project) === undefined) return work();
     const dataMib = await this.#dataMib(vm);
-    // While a file is copied, the worker also keeps what its guest overwrites.
+    // Reserve twice the size: during the copy, the worker also keeps the blocks that the guest overwrites.
     const copies = vm.disk !== "shared" && mayRun(vm) ? 2 : 1;
     const release = await this.#claim(snapshotClaim(vm, isTeam ? copies * dataMib : 0, dataMib), context);
     return work().finally(release);
@@ -65,7 +65,7 @@ export class SpareSpace {
     });
   }
 
-  /** While a disk is read, the worker keeps what its guest overwrites. */
+  /** Reserves space for reading a running VM's disk: the worker keeps the blocks that the guest overwrites. */
   async forReading(vm: VmRecord, context: CallContext): Promise<Release> {
     if (!this.#isTeam(context) || !mayRun(vm) || vm.disk === "absent" || usedMib(vm.spec) === 0) return nothingClaimed;
     const what = `a consistent copy of the running VM ${vm.spec.name}`;
@@ -155,7 +155,7 @@ interface Arrival {
   readonly pool: Name;
   readonly diskMib: number;
   readonly replaced: VmRecord | undefined;
-  /** A daemon sends it for a user of projects. */
+  /** True if a daemon sends the volume on behalf of a project user. */
   readonly isForTeam: boolean;
 }
 

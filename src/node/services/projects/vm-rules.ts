@@ -80,8 +80,8 @@ export const vmRules: Rules<"vm"> = {
   vnc: inOwnSession,
   ssh: inOwnSession,
   feed: inOwnSession,
-  // The worker chooses the id of a hold and that of an incoming disk at random, and tells it only in the stream that
-  // has passed the checks. The id ends with that stream.
+  // Point-in-time views and incoming disks have random ids, which the worker reveals only in a stream that has passed
+  // the checks. An id is valid only while that stream is open.
   readHeldDisk: byHandler,
   writeDisk: byHandler,
   async *receiveDisk(request, { pass, scope, parts, context }) {

@@ -1,7 +1,7 @@
 /**
  * Decides when refused requests are written to the log. The first attempt is due at once. Its repeats are counted, and
- * written together after a pause that grows. Each user has a budget of entries, so nobody can fill the log or push
- * other events out of the history. What exceeds the budget is counted in one entry.
+ * written together after a growing pause. Each user has a budget of entries, so nobody can fill the log or push other
+ * events out of the event log. Refusals beyond the budget are merged into one entry.
  */
 
 import type { RefusedAccess } from "../../../machine/model/commands.ts";

@@ -41,8 +41,8 @@ export function forbiddenCall(user: Refusal["user"], call: string, name: string,
 }
 
 /**
- * Clients read a VM to learn whether a name is free, or whether a deletion has ended. That is no attempt, so it counts
- * as 0. It still gets its entry: otherwise the index of the log would tell the user which names other projects have.
+ * A read of a VM that does not exist counts as 0 attempts: clients do that to find a free name or to await a deletion.
+ * It still gets an entry, or the log index would reveal which names exist in other projects.
  */
 function refusalAtProjects(user: User, call: string, method: AnyMethod | undefined, error: MissingVm): Refusal {
   const { name, isForeign } = error.asked;

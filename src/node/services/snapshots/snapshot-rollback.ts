@@ -29,8 +29,8 @@ import { jobClientOf } from "../vms/vm-jobs.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 
 /**
- * Returns the disks of a snapshot, with their names after a rollback. Without a description, and at the lowest levels,
- * a VM cannot get its former disks back. Other levels know a disk that has come back only by its name.
+ * Returns the disks of a snapshot, with their names after a rollback. Deleted disks cannot be restored without a
+ * description, or below `patchLevel`. Below `revivalLevel`, a restored disk is identified only by its name.
  */
 function savedLayout(machine: MachineState, vm: VmRecord, { description, bytes }: VolumeSnapshot): Volume {
   if (description === undefined || levelOf(machine) < patchLevel) return disksWithin(vm.spec, bytes / 2 ** 20);

@@ -124,7 +124,7 @@ async function change(
       const create = () => snapshots.create(vm, name, onBytes, jobClientOf(context));
       const { frozen = false, warning = "" } = await spare.forSnapshot(vm, context, create);
       await spare.confirmSnapshot(vm, context).catch(async (error: unknown) => {
-        // If the cluster cannot be asked, the check before the snapshot has to do.
+        // If the cluster cannot be asked, keep the snapshot: it has passed the check in `forSnapshot`.
         if (!(error instanceof UserError)) throw error;
         if (error.code !== "NO_CAPACITY") return;
         await snapshots.remove(vm.uuid, name);

@@ -1,4 +1,4 @@
-/** The process that writes one export beside the daemon, which so neither parses nor merges lines. */
+/** Writes one export in a child process, so that the daemon neither parses nor merges trace lines. */
 
 import { createInterface } from "node:readline";
 import type { ExportJob, ExportNote } from "../../../audit/export-job.ts";

@@ -1,4 +1,4 @@
-/** Reads traces and the files that members hold: from the disk of this node, or from another member. */
+/** Reads traces, archived traces and checkpoints: from the disk of this node, or from another member. */
 
 import { UserError } from "../../../base/errors.ts";
 import { hungDaemonMs } from "../../../base/time-limits.ts";

@@ -1,4 +1,4 @@
-/** What the services do for VMs that are bound to their worker (`machine/model/vms/bond.ts`). */
+/** What the services do for VMs that are pinned to their worker (`machine/model/vms/bond.ts`). */
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
@@ -23,7 +23,7 @@ type Create = Extract<VmCommand, { kind: "vm-create" }>;
 /** Protects safety: a machine that answers in this time is not declared dead. Its kernel answers, not its daemon. */
 const knockMs = 1_500;
 
-/** Binds a new VM whose volume has one local copy, unless its `failover` is given: no other worker could start it. */
+/** Pins a new VM whose volume has one local copy, unless its `failover` is given: no other worker could start it. */
 export function withBoundVolume(state: MachineState, command: Create): Create {
   const { spec, volumes = [] } = command;
   if (spec.failover !== undefined || wantsSecondCopy(spec) || levelOf(state) < bondLevel) return command;
@@ -46,7 +46,7 @@ export async function releaseBoundVms(
   if (lease === undefined || boundTo(machine, node).length === 0) return;
   await refuseAnswering(parts, node);
   const command = { kind: "lease-off", node, epoch: lease.epoch, asserted } as const;
-  // The id of the request belongs to the drain that follows.
+  // Use a new request id, because the drain that follows needs that of the client.
   const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
   await executeAsked(parts, { request }, command, context);
 }

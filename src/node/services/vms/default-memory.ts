@@ -20,7 +20,7 @@ export function takesMemoryOfImage({ driver, memoryMib, image }: Asked): boolean
 export function defaultMemoryMib(state: MachineState, asked: Asked): number {
   if (!takesMemoryOfImage(asked)) return leastMib;
   const manifest = findImage(state, asked.image, asked.imageDigest || keptDigest(state, asked))?.manifest;
-  // Earlier releases gave every VM the least memory. A file of `apply` that has made such a VM does not change it.
+  // An existing VM keeps `leastMib`, the default of older releases, so that `apply` finds no difference.
   const isKept = getVm(state, asked.name)?.spec.memoryMib === leastMib;
   return Math.max(leastMib, manifest?.memoryMib ?? (manifest?.boot === undefined || isKept ? 0 : systemMib));
 }

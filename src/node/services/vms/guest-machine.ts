@@ -1,4 +1,4 @@
-/** Asks the worker of a VM which machine its guest has. Whether it can move with its memory depends on that. */
+/** Asks the worker of a VM which machine QEMU runs for the guest. That decides whether the VM can migrate live. */
 
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../../base/errors.ts";
@@ -12,10 +12,10 @@ import { levelOf, processorLevel } from "../../../machine/model/level.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 
-/** For a worker that does not answer or has no process. */
+/** How often to ask a worker that does not answer, or has no process of the VM. */
 const attempts = 5;
 const pauseMs = 200;
-/** The worker notices the end of a job's client a moment later, and the next command must not fail because of that. */
+/** How long to wait for a job to end. The worker notices a client's exit late, which must not fail the next command. */
 const jobEndMs = 2_000;
 
 /**

@@ -26,7 +26,7 @@ export interface ClaimParts {
 export interface KnownNodes {
   readonly machine: MachineState;
   readonly members: readonly Pick<Member, "name" | "address">[];
-  /** Of this daemon. The cluster does not record these ports, but its nodes mostly have the same. */
+  /** This daemon's ports. The cluster does not record those of other nodes, but they are usually the same. */
   readonly config: Pick<DaemonConfig, "listen" | "metrics" | "diskPorts">;
 }
 

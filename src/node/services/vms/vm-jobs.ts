@@ -17,7 +17,7 @@ export function jobClientOf({ caller, signal }: CallContext): { readonly user: s
   return { user, signal };
 }
 
-/** Returns the jobs of a VM for users. A migration involves two workers, so the log knows it best, and its user. */
+/** Returns the jobs of a VM. A migration involves two workers, so it and its user are read from the state. */
 export function jobViews(machine: MachineState, { migration }: VmRecord, here: JobsHere): Init<VmJob>[] {
   const jobs = workerJobViews(here);
   if (migration === undefined) return jobs;

@@ -140,7 +140,8 @@ async function requestedPatch(
     ? programSpecOf("service", asked, values.run === null ? (run ?? { argv: [] }) : programOf(values.run))
     : values.disks.reduce(withNewDisk, vmSpecOf(parts, asked));
   const patch = patchFor(vm, names, wanted);
-  // A health check can run a command, so the driver counts for all settings. Folders and devices count if they are new.
+  // Always check the right to use the driver, because a health check can run a command. Check only new folders and
+  // devices.
   const { folders: _, devices: __, ...others } = vm.spec;
   requireResources(context.caller, patched(others, patch.settings ?? {}));
   return patch;
@@ -172,7 +173,7 @@ export function patchFor(vm: VmRecord, names: readonly SettingName[], wanted: Vm
   return { settings, ...(volumes.length === 0 ? {} : { volumes }) };
 }
 
-/** Each part of the settings for the first boot changes by itself. A restored VM keeps its origin. */
+/** Replaces only the named parts of the cloud-init settings. A restored VM keeps its origin. */
 function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: VmSpec): CloudInit | null {
   const named = names.flatMap((name) => vmSettings[name].part ?? []);
   const parts = [
@@ -184,7 +185,7 @@ function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: V
   return parts.length === 0 ? null : Object.fromEntries(parts);
 }
 
-/** Returns what a change does not achieve by itself, not even at the next start. */
+/** Returns notes on changed settings that do not take full effect by themselves, not even at the next start. */
 export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly Text[] {
   const was = withNextSettings(before).spec;
   const spec = withNextSettings(after).spec;
@@ -194,7 +195,7 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
   const hasAddresses = [was, spec].some((one) => nicsOf(one).some(({ addresses }) => addresses !== undefined));
   const isSystem = (spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot) !== undefined;
   const late = changed.filter((name) => vmSettings[name].needs === "first-boot");
-  // The guest of a restored VM has booted in the original.
+  // A restored VM counts as booted, because its disk comes from the original VM.
   const mayHaveBooted = after.generation > 1 || after.desired === "running" || originOf(spec.cloudInit) !== undefined;
   if (late.length > 0 && mayHaveBooted) notes.push(phrase("first-boot-only", title, ...late));
   if (late.length > 0 && after.next?.settings?.cloudInit !== undefined && levelOf(state) < firstBootLevel)

@@ -13,7 +13,7 @@ interface SeenVm {
   readonly state: string;
 }
 
-/** A VM that has stopped by itself is not among them: its guest has shut down. */
+/** `stopped` does not count as waiting, because the guest may have shut itself down. */
 const waitingStates: ReadonlySet<string> = new Set(["waiting", "unreachable", "pending", "starting", "failed"]);
 
 export class WaitingVms {
@@ -24,7 +24,7 @@ export class WaitingVms {
     this.#clock = clock;
   }
 
-  /** Returns the longest time for VMs and for services, in seconds; 0 if all run. Tasks may wait for room. */
+  /** Returns the longest wait of VMs and of services, in seconds; 0 if all run. Tasks may wait for capacity. */
   longest(seen: readonly SeenVm[]): ReadonlyMap<WorkloadKind, number> {
     const nowMs = this.#clock();
     const waiting = new Map<string, number>();

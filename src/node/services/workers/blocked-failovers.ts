@@ -12,7 +12,7 @@ import type { BlockedFailovers } from "../../../transport/messages.generated.ts"
 import { inSlices } from "./failover-plans.ts";
 
 const listedWorkers = 10;
-/** The result of a survey that takes longer is reused for ten times as long. */
+/** If a survey takes longer than this, its result is cached for `reuseFactor` times its duration. */
 const cheapSurveyMs = 200;
 const reuseFactor = 10;
 const longestWaitMs = 2_000;

@@ -50,7 +50,7 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
     async startMaintenance(asked, context) {
       await prepare(context);
       const { plan, machines } = await planOf(parts, asked, context);
-      // Only the log can tell a second round from a repeated request.
+      // If a round is running, let the state machine decide: only it can tell a second round from a repeated request.
       const [problem] = runningRound(parts.replica.machine) === undefined ? plan.problems : [];
       if (problem !== undefined)
         throw new UserError("WRONG_STATE", problem, { next: "Nothing was changed. --dry-run shows the whole plan." });
@@ -121,7 +121,7 @@ function moveProblems({ action, reason }: WorkloadPlan, { fallback }: RoundSetti
   return action === "blocked" ? [phrase("round-move-blocked", String(reason), fallback)] : [];
 }
 
-/** Returns the running VMs that have a copy on `node` during its reboot: also those that move to their copy. */
+/** Returns the running VMs whose replica is on `node` during its reboot, including those that swap sides. */
 function unprotectedWithout(machine: MachineState, node: NodeId, moves: readonly WorkloadPlan[]): readonly string[] {
   const names = [...machine.secondCopies].flatMap(([uuid, keeper]) => {
     const vm = getVmByUuid(machine, uuid);

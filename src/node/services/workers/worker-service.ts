@@ -167,7 +167,7 @@ async function register(
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
   // The level and the former registration must be the latest ones.
   await requests.linearize(timeoutOf(context));
-  // A replica or a move would overwrite a file that the cluster does not know.
+  // Report the adopted disks first: a resync or a migration would overwrite a file that the cluster does not know.
   await parts.brought.report();
   const isLabelled = asked.labels.length > 0 || clearLabels || replica.machine.workers.has(self.id);
   const labels = isLabelled ? asked.labels : (parts.brought.formerWorker?.labels ?? []);
@@ -194,8 +194,8 @@ async function register(
 }
 
 /**
- * An absent size stays as it is. Programs of 0.1.0 send zeros for the sizes of the machine. No worker has zero
- * processors or memory, so such a zero shows that a zero for the disk does not mean "no disk" either.
+ * An omitted size keeps its value. Clients of 0.1.0 send 0 to mean "the size of the machine". Zero CPUs or memory
+ * identifies such a client, so its disk size of 0 does not mean "no disk" either.
  */
 function sizesOf({ replica, self, dataDir, brought }: WorkerServiceParts, asked: WorkerRegisterRequest) {
   const { cpus, memoryMib, diskMib, reset } = asked;

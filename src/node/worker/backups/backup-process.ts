@@ -1,4 +1,4 @@
-/** The process that writes one backup beside the daemon, which so neither compresses nor waits for a target. */
+/** Writes one backup in a child process, so that the daemon neither compresses data nor waits for a target. */
 
 import type { BackupJob, BackupOutcome } from "../../../schedule/job.ts";
 import { ChildProgram } from "../../host/child-program.ts";
@@ -40,7 +40,7 @@ function storableOutcome({ good, failure, note, effort }: BackupOutcome): Backup
   };
 }
 
-/** The log refuses long texts, and halves of characters. */
+/** Truncates the text and replaces lone surrogates, so that the log accepts it. */
 function storable(text: string): string {
   return Buffer.from(text.slice(0, textLimit)).toString();
 }

@@ -22,9 +22,9 @@ export interface AwaitedVolume {
   readonly bytes: number;
   /** Size of the data in the volume, without holes. */
   readonly dataBytes: number;
-  /** Id of a held volume with this content, or "". */
+  /** Id of a point-in-time view with the same content, or "". */
   readonly like: string;
-  /** The worker that holds it. */
+  /** The worker that has this view. */
   readonly likeNodeId: string;
   readonly copies: boolean;
   /** The pool that gets the volume. Default: the data directory. */
@@ -59,9 +59,9 @@ export class IncomingVolumes {
   }
 
   /**
-   * Takes chunks for the VM `uuid` until `signal` aborts. If a volume with the same content is held here, the new one
-   * shares its blocks or, with `copies`, is copied from it, and needs no chunks. With `copies`, the content of a volume
-   * that another worker holds is fetched from there.
+   * Accepts chunks for the VM `uuid` until `signal` aborts. If this worker has the point-in-time view `like`, the new
+   * volume is a reflink of it or, with `copies`, a copy, and needs no chunks. With `copies`, a view on another worker
+   * is fetched from there.
    */
   async *receive(awaited: AwaitedVolume, signal: AbortSignal): AsyncGenerator<Init<IncomingDisk>> {
     const { uuid, copies } = awaited;
@@ -94,7 +94,7 @@ export class IncomingVolumes {
     );
   }
 
-  /** Copies the volume as a move does. The source holds it, so it does not change meanwhile. */
+  /** Fetches the volume as a migration does. The source is a point-in-time view, so it does not change meanwhile. */
   async #fetch(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<VolumeDraft> {
     const { uuid, bytes, dataBytes, like: id, likeNodeId: nodeId } = awaited;
     const { dialNode } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * Volumes of VMs that clients read as they are at one point in time. A volume is held for as long as the client keeps
- * its stream open, so nothing is left behind when the client ends in any way.
+ * Point-in-time views of volumes, for clients to read. A view lasts as long as the client keeps its stream open, so
+ * nothing is left behind however the client ends.
  */
 
 import { randomUUID } from "node:crypto";
@@ -49,7 +49,7 @@ export class PointInTimeViews {
   readonly #options: Pick<ExecutorOptions, "self" | "runs">;
   readonly #vms: LocalVms;
   readonly #views = new Map<string, OpenView>();
-  /** The holds that the shutdown of the machine has ended. */
+  /** The ids of the views that were cancelled because the machine shuts down. */
   readonly #cancelled = new Set<string>();
 
   constructor(options: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms) {
@@ -57,7 +57,7 @@ export class PointInTimeViews {
     this.#vms = vms;
   }
 
-  /** Holds the volume of a VM whose owner is this worker, until the client has gone. */
+  /** Opens a view of the volume of a VM that this worker owns. The view lasts until the client disconnects. */
   async *openView(
     vm: VmRecord,
     client: Reader,
@@ -88,7 +88,7 @@ export class PointInTimeViews {
     }
   }
 
-  /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
+  /** Opens a view of this worker's copy of a volume whose VM is on another worker. */
   async *openCopyView(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId, runs } = this.#options;
     const id = randomUUID();
@@ -104,7 +104,7 @@ export class PointInTimeViews {
     }
   }
 
-  /** Holds a snapshot of `volume`. It never changes, so this is no job. `layout` has its disks. */
+  /** Opens a view of a snapshot with the disks `layout`. A snapshot never changes, so no job is needed. */
   async *openSnapshotView(
     vm: VmRecord,
     volume: VolumeStore,
@@ -167,16 +167,13 @@ export class PointInTimeViews {
     return volume.reflinkTo !== undefined && canReflink(dirname(volumePath(runs.of(uuid))));
   }
 
-  /**
-   * Runs `work` with the volume that is held as `id`, or with undefined if there is none. The volume is not released
-   * before `work` has ended.
-   */
+  /** Runs `work` with the view `id`, or with undefined if there is none. The view stays open until `work` ends. */
   async use<T>(id: string, work: (volume: PointInTimeView | undefined) => Promise<T>): Promise<T> {
     const view = this.#views.get(id);
     return view === undefined ? work(undefined) : view.reads.run(() => work(view.volume));
   }
 
-  /** Holds the volume of a VM until the result is released. */
+  /** Opens a view of the volume of a VM. The caller must release it. */
   async open(
     vm: VmRecord,
     grant: VmGrant<"backup">,

@@ -70,7 +70,7 @@ export class SnapshotDuty {
     return this.#reportSerially(uuid);
   }
 
-  /** Returns the room that the snapshots of each VM took at the last look, by uuid. */
+  /** Returns the space that the snapshots of each VM used at the last listing, by uuid. */
   usedMib(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
     for (const { uuid, usedMib } of this.#known()) sums.set(uuid, (sums.get(uuid) ?? 0) + usedMib);
@@ -107,7 +107,7 @@ export class SnapshotDuty {
     if (!reply.ok) this.#refusals.begin(node, monotonicClock());
   }
 
-  /** The state is not consulted: it may be outdated, and every file takes room. */
+  /** Lists the files regardless of the cluster state: that may be outdated, and every file uses space. */
   async #listAll(): Promise<readonly ReportedSnapshot[]> {
     const all: ReportedSnapshot[] = [];
     for (const uuid of [...this.#uuids].sort()) {
@@ -148,7 +148,7 @@ export class SnapshotDuty {
         (name) => name !== null && log.info("a snapshot has followed its VM", { ...about, name }),
         (error: unknown) => log.warn("a snapshot cannot follow its VM yet", { ...about, error: withAdvice(error) }),
       );
-      // Also after a success: the report of the other worker may still name the snapshot.
+      // Back off even after a success, because the report of the other worker may still list the snapshot.
       this.#fetchPauses.begin(keyOf(next), monotonicClock());
     }
   }

@@ -1,6 +1,5 @@
 /**
- * Snapshots that this worker answers for: its files beside a volume or a copy, and the snapshots of the shared volumes
- * of its own VMs.
+ * The snapshots that this worker manages: its files beside a volume or a copy, and the Ceph snapshots of its own VMs.
  */
 
 import { assert } from "../../../base/assert.ts";
@@ -36,7 +35,7 @@ import { beginReplacement, type ReplacementOptions, requireOwnVolume } from "./v
 export type OnBytes = (bytes: number, total: number) => void;
 
 export interface Rollback {
-  /** It may be on another worker, where it stays. */
+  /** The snapshot may be on another worker. The rollback does not move it. */
   readonly snapshot: PlacedSnapshot;
   /** The disks of the snapshot. */
   readonly saved: Volume;
@@ -57,7 +56,7 @@ interface Restore extends Pick<Rollback, "former" | "onBytes"> {
 
 type Options = ReplacementOptions & Pick<ExecutorOptions, "runs" | "cephPools" | "log">;
 
-/** Wait for a pool that has a problem. A full one still answers; an outage must be reported before the call ends. */
+/** Timeout for a pool with a known problem. A full pool still answers; an outage must be reported within the call. */
 const troubledPoolMs = 2_000;
 
 export class Snapshots {
@@ -82,9 +81,9 @@ export class Snapshots {
     this.#views = views;
   }
 
-  /** A snapshot of a shared volume hides a file of the same name, which is from the time before the volume moved. */
+  /** A snapshot in Ceph hides a snapshot file of the same name, which dates from before the volume moved to Ceph. */
   async list(uuid: string): Promise<readonly VolumeSnapshot[]> {
-    // The caller may know already that this worker has become the owner.
+    // Catch up first: this worker may not have applied the entry that made it the owner.
     if (volumeOf(this.#runs.of(uuid)).isInCeph) await this.#options.requests.linearize(briefMs);
     const inCeph = await this.#listInCeph(uuid);
     const files = await this.listFiles(uuid);
@@ -104,7 +103,7 @@ export class Snapshots {
     });
   }
 
-  /** Returns the snapshots that take room on this worker. */
+  /** Returns the snapshots that use disk space on this worker. */
   listFiles(uuid: string): Promise<readonly VolumeSnapshot[]> {
     return new FileVolume(this.#runs.of(uuid)).listSnapshots();
   }
@@ -121,7 +120,7 @@ export class Snapshots {
     return volume.isInCeph && getVmByUuid(this.#options.machine(), uuid)?.owner === this.#self ? volume : null;
   }
 
-  /** Also while the VM runs. The copy ends when the client has gone. */
+  /** Creates a snapshot, even of a running VM. The copy is cancelled if the client disconnects. */
   create(vm: VmRecord, name: string, onBytes: OnBytes, client: JobClient): Promise<Partial<Freeze>> {
     return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
       const volume = volumeOf(this.#runs.of(vm.uuid));
@@ -148,7 +147,7 @@ export class Snapshots {
       const replacement = await this.#beginReplacement(vm, former, "a snapshot is restored");
       await rollback.addDisks(vm);
       const volume = volumeOf(this.#runs.of(vm.uuid));
-      // Files from the time before a volume became shared are read like those of another worker.
+      // Snapshot files from before the volume moved to Ceph are read like those of another worker.
       const isOwn =
         snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isInCeph === volume.isInCeph;
       const lend = <T>(use: (source: SnapshotSource) => Promise<T>): Promise<T> => remote.read(snapshot, signal, use);

@@ -1,4 +1,4 @@
-/** The process that reads the target of a schedule beside the daemon, which so never waits for a share that hangs. */
+/** Reads the target of a schedule in a child process, so that the daemon never blocks on a hung network share. */
 
 import { on } from "node:events";
 import { createInterface } from "node:readline";

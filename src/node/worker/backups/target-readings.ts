@@ -16,11 +16,11 @@ import type { Phrase } from "../../../base/phrase.ts";
 import { phrase } from "../../../machine/texts/wording.ts";
 
 export interface Restore extends RestoreOrder {
-  /** Stands for the request, which may be repeated. */
+  /** Identifies the request, so that a retry starts no second restore. */
   readonly id: string;
   readonly schedule: string;
   readonly by: string;
-  /** For a user of projects. Names of users and projects are used again. */
+  /** Set for a project user. It has ids, because the names of users and projects can be reused. */
   readonly requester?: { readonly number: number; readonly projectIds: readonly string[] } | undefined;
   readonly begunMs: number;
   state: "running" | "done" | "failed";

@@ -19,8 +19,8 @@ import type { ExecutorOptions } from "../executor-options.ts";
 export type ReplacementOptions = Pick<ExecutorOptions, "self" | "machine" | "requests" | "trace" | "group">;
 
 /**
- * Makes sure that no move and no copy can bring the present content back. Returns a function that must be called right
- * before the file changes. The caller keeps starts, resyncs and moves from the file until it has changed.
+ * Ensures that no migration and no replica can restore the current content. Returns a function to call right before the
+ * file changes. The caller must block starts, resyncs and migrations until the file has changed.
  */
 export async function beginReplacement(options: ReplacementOptions, vm: VmRecord, reason: string): Promise<() => void> {
   const { self: node, machine, requests, trace, group } = options;

@@ -1,5 +1,5 @@
 /**
- * Moves the volume of a VM and its snapshots into a shared pool, out of one, or between two. The owner does that while
+ * Moves the volume of a VM and its snapshots into a Ceph pool, out of one, or between two. The owner does that while
  * no guest runs.
  *
  *     copy to a draft ─► sync ─► an entry makes the draft the volume ─► the worker deletes the former one
@@ -103,7 +103,7 @@ export class CephMove {
     this.#options.log.info("the disks of a VM are copied for their move", { uuid });
   }
 
-  /** Returns whether a move out of a shared pool runs, or has left its mark. */
+  /** Returns whether a move out of Ceph is running, or was interrupted and has left its marker file. */
   isUnsettled(uuid: string): boolean {
     return hasDraftMarker(this.#options.runs.of(uuid));
   }

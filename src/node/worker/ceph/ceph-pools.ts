@@ -59,7 +59,7 @@ export class CephPools {
     return pool === undefined || hasServerHere(this.runner(pool));
   }
 
-  /** Below this level, the worker may return to a release whose filter keeps QEMU from such servers. */
+  /** Below `localCephLevel`, the worker may be downgraded to a release whose firewall blocks local Ceph servers. */
   get passesFilter(): boolean {
     return levelOf(this.#options.machine()) >= localCephLevel;
   }
@@ -101,7 +101,7 @@ export class CephPools {
     for (const watch of this.#watches.values()) watch.end();
   }
 
-  /** Deletes the keys of removed pools, and once those that an earlier daemon has left. */
+  /** Deletes the keys of removed pools. The first call also deletes those that an earlier daemon has left. */
   #forgetRemoved({ cephPools }: MachineState): void {
     const names = this.#isSwept ? [...this.#watches.keys()] : this.#storedNames();
     this.#isSwept = true;

@@ -140,7 +140,7 @@ export class CephVolumes {
         await steps.keepLayout(layout);
       },
       row,
-      // A recovered cluster uses the indexes of lost entries again.
+      // Include the epoch, because a recovered cluster reuses the indexes of lost entries.
       stamp: () => `${first.namespace} ${epoch()} ${row().admittedIndex ?? 0}`,
       requireRight: () => requireRight(this.#options, row()),
       begin,
@@ -161,7 +161,10 @@ function rowOf(state: MachineState, name: string): CephVolumeRecord {
   return row;
 }
 
-/** The owner also has this right during a live migration, in which only the target may fence. */
+/**
+ * Throws unless this worker may change the image. The owner may even in a live migration, when only the target may
+ * fence.
+ */
 function requireRight({ machine, self }: CephVolumeOptions, row: CephVolumeRecord): void {
   const state = machine();
   if (row.state === "used" && getVmByUuid(state, row.uuid)?.owner === self && isConfirmed(state, row.pool)) return;

@@ -1,5 +1,5 @@
 /**
- * Reports the disks and images that this node has brought from a former member (`host/set-aside.ts`). That must be
+ * Reports the disks and images that this node has adopted from a former member (`host/set-aside.ts`). That must be
  * complete before the node becomes a worker: a file that the cluster does not know could be overwritten.
  */
 
@@ -77,7 +77,7 @@ export class BroughtDisks {
       .finally(() => setTimeout(() => (this.#isReporting = false), retryMs).unref());
   }
 
-  /** Resolves when the cluster knows all that this node has brought. */
+  /** Resolves when the cluster knows all adopted disks and images. */
   report(): Promise<void> {
     return this.#queue.run(() => this.#report());
   }

@@ -21,7 +21,7 @@ type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "log">;
 
 const reviewEveryMs = 3_000;
 const retry = { firstMs: 10_000, lastMs: 3_600_000 };
-/** A review does not wait for these jobs. The next one follows. */
+/** The cleanup skips a VM that has one of these jobs, and retries at the next review. */
 const busyJobs = ["adopt", "run", "start", "delete", "restore", "relocate", "resync", "snapshot", "resize"] as const;
 
 export class DeletedDisks {

@@ -69,8 +69,8 @@ export class DiskChecks {
   }
 
   /**
-   * Returns the damage of a volume that must exist, after it is reported; otherwise null. The cluster records damage
-   * for each worker, so that of a shared volume is not reported.
+   * Checks a volume that must exist. Reports and returns its damage, or returns null. Damage of a volume in Ceph is not
+   * reported, because the cluster records damage for each worker.
    */
   async find(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
     const damage = await this.#inspect(uuid, volume);
@@ -209,8 +209,8 @@ export class DiskChecks {
   }
 
   /**
-   * Completes an interrupted resync. Records the size of a file from an earlier release, if it is certain that the file
-   * does not wait for growth.
+   * Completes an interrupted resync. Records the size of a file from an earlier release, unless the file is smaller
+   * than the VM's volume and may still have to be enlarged.
    */
   async adopt(uuid: string): Promise<void> {
     const { runs, machine } = this.#options;
@@ -234,7 +234,7 @@ export class DiskChecks {
     return name;
   }
 
-  /** Deletes the copy here, and the snapshot that a scrub has made of it, if that gives room for `usedBytes`. */
+  /** Deletes the local copy and its scrub snapshot, if that frees enough space for `usedBytes`. */
   async giveUp(uuid: string, usedBytes: number): Promise<boolean> {
     const { runs, log } = this.#options;
     const snapshots = await giveUpVolume(runs.of(uuid), "scrub-", usedBytes);

@@ -1,5 +1,5 @@
 /**
- * `pool add --keep-disks`: brings the disks that former members have left in a pool, as `brought-disks.ts` does for a
+ * `pool add --keep-disks`: adopts the disks that former members have left in a pool, as `brought-disks.ts` does for a
  * data directory. `former-pools.json` lists the work, so that it continues after a crash.
  *
  *     list ─► record each file as a copy ─► take it ─► wait until the former worker is declared dead ─► report the join
@@ -84,11 +84,11 @@ export class FormerPools {
     return [...new Set(this.#pending.map(({ former }) => former))];
   }
 
-  /** `left` has all disks of former members in the path of the pool. Resolves when they are taken. */
+  /** Adopts disks. `left` must have all disks that former members have left in the path of the pool. */
   bring(pool: MachinePool, left: readonly LeftDisk[], epoch: number): Promise<void> {
     return this.#queue.run(async () => {
       const { machine } = this.#options;
-      // A VM has one file on a worker: that of its owner if possible, and the newest of several.
+      // A worker has one file for each VM. Prefer the file that the VM's owner left, then the newest.
       const isOfOwner = ({ uuid, node }: LeftDisk): number => Number(getVmByUuid(machine(), uuid)?.owner === node);
       const ranked = left
         .filter(({ state }) => state === "former")
@@ -181,7 +181,7 @@ export class FormerPools {
       if (!isKnown || !this.#isRecorded(uuid) || (await exists(from))) continue;
       const vm = getVmByUuid(machine(), uuid);
       if (vm === undefined || (await inspectVolume(runs.of(uuid), false)) !== null) continue;
-      // The pool may have gone back in time.
+      // Check the stamp, because the pool may have been rolled back.
       if (!(await isMismatchOf(runs.of(uuid), vm, former))) intact.push({ uuid, isBrought: true });
     }
     await this.#reportDisks(former, intact);

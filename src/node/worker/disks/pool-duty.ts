@@ -132,19 +132,19 @@ export class PoolDuty {
     await Promise.all([this.descriptions.update(uuid), this.#snapshots.noteChange(uuid)]);
   }
 
-  /** Reports the files that a new disk lacks, so that no lost copy counts as in sync. */
+  /** Reports the files missing after a pool's drive was replaced, so that no lost replica counts as in sync. */
   async #noteLosses(name: string): Promise<void> {
     const { pools, runs } = this.#options;
     const directory = pools.named(name)?.directory ?? "";
     for (const uuid of (await runs.linkedTo(directory)).filter(isUuid)) {
       if (poolOf(runs.of(uuid)) !== directory) continue;
-      // A restore needs the directory to which the link leads.
+      // Recreate the target directory of the symlink, because a restore needs it.
       await runs.newVolume(runs.of(uuid));
       await this.#disks.findInCopy(uuid);
     }
   }
 
-  /** Refuses while any link leads into the pool, even that of a VM which the cluster does not know. */
+  /** Refuses while any symlink points into the pool, even that of a VM which the cluster does not know. */
   async remove(name: string, submit: SubmitReport): Promise<void> {
     const { pools, runs, machine } = this.#options;
     const directory = pools.named(name)?.directory;

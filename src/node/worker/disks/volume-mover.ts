@@ -38,7 +38,7 @@ export class VolumeMover {
   readonly #pauses = new GrowingPauses(retry.firstMs, retry.lastMs);
   readonly #doing = new Map<string, string>();
   readonly #stopped = new AbortController();
-  /** The uuids of the own VMs whose shared volumes should be in another pool. Null until they are searched again. */
+  /** The uuids of this worker's VMs whose Ceph volumes should move to another pool. Null: must be recomputed. */
   #leavingCeph: readonly string[] | null = null;
 
   /** `onMoved` resolves when the cluster has been told where the files are, or cannot be told now. */
@@ -85,7 +85,7 @@ export class VolumeMover {
     this.#leavingCeph = null;
   }
 
-  /** Must be called periodically. Like `maintain`, for shared volumes, whose VMs may have no directory here. */
+  /** Must be called periodically. Like `maintain`, for volumes in Ceph, whose VMs may have no directory here. */
   maintainCeph(): void {
     const { machine, self } = this.#options;
     if (machine().cephPools.size === 0) return;
@@ -103,8 +103,8 @@ export class VolumeMover {
   }
 
   /**
-   * Resolves when a VM can start as far as pools are concerned. If its files cannot move, it starts with them. Returns
-   * a damage if the VM should start from its replica instead.
+   * Waits for the VM's pool, and for a pending move to another pool. If the move fails, the VM starts in its old pool.
+   * Returns a damage if the VM should start from its replica instead.
    */
   async prepareStart({ uuid, spec }: VmRecord, signal: AbortSignal): Promise<Damage | undefined> {
     if (!hasVolume(spec)) return undefined;
@@ -174,7 +174,7 @@ export class VolumeMover {
     const pool = this.#targetOf(uuid);
     const request = this.#requestOf(uuid);
     try {
-      // What an interrupted move has left is used by no job, so a guest may run meanwhile.
+      // No job uses the leftovers of an interrupted move, so they can be removed while the guest runs.
       await endRelocation(runs.of(uuid));
       if (this.#vms.launched().includes(uuid)) return;
       await this.#cephMove.settle(uuid);

@@ -30,7 +30,7 @@ export class BridgeChecks {
     return obstacles.find((obstacle) => obstacle !== null) ?? null;
   }
 
-  /** Returns the warnings about VLANs and STP. They are older if the programs of this machine are slow. */
+  /** Returns the warnings about VLANs and STP. If reading the bridges is slow, it uses the previous settings. */
   async warningsOf(spec: VmSpec): Promise<readonly string[]> {
     const nics = nicsOf(spec).filter(({ bridge }) => bridge !== undefined);
     if (nics.length === 0) return [];

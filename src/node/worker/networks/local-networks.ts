@@ -228,7 +228,7 @@ export class LocalNetworks {
   async #apply(plan: NetworkPlan): Promise<Pick<Applied, "joined" | "problem">> {
     try {
       const joined = await this.#options.networks.join(plan, () => void this.#refresh(true));
-      // A tap that has ended during the first attempt is no reason to fail.
+      // Retry once, because a tap may have disappeared during the first attempt.
       if (!(await succeeds(joined.apply(plan)))) await joined.apply(plan);
       this.#log(plan.name, "");
       // Guests and other networks need not wait for the process.

@@ -51,7 +51,7 @@ const retryMs = 1_000;
 export class TunnelKeys {
   readonly #options: TunnelKeysOptions;
   #peers: ReadonlyMap<NodeId, Peer> = new Map();
-  /** Work on the kernel is done in turn. No turn waits for another worker. */
+  /** Serializes the changes to the kernel. No queued task waits for another worker. */
   readonly #queue = new SerialQueue();
   #isStopped = false;
 
@@ -131,7 +131,7 @@ export class TunnelKeys {
       peer.problem = "";
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
-      // The first question often comes before the other worker has applied the entry.
+      // Do not log `WRONG_STATE`: the first request often arrives before the other worker has applied the entry.
       if (problem !== peer.problem && !(error instanceof UserError && error.code === "WRONG_STATE"))
         log.warn("there is no new key for packets to another worker", { peer: peer.node, error: problem });
       peer.problem = problem;

@@ -124,7 +124,7 @@ export class CopyKeeper {
     return { stamp: JSON.stringify(await promiseOf(this.#vms.disks.stamps.answer(uuid, owner, parseQuestion(stamp)))) };
   }
 
-  /** The copy gets the stamp of a run before its first write. */
+  /** Gives the replica the stamp of the VM's run, before the guest first writes to it. */
   async #takeStamp({ uuid, owner, stamp }: LinkCopyRequest): Promise<void> {
     const given = parseGiven(stamp);
     const answer = given && (await promiseOf(this.#vms.disks.stamps.copies.take(uuid, owner, given)));
@@ -183,7 +183,7 @@ export class CopyKeeper {
           next: `Free up space. Or compare the versions, and run \`blixard volume acknowledge ${vm.spec.name}\`, which gives up that of the copy.`,
         });
       if (!isGivenUp(machine(), uuid, self)) throw error;
-      // An incomplete file takes room, too.
+      // Delete the incomplete file first, because it uses space too.
       await new CopyServer(runs.of(uuid)).end();
       if (!(await this.#vms.disks.giveUp(uuid, usedBytes))) throw error;
       return fill();
@@ -224,7 +224,7 @@ export class CopyKeeper {
     });
   }
 
-  /** A server ends with its connection. If the move fails before there is one, it would keep its port. */
+  /** Ends the server if the migration fails. A server exits with its connection; without one it would keep its port. */
   #endAfterAbort(request: LinkCopyRequest, link: string): void {
     const { runs, machine, self } = this.#options;
     const timer = setInterval(() => {

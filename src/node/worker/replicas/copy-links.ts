@@ -91,8 +91,8 @@ export class CopyLinks {
   }
 
   /**
-   * A QEMU that waits for a copy which hangs accepts no new daemon, so this one cannot cut the link. The other worker
-   * can. If that fails, the next request fails, too, and this is tried again.
+   * Asks the replica's worker to cut the link. A restarted daemon cannot do that itself, because QEMU accepts no
+   * connection while it waits for a hung replica. If this fails, the next request fails too, and retries it.
    */
   async #breakFromAfar(uuid: string, link: VmLink): Promise<void> {
     const name = await link.storedName().catch(fallBack(null));
@@ -155,8 +155,8 @@ export class CopyLinks {
   }
 
   /**
-   * Sends rounds of changes until the guest is linked. The other worker may ask for a new file instead. Returns what it
-   * has found in the place of the copy.
+   * Sends rounds of changes until the guest is linked. The replica's worker may ask for a new file instead. Returns
+   * what that worker has reported about its existing file.
    */
   async #fill(link: VmLink, peer: Connection, request: LinkRequest, signal: AbortSignal, show: (text: string) => void) {
     const { runs, self: owner, pacer } = this.#options;
@@ -227,10 +227,10 @@ export class CopyLinks {
     await this.#attach(link, peer, uuid, server, signal, (target) => link.attach(target, () => undefined));
   }
 
-  /** Connects a process that waits for its memory with the file that is the replica after the move. */
+  /** Links the target process of a live migration with the file that is the replica after the migration. */
   async #join(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
     if (peer === null) throw new UserError("UNREACHABLE", "the worker of its second copy is no member of the cluster");
-    // After a move to the replica, the guest goes on with the file here.
+    // If the VM migrates to its replica, the local file becomes the primary copy, so check it first.
     const isHere = copyInSync(this.#options.machine(), { uuid })?.node === this.#options.self;
     const damage = isHere ? await this.#vms.disks.findInUsedCopy(uuid) : null;
     if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
@@ -277,7 +277,7 @@ export class CopyLinks {
     return result;
   }
 
-  /** Returns why the link has ended. Rejects if QEMU has, because the copy then stays in sync. */
+  /** Returns why the link has ended. Rejects if QEMU has exited, because the replica then stays in sync. */
   async #watch(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal) {
     const { uuid, since } = request;
     try {

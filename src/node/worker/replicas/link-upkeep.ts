@@ -1,4 +1,4 @@
-/** Regular work on a link to a replica: old changes are forgotten, and the two files are compared. */
+/** Periodic work on the link to a replica: drops old dirty bitmaps, and scrubs the two files. */
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { sleep } from "../../../system/expected-errors.ts";
@@ -13,11 +13,11 @@ import { wallClock } from "../../host/clocks.ts";
 import type { DiskChecks } from "../disks/disk-checks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-/** A repair also sends the writes of the last one or two such periods before the failure. */
+/** How often the replica is synced. A resync also sends the writes of the last one or two periods before a failure. */
 const syncEveryMs = 60_000;
 /** The guest stands still for at most this time. */
 const stillMs = 2_000;
-/** After a comparison that has failed, the next one begins after this part of their interval. */
+/** A failed scrub is retried after this fraction of the scrub interval. */
 const retryPart = 1 / 50;
 
 export interface LinkedCopy {
@@ -98,7 +98,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
       onUnreadable,
       latestLayout: () => disks.latestLayout(uuid),
     });
-    // A truncated disk differs from its copy, too, or ends before it. Then the copy must take over.
+    // Check the primary copy first: if it is truncated, the replica must take over, and must not be excluded.
     await disks.requireIntact(uuid);
     if (chunkIndex !== null) return await keepBothVersions(options, disks, copy, chunkIndex);
   } catch (error) {

@@ -55,8 +55,8 @@ export function watchLink(
 }
 
 /**
- * Counts the ticks in which a link shows no sign of life. It works if it has completed writes. Without writes, it must
- * answer a read, and `check` must return true. While no guest waits for the copy, it may be very slow.
+ * Counts the ticks in which a link shows no sign of life. Completed writes are such a sign. Without writes, the link
+ * must answer a read, and `check` must return true. A background resync, for which no guest waits, may be very slow.
  */
 class LinkSilence {
   readonly #link: VmLink;
@@ -106,7 +106,7 @@ class LinkSilence {
     const before = this.#progress;
     this.#progress = await this.#link.progress();
     if (this.#progress !== before) this.#idleTicks = 0;
-    // A read would stop QEMU until the requests before it have been sent.
+    // Skip the probe in these cases: its read would block QEMU until all earlier requests have been sent.
     if (this.#progress !== before || this.#link.sendsInBackground) return void (this.#silentTicks = 0);
     await this.#link.probe();
     void confirmed.then((works) => works && (this.#silentTicks = 0));

@@ -94,7 +94,7 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
   };
 }
 
-/** Returns whether the file that this node has brought from `former` is provably not the one that the log knows. */
+/** Returns whether the stamp of a file that was adopted from `former` proves that the log expects another file. */
 export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): Promise<boolean> {
   const file = await readStamped(dir);
   return file !== null && isMismatch(stampVerdict(vm.uuid, recordedStamp(vm, former), { ...file, isOpen: false }));
@@ -120,7 +120,7 @@ function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQ
   });
 }
 
-/** Files that were equal at the end of their guest keep that mark, so the start does not compare them again. */
+/** Compares the volume with its replica. If they match, renews the marker that spares the next start a comparison. */
 function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
   const { runs } = options;
   return withPeer(options, node, async (peer) => {
@@ -143,7 +143,7 @@ function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord):
   });
 }
 
-/** Returns one hash of a part of the durable file. Each worker frees the ranges of deleted disks at its own time. */
+/** Returns one hash of a part of the durable file, without deleted disks, which workers free at different times. */
 export async function digestFrom(
   { runs, machine }: Pick<StampOptions, "runs" | "machine">,
   uuid: string,

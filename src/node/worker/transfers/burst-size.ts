@@ -17,9 +17,9 @@ export interface BurstSize {
 }
 
 /**
- * Doubles a burst until it takes too long, or reaches `mostBytes`. `timeBurst` sends so many bytes, and returns the
- * milliseconds until they are confirmed. The right burst needs one round trip, the time of another one to pass the
- * slowest link, and the delay that is allowed.
+ * Doubles a burst until it takes too long, or reaches `mostBytes`. `timeBurst` sends a burst, and returns the
+ * milliseconds until it is acknowledged. A burst may take one round trip for the latency, another one to pass the
+ * slowest link, and `targetDelayMs`.
  */
 export async function measureBurstSize(
   timeBurst: (bytes: number) => Promise<number>,
@@ -32,7 +32,7 @@ export async function measureBurstSize(
       if ((await timeBurst(bytes)) <= 2 * roundTripMs + targetDelayMs) return true;
     return false;
   };
-  // The bursts begin below the least result, so that none of them fills the queue of a very slow link.
+  // Start below `leastBytes`, so that no burst fills the queue of a very slow link.
   for (let bytes = leastBytes / 2; bytes <= Math.max(leastBytes, mostBytes); bytes *= 2)
     if (!(await passes(bytes))) return { bytes: Math.max(leastBytes, bytes / 2), fillsLink: true };
   return unmeasuredBurstSize(mostBytes);

@@ -8,8 +8,9 @@ const mebibyte = 2 ** 20;
 const passesWithoutGain = 2;
 
 /**
- * A guest that changes its memory keeps the network busy for ever, and each pass ends with almost nothing left. So the
- * passes are compared by their beginnings. One pass of a large guest takes minutes, so what it sends counts, too.
+ * Detects whether a memory transfer converges. A busy guest causes traffic forever, and every pass ends with almost
+ * nothing left, so passes are compared by the dirty memory at their start. One pass of a large guest takes minutes, so
+ * progress within a pass counts too.
  */
 export class Convergence {
   #last = { pass: 0, leftMib: Infinity };

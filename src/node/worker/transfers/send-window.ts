@@ -16,7 +16,7 @@
 export const targetDelayMs = 40;
 
 const windowBytes = { least: 8 * 1024, first: 16 * 1024, most: 64 * 1024 * 1024 } as const;
-/** A probe also waits for the portion before it, so that must pass the link in much less than the target. */
+/** A probe queues behind the preceding portion, so a portion must take much less time than `targetDelayMs`. */
 const portionMs = targetDelayMs / 4;
 /** The largest part by which the window changes in one round trip. */
 const mostChange = 0.5;
@@ -113,7 +113,7 @@ export class SendWindow {
     if (probe.bytes === 0) this.#periodEndMs = nowMs + periodMs;
   }
 
-  /** A probe without data is the one that has found the queue empty. */
+  /** A probe that follows no data has found the queue empty, which ends the draining. */
   #close({ bytes }: Probe): void {
     this.#inFlightBytes -= bytes;
     this.#openProbes -= 1;

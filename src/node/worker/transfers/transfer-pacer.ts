@@ -29,7 +29,7 @@ export interface Flow {
   readonly isLimited: () => boolean;
 }
 
-/** The jobs to one node. Each has the whole window, so they take turns. */
+/** The resync jobs to one node. Each uses the whole window, so only one runs at a time. */
 interface JobQueue {
   readonly burst: Promise<BurstSize>;
   /** The first one runs. */
@@ -40,7 +40,7 @@ interface JobQueue {
 }
 
 const creditMs = 100;
-/** The parts of a second of the limit that a stream and a job send at once. */
+/** How much a stream and a job send at once, in seconds of traffic at the bandwidth limit. */
 const portionS = 0.02;
 const burstS = 0.25;
 /** The buffer of a mirror job by default. */

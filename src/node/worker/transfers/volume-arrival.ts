@@ -38,13 +38,13 @@ export class VolumeArrival {
     return arrival;
   }
 
-  /** Puts the volume in its place. The source has sent all of it, and its guest is suspended. */
+  /** Syncs and installs the received volume. The source has sent all of it, and its guest is suspended. */
   async complete(signal: AbortSignal): Promise<void> {
     this.#stopped.abort();
     await this.#syncing;
     if (this.#failure !== null) throw this.#failure;
     await syncArrivingVolume(this.#dir);
-    // If the move is over, the copy must not replace an older one, of which the cluster knows.
+    // After a cancelled migration, this file must not replace an older copy that the cluster has recorded.
     signal.throwIfAborted();
     await installArrivedVolume(this.#dir);
   }

@@ -29,7 +29,7 @@ export class VolumeTransfers {
   readonly #vms: LocalVms;
   readonly #doing = new Map<string, { readonly text: string; readonly untilMs: number }>();
   /**
-   * Progress of the incomplete copies, by uuid of the VM. A copy that fails repeatedly at the same place makes no
+   * Progress of the incomplete copies, by uuid of the VM. A copy that fails repeatedly at the same offset makes no
    * progress, although each attempt verifies the existing part.
    */
   readonly #reached = new Map<string, { readonly move: number; bytes: number }>();
@@ -141,7 +141,7 @@ export class VolumeTransfers {
     }
   }
 
-  /** The receiver asks for the size first and last, so a file that is damaged at any time replaces no other one. */
+  /** Checks the file at each size request. The receiver sends one first and last, so it installs no damaged file. */
   async *#read(uuid: string, section: SectionRequest): AsyncGenerator<VolumePiece> {
     const { runs } = this.#options;
     const { disks } = this.#vms;

@@ -1,7 +1,7 @@
 /**
  * Knows which MiB of a volume the guest has written since a backup, so that the next backup reads only those.
  *
- *     add bitmap B ──► hold the volume as backup B ──► read bitmap A
+ *     add bitmap B ──► open the view for backup B ──► read bitmap A
  *
  * QEMU marks a write in all bitmaps on `top` when the write ends. Bitmap B is older than the point in time of backup B,
  * and is read after that of the next backup. So it has every write between them, and a few more. It is never cleared,
@@ -12,7 +12,7 @@
  *
  *     the guest stands still for good ──► read the bitmaps ──► next QEMU: add bitmap S ──► its guest writes
  *
- * The inherited marks are in a file, whose anchor is the random name of S. Together with S, they have every write since
+ * Inherited bitmaps are in a file, whose anchor is the random name of S. Together with S, they have every write since
  * their backup. So they are void in any other QEMU, and after `forget`.
  */
 
@@ -83,7 +83,7 @@ export class BackupBitmaps implements BitmapTracker {
     return this.#queue.settled();
   }
 
-  /** Calls `hold`, and adds the changed chunks to its view. If QEMU refuses a step, the backup reads everything. */
+  /** Calls `openView`, and adds the changed chunks to the view. If QEMU refuses a step, the backup reads everything. */
   async track(tracking: WriteTracking, openView: () => Promise<PointInTimeView>): Promise<PointInTimeView> {
     const { series, since } = tracking;
     await this.#queue
@@ -121,7 +121,7 @@ export class BackupBitmaps implements BitmapTracker {
   /** Saves the dirty bitmaps for the stopped VM. The guest must have shut down. Never rejects. */
   save(hasEnded: () => boolean): Promise<void> {
     const work = async (): Promise<void> => {
-      // The stamp is first, so that each write is in a bitmap or changes the stamp.
+      // Take the stamp before reading the bitmaps, so that each write is in a bitmap or changes the stamp.
       const anchor = await settledStamp(this.#dir);
       await saveRestingBitmaps(this.#dir, { ...(await this.#collect()), anchor }, hasEnded);
     };
@@ -205,7 +205,7 @@ export class BackupBitmaps implements BitmapTracker {
     return bitmaps !== null && (await this.#names()).includes(bitmaps.anchor) ? bitmaps : noBitmaps;
   }
 
-  /** Returns the holds that have a bitmap in this QEMU. */
+  /** Returns the names of the point-in-time views that have a bitmap in this QEMU. */
   async #ownViews(): Promise<readonly string[]> {
     return (await this.#names()).map((name) => name.slice(prefix.length)).filter((name) => name.includes(":"));
   }

@@ -14,7 +14,7 @@ import { volumeNode } from "../qemu-arguments.ts";
 import { viewSocket } from "./qemu-view.ts";
 import type { Qmp } from "../qmp-commands.ts";
 
-/** QEMU exports only a bitmap that does not change. So a copy is exported, on a node without data of this name. */
+/** Name of an empty node on which a copy of the bitmap is exported. QEMU exports no bitmap that still changes. */
 const shown = "backup-changes";
 
 export class BitmapExport {
@@ -29,7 +29,7 @@ export class BitmapExport {
   /** Returns a bit for each chunk. Rejects if there is no such bitmap of this size. Calls must not overlap. */
   async read(name: string, bytes: number): Promise<Buffer> {
     await this.#hide(); // a former daemon may have left something
-    // The hold may have started this server already.
+    // A point-in-time view may have started this server already.
     const address = { addr: { type: "unix", data: { path: ownPath(this.#dir, viewSocket) } } };
     const isOwnServer = (await this.#qmp.withLimit(Infinity).attempt("nbd-server-start", address)) === null;
     try {

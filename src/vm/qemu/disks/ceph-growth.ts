@@ -1,5 +1,5 @@
 /**
- * Enlarges the shared volume of a running QEMU. It cannot open the volume again, because a new connection would have an
+ * Enlarges the Ceph volume of a running QEMU. It cannot open the volume again, because a new connection would have an
  * address that the cluster does not know. So it starts with a spare one, which the guest uses while the first grows:
  *
  *     ranges ── front ─┬─ top ─────── first connection ─┬─ image

@@ -62,7 +62,7 @@ export class DiskErrors {
     return this.#fault;
   }
 
-  /** Checks the guest. Called when QEMU has reported an error, with its kind, and when it may have done so before. */
+  /** Checks whether a disk error has paused the guest. Called on each error, and if events may have been missed. */
   check(isFull?: boolean): void {
     this.#wasFull = isFull ?? this.#wasFull;
     this.#mustCheck = true;
@@ -97,7 +97,7 @@ export class DiskErrors {
     }
   }
 
-  /** Sets the reason and the fault of a guest that is paused. Returns whether it waits for room. */
+  /** Sets the reason and the fault of a paused guest. Returns whether it waits for free space. */
   async #assess(): Promise<boolean> {
     const nowMs = performance.now();
     if (nowMs - this.#trouble.lastMs > calmMs) this.#trouble = { sinceMs: nowMs, lastMs: nowMs, retries: 0 };

@@ -127,8 +127,8 @@ export class DiskMirror {
   }
 
   /**
-   * Ends the copies, if there are some, also those of an earlier daemon. The guest is not affected. Resolves when QEMU
-   * has confirmed it, or has ended.
+   * Cancels all mirror jobs, including those of an earlier daemon. The guest is not affected. Resolves when QEMU has
+   * confirmed it, or has exited.
    */
   async abandon(): Promise<void> {
     await this.#removeJobs();
@@ -237,7 +237,7 @@ async function targetsOf(qmp: Qmp): Promise<readonly string[]> {
   return [...(await blockNodes(qmp)).keys()].filter((name) => name.startsWith(targetPrefix));
 }
 
-/** Both sides have the same names for ranges. A single disk may have another one at the source. */
+/** Returns the NBD export name. Ranges have the same node names on both sides, but a single disk may not. */
 function exportOf(node: string): string {
   return node.startsWith(rangePrefix) ? node : volumeNode;
 }

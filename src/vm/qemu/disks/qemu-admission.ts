@@ -1,7 +1,7 @@
 /**
- * Keeps a QEMU from writing a shared volume until the cluster knows its addresses, and so can fence it. It starts with
- * its guest stopped. All its commands pass `guard`, so no part of the driver can continue the guest too early, or after
- * the storage has fenced it. Files in the run directory tell a later daemon how far the admission has come.
+ * Keeps a QEMU from writing a volume in Ceph until the cluster knows its addresses, and so can fence it. QEMU starts
+ * with its guest paused. All commands pass `guard`, so no part of the driver can resume the guest too early, or after
+ * Ceph has fenced it. Files in the run directory tell a later daemon the state of the admission.
  */
 
 import { existsSync } from "node:fs";
@@ -29,12 +29,12 @@ const writingCommands: ReadonlySet<string> = new Set(["cont", "block_resize", "h
 /** Ceph answers a client on its blocklist with ESHUTDOWN. QEMU records only the text of the error. */
 const fencedEvent = /"BLOCK_IO_ERROR".*"reason": ?"Cannot send after [a-z ]+ shutdown"/;
 
-/** Marks the QEMU that starts next in this directory. It opens the volume `connections` times. */
+/** Records that the next QEMU in this directory needs an admission, and opens the volume `connections` times. */
 export function awaitAdmission(dir: RunDir, connections: number): Promise<void> {
   return writeJson(dir, files.awaited, { connections });
 }
 
-/** Whether the last QEMU of this directory was started on a shared volume. */
+/** Whether the last QEMU of this directory was started on a volume in Ceph. */
 export function usesCephVolume(dir: RunDir): boolean {
   return existsSync(join(dir.path, files.awaited));
 }

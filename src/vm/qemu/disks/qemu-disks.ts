@@ -147,8 +147,8 @@ export class QemuDisks {
   }
 
   /**
-   * Gives the volume and its disks their sizes, unless content must be copied before. Returns false if the replica
-   * cannot grow with it.
+   * Enlarges the volume and its disks, unless a disk must be relocated first. Returns false if the replica cannot grow
+   * with the volume.
    */
   async #enlarge(volume: Volume): Promise<boolean> {
     if (relocationsOf(volume, (await this.#volume.size()) / mebibyte).length > 0) return true;
@@ -206,9 +206,9 @@ export class QemuDisks {
     await this.#qmp.must("blockdev-del", { "node-name": growingNode });
   }
 
-  /** Removes the nodes of disks that were deleted, and frees their room. */
+  /** Removes the nodes of deleted disks, and frees their space. */
   async #removeNodes(volume: Volume): Promise<void> {
-    // A disk that waits for a larger place still uses a former one.
+    // A disk that awaits relocation to a larger range still uses a former range.
     const former = disksOf(volume).flatMap((disk) => disk.former ?? []);
     const kept = new Set([...nodeRanges(volume), ...former].map(rangeNode));
     const unused = (rangesIn(await blockNodes(this.#qmp)) ?? []).filter((node) => !kept.has(node));

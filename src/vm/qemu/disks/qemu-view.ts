@@ -1,12 +1,12 @@
 /**
- * Holds the volume of a running VM at one point in time, by a filter between the device and the volume: before the
+ * Opens a point-in-time view of a running VM's volume, by a filter between the device and the volume: before the
  * guest overwrites something, the filter copies it to a temporary file. The guest continues, and `disk.raw` always has
- * all that it writes. If the worker gets too little room for the temporary file, the held volume is given up: the log
- * of the daemon needs room, too.
+ * all that it writes. If the worker gets too little space for the temporary file, the view is given up: the log
+ * of the daemon needs space, too.
  *
  *     device ── filter (copy-before-write) ── top (disk.raw)
  *                  │                            │
- *               held.raw ◄── held volume (snapshot-access) ── NBD
+ *               held.raw ◄── volume view (snapshot-access) ── NBD
  */
 
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
@@ -42,7 +42,7 @@ const removal = { attempts: 50, pauseMs: 100 } as const;
  */
 const clusterBytes = 64 * 1024;
 
-/** `atPoint` runs `hold` while the file systems in the guest are frozen, if possible. */
+/** `atPoint` runs `capture` while the file systems in the guest are frozen, if possible. */
 export async function openQemuView(
   dir: RunDir,
   qmp: Qmp,
@@ -60,7 +60,7 @@ export async function openQemuView(
   }
 }
 
-/** Releases a volume that a former daemon held. Otherwise the temporary file would grow for as long as the VM runs. */
+/** Releases a view that a former daemon left open. Otherwise its temporary file would grow while the VM runs. */
 export async function releaseFormerView(dir: RunDir, qmp: Qmp): Promise<void> {
   if ((await blockNodes(qmp)).has(nodes.filter)) await new QemuView(dir, qmp).release();
 }
@@ -151,9 +151,9 @@ class QemuView {
   }
 
   /**
-   * Returns holes of the held content. A hole of the volume may be younger than the point in time, but then the filter
-   * has copied the former data before. So a range counts if it is a hole of the volume, and after that one of the
-   * temporary file, and the filter has not failed until then.
+   * Returns the holes of the view. A hole in the volume may be newer than the view, but then the filter has copied the
+   * old data to the temporary file first. So check in this order: the range is a hole in the volume, it is a hole in
+   * the temporary file, and the filter has not failed.
    */
   async #findHoles(reader: NbdClient, from: number): Promise<FoundHoles> {
     const found: FoundHoles[] = [];

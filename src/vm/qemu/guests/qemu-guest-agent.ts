@@ -215,8 +215,8 @@ export class QemuGuestAgent implements Agent {
       const answers = answersOf(socket);
       const id = randomInt(2 ** 31);
       const request = lineOf({ execute, arguments: args });
-      // An agent that is still freezing answers too late, but it must find the request to thaw when it is done. The
-      // guest keeps what was sent.
+      // Send a thaw request without waiting for the sync: an agent that is still freezing answers too late, but then
+      // finds the request in the guest's buffer.
       const isSentAtOnce = execute === thawing;
       // The first byte makes the agent drop what remains of an interrupted request.
       socket.write(Buffer.of(0xff));

@@ -1,9 +1,9 @@
 /**
- * Knows which blocks the replica of a volume may lack, so that a repair sends only those (`spec/Replicas.tla`).
+ * Tracks which blocks the replica of a volume may lack, so that a resync sends only those (`spec/Replicas.tla`).
  *
- * QEMU marks each write in bitmaps on `top`, when both files have answered it. The oldest bitmap names all that was not
- * durable in the copy, which a power cut may have taken from it. Their names are `BASE/NUMBER`: a new base begins
- * whenever the whole volume is sent or compared. They last as long as QEMU.
+ * QEMU records each write in dirty bitmaps on `top`, when both files have answered it. The oldest bitmap covers all
+ * writes that may not be durable in the replica, and that a power cut could lose. Bitmaps are named `BASE/NUMBER`: a
+ * new base begins whenever the whole volume is sent or compared. They last as long as QEMU.
  */
 
 import { ignore } from "../../../system/expected-errors.ts";
@@ -16,7 +16,7 @@ const mostBitmaps = 3;
 
 interface Bitmap {
   readonly name?: string;
-  /** Marked bytes. */
+  /** Number of dirty bytes. */
   readonly count: number;
 }
 
@@ -49,7 +49,7 @@ export class ChangedBlocks {
     for (const { name } of (await this.#all()).toReversed()) await this.#remove(name);
   }
 
-  /** Marks in another bitmap what the copy of this base may lack. Returns false if that is not known. */
+  /** Merges the blocks that a replica with this base may lack into the bitmap `target`. Returns false if unknown. */
   async markIn(node: string, target: string, base: string): Promise<boolean> {
     const [oldest] = await this.#all();
     if (oldest?.base !== base) return false;

@@ -1,17 +1,17 @@
 /**
- * Receives the replica of a volume: a `qemu-nbd` that the QEMU of the VM's owner writes to (`qemu-link.ts`). It has a
- * new key, and ends with its first connection. So a QEMU whose link has broken cannot connect again, which it would do
- * by itself although the copy may have lost writes in a power cut.
+ * Receives the replica of a volume: a `qemu-nbd` that the QEMU of the VM's owner writes to (`qemu-link.ts`). Each
+ * server has a new key, and exits with its first connection. Otherwise QEMU would reconnect a broken link by itself,
+ * although the replica may have lost writes in a power cut.
  *
- * The former copy stays whole until the new one is complete. So a resync sends rounds of changes, each to a patch that
- * is applied atomically (`volume-patch.ts`). The owner knows what the copy lacks (`changed-blocks.ts`); after a kill it
- * does not, and the first patch also gets the chunks whose hashes differ.
+ * The old replica stays intact until the new one is complete. So a resync sends rounds of changes, each to a patch that
+ * is applied atomically (`volume-patch.ts`). The owner tracks what the replica lacks (`changed-blocks.ts`). If its QEMU
+ * was killed, that is lost, and the first patch also gets the chunks whose hashes differ.
  *
- * A resync writes a new file instead if the copy is missing, damaged or also a snapshot, and below level 7. That file
- * begins as a duplicate of the former copy, as the result of a comparison, or empty.
+ * A resync writes a new file instead if the replica is missing, damaged or also a snapshot, and below level 7. That
+ * file begins as a duplicate of the old replica, as the result of a comparison, or empty.
  *
- * A guest writes the copy in its place only from a moment in which it is equal to the volume: after the last round, or
- * when the VM starts, moves or grows. For the last two, the server of the next link runs beside the present one.
+ * A guest begins to write the replica directly only when it is equal to the volume: after the last round, or when the
+ * VM starts, migrates or grows. In the last two cases, the server of the next link runs beside the current one.
  */
 
 import { execFile } from "node:child_process";
@@ -53,13 +53,13 @@ export interface CopyOrder extends ServerOrder {
   readonly compare?: ReceiveOptions["ask"] | undefined;
   /** Like `compare`, with any base. Present if the owner skips its holes. */
   readonly fetchData?: ReceiveOptions["ask"] | undefined;
-  /** The room that the volume takes on its owner. */
+  /** The disk space that the volume uses on its owner. */
   readonly usedBytes: number;
 }
 
 /** What a resync must know to choose between a patch and a new file. */
 export interface PatchOrder extends Pick<CopyOrder, "bytes" | "usedBytes" | "compare"> {
-  /** How much the owner has marked as changed. */
+  /** The number of dirty bytes in the owner's bitmaps. */
   readonly changedBytes: number;
 }
 
@@ -88,7 +88,7 @@ export class CopyServer {
     return join(poolOf(this.#dir) === null ? this.#own : volumeDirectory(this.#dir), "filling.raw");
   }
 
-  /** Ends the former server, and starts one for a new file. The result has the base only if the file has its data. */
+  /** Ends the former server, and starts one for a new file. `base` in the result is "" if that file starts empty. */
   async start(order: CopyOrder, signal?: AbortSignal): Promise<Served> {
     await this.#endProcess();
     await this.#removeParts();
@@ -134,12 +134,12 @@ export class CopyServer {
     await writeFile(this.#base, base, { mode: 0o600 });
   }
 
-  /** Starts a server for the copy after its last patch. The base stays, because the owner may not take the new one. */
+  /** Serves the replica after its last patch. Keeps the old bases, because the owner may never use the new one. */
   async openPatched(order: ServerOrder): Promise<Served> {
     return this.#serveCopy(order, this.#servers[0], await this.#bases());
   }
 
-  /** Returns null if a new file is necessary or takes less room. The copy must be intact. */
+  /** Returns null if a new file is necessary or needs less space. The replica must be intact. */
   async #beginPatch(order: PatchOrder, link: string): Promise<PatchDraft | null> {
     const { bytes, usedBytes, changedBytes, compare } = order;
     const volume = volumePath(this.#dir);
@@ -184,14 +184,14 @@ export class CopyServer {
   }
 
   /**
-   * Starts a server for the next link, which begins when the file is equal to a volume and durable. The present link,
-   * whose name begins with `present`, goes on until then. Without one, the file is the volume of a VM that runs here.
-   * With `grows`, the file is enlarged.
+   * Starts a server for the next link, which begins when the file is equal to a volume and durable. The current link,
+   * whose name begins with `present`, continues until then. If `present` is null, the file is the volume of a VM that
+   * runs here. With `grows`, the file is enlarged.
    */
   async prepareNext(order: ServerOrder, present: string | null, grows = false): Promise<Served> {
     const [first, second] = this.#servers;
     const kept = present === null ? undefined : await this.#serverOf(present);
-    // A power cut ends both servers, so the file loses nothing between the two links.
+    // The current server must still run, which proves that no power cut has lost writes between the two links.
     if (present !== null && kept === undefined) throw new UserError("NOT_FOUND", `its ${program} has ended`);
     for (const server of this.#servers) if (server !== kept) await server.end();
     const path = volumePath(this.#dir);
@@ -329,8 +329,8 @@ export class CopyServer {
   }
 
   /**
-   * Makes the filled copy durable, and puts it in the place of the former one. The server keeps it open.
-   * `base` is the result of `start`.
+   * Makes the new replica durable, and replaces the old one with it. The server keeps the file open. `base` is the
+   * result of `start`.
    */
   async complete(link: string, base: string): Promise<void> {
     // Check twice: the first sync may take long, and a concurrent one may get the kernel's only error report.
@@ -392,7 +392,7 @@ async function enlarge(path: string, bytes: number): Promise<void> {
   });
 }
 
-/** `cp` shares the blocks where the file system can, and otherwise skips holes without reading them. */
+/** `cp` makes a reflink where the file system can, and otherwise skips holes without reading them. */
 function duplicate(from: string, to: string, signal?: AbortSignal): Promise<boolean> {
   return promisify(execFile)("cp", ["--reflink=auto", "--", from, to], { signal, killSignal: "SIGKILL" }).then(
     () => true,

@@ -41,8 +41,8 @@ export async function linkedMarker(dir: RunDir, { since, forgetsFormerLinks }: C
 }
 
 /**
- * Returns whether the events of a QEMU that has ended show that the two files may differ. A resync has repaired the
- * failures of the copy before the link of this mark. It does not repair those of the own file.
+ * Returns whether the events of an exited QEMU show that the two files may differ. Failures of the replica before the
+ * link in `linked.json` do not count, because a resync has repaired them. Those of the primary copy always count.
  */
 export function mayDiffer(events: string, { formerLines, linkedMs }: Readonly<Record<string, unknown>>): boolean {
   if (!failures.test(events)) return false;

@@ -102,7 +102,7 @@ export class LinkNodes {
 
   /** The guest must be stopped. */
   async leaveQuorum(): Promise<void> {
-    // QEMU flushes a node before it changes it. A child that accepts everything takes the vote of the failed copy.
+    // QEMU flushes a node before changing it. Add a null child, so that the flush has a quorum without the replica.
     const { size } = await stat(volumePath(this.#dir));
     await this.attempt("blockdev-add", { driver: "null-co", "node-name": nodes.none, size, "read-zeroes": true });
     await this.attempt("x-blockdev-change", { parent: nodes.both, node: nodes.none });

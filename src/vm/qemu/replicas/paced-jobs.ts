@@ -49,7 +49,7 @@ export class PacedJobs {
     return this.#paced("backup", job);
   }
 
-  /** Sends the last changes. The guest is stopped, so this job waits neither for its turn nor for the limit. */
+  /** Sends the last changes. The guest is paused, so this job skips the queue and the bandwidth limit. */
   async lastRound(job: RunJob): Promise<void> {
     await job(windowArguments("backup", (await this.#pace?.lastWindowBytes()) ?? null));
   }

@@ -1,12 +1,12 @@
 /**
- * Links a running QEMU with the second copy of its volume, on another worker (`spec/Replicas.tla`). QEMU then answers a
+ * Links a running QEMU with the replica of its volume, on another worker (`spec/Replicas.tla`). QEMU then answers a
  * write or a flush when both files have it. After an error it pauses the guest and keeps the request.
  *
  *     top ─┬─ not linked: the file
  *          └─ linked: both (quorum, 2 of 2) ─┬─ mine (the file, opened again)
  *                                            └─ copy (NBD) ══ TLS ══ qemu-nbd (`copy-server.ts`)
  *
- * All of this is below `top`, so devices, ranges and holds of the volume do not notice it.
+ * All of this is below `top`, so devices, ranges and views of the volume do not notice it.
  */
 
 import { randomUUID } from "node:crypto";
@@ -93,7 +93,7 @@ export class QemuLink implements VmLink {
   #beganMs = 0;
   #keepsFailedWrite = false;
   #paced: { readonly pace: CopyTarget["pace"]; readonly jobs: PacedJobs } | undefined;
-  /** Changes whenever this class stops the guest or lets it go. */
+  /** Incremented at the start and at the end of each pause that this class causes. */
   stops = 0;
   hasFailed = false;
   sendsInBackground = false;
@@ -192,7 +192,10 @@ export class QemuLink implements VmLink {
     return this.#queue.run(() => this.#stopEqualFor(relink));
   }
 
-  /** The marker outlasts the pause. Without it, the next daemon would find a valid link, and leave the guest paused. */
+  /**
+   * Runs `work` with the guest paused and both files equal. A marker file exists during the whole pause. Without it, a
+   * restarted daemon would find a valid link, and leave the guest paused.
+   */
   async #stopEqualFor<T>(work: () => Promise<T>): Promise<T> {
     await writeMarker(this.#dir, "link-work");
     return this.#stopFor(() => this.#requireEqual().then(work)).finally(() => removeMarker(this.#dir, "link-work"));
@@ -331,8 +334,8 @@ export class QemuLink implements VmLink {
   }
 
   /**
-   * Sends the marked blocks to a patch, and disconnects from its server. A backup job sends them as they are at its
-   * start, so the patch makes the copy the volume of that moment. Returns the number of sent bytes.
+   * Sends the dirty blocks to a patch, and disconnects from its server. A backup job sends them as they were at its
+   * start, so the patched replica equals the volume at that moment. Returns the number of sent bytes.
    */
   async #sendDirty(
     target: CopyTarget,
@@ -381,7 +384,7 @@ export class QemuLink implements VmLink {
     await writeJson(this.#own, "linked.json", { since: target.since });
   }
 
-  /** Links a guest that has arrived. Both files were flushed when the source suspended it. */
+  /** Links the guest at the target of a live migration. Both files were flushed when the source suspended it. */
   async completeJoin(): Promise<void> {
     if (!this.#pause.has("arriving")) return;
     await this.#queue.run(async () => {
@@ -392,7 +395,10 @@ export class QemuLink implements VmLink {
     });
   }
 
-  /** Calls `begin` while this class does not have the guest paused. It does not pause the guest afterwards. */
+  /**
+   * Calls `begin` to start a live migration, after all queued link work. Throws if the link is broken or keeps the
+   * guest paused. This class does not pause the guest afterwards.
+   */
   beginMove(linkedSince: number | undefined, begin: () => void): Promise<void> {
     return this.#queue.run(async () => {
       if (this.#pause.isPausedByLink || this.hasFailed) throw failure("the guest waits for its disk");
@@ -443,7 +449,7 @@ export class QemuLink implements VmLink {
     });
   }
 
-  /** Releases a guest that awaits its link with a copy that is equal and durable. */
+  /** Links a waiting guest with a replica that is equal and durable, and ends that reason for its pause. */
   async #enterEqual(link: string): Promise<void> {
     assert(!this.#pause.mayResume, "no guest writes before its copy in sync is linked");
     await this.#changes.begin(link);
@@ -451,7 +457,10 @@ export class QemuLink implements VmLink {
     await this.#pause.endMarked("link");
   }
 
-  /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
+  /**
+   * Sends the whole volume by a mirror job, the only kind that preserves holes. The job reads a separate node, so the
+   * guest does not wait for it.
+   */
   async #sendAll(paced: QmpArguments, onProgress: OnProgress): Promise<void> {
     const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
     await this.#nodes.add(nodes.source, { ...fileOptions(this.#dir), ...access, "read-only": true, locking: "off" });
@@ -541,7 +550,10 @@ export class QemuLink implements VmLink {
     this.#pause.end("unlink"); // a resize may have begun to link it again
   }
 
-  /** Pauses the guest for `work`. Then resumes it, whoever paused it first, unless a reason to pause remains. */
+  /**
+   * Runs `work` with the guest paused. Afterwards the guest resumes if `GuestPause` has no other reason to keep it
+   * paused, even if it was already paused before this call.
+   */
   #whileStopped<T>(work: () => Promise<T>): Promise<T> {
     return this.#queue.run(() => this.#stopFor(work));
   }
