@@ -8,7 +8,7 @@ import { GoldenPlayer, goldenLogOf, type Step } from "./golden-log.ts";
 import { machine } from "./second-level.ts";
 import { digits } from "./third-level.ts";
 
-const ordinals: Readonly<Record<number, string>> = { 5: "fifth", 6: "sixth", 7: "seventh" };
+const ordinals: Readonly<Record<number, string>> = { 5: "fifth", 6: "sixth", 7: "seventh", 8: "eighth" };
 
 export const levelLogOf = (level: number): URL => goldenLogOf(`${ordinals[level]}-level`);
 export const ownLogOf = (level: number): URL => goldenLogOf(`${ordinals[level]}-level-own`);

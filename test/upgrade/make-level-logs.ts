@@ -13,6 +13,14 @@ import type { Step } from "./golden-log.ts";
 import type { OwnLog } from "./level-logs.ts";
 import type { RecordedStep } from "./recording-setup.ts";
 
+const recordedTests = [
+  "machine/decisions/**/*",
+  "node/services/projects/project-ids",
+  "shell/ceph/image-layout",
+  "worker/departures",
+  "worker/duties/*",
+  "worker/vms/fence-test",
+];
 const longestLog = 120;
 const longestEntry = 4_000;
 
@@ -23,12 +31,16 @@ function recordedLogs(): readonly (readonly Step[])[] {
   const env = {
     ...process.env,
     BLIXARD_RECORDING: recording,
-    BLIXARD_RECORDED: "test/unit/{machine/decisions/**/*,worker/duties/*,worker/departures}.test.ts",
+    BLIXARD_RECORDED: `test/unit/{${recordedTests.join(",")}}.test.ts`,
   };
-  const { status } = spawnSync("npx", ["--no-install", "vitest", "run", "--root", ".", "--config", config], {
-    stdio: "inherit",
-    env,
-  });
+  const { status } = spawnSync(
+    "npx",
+    ["--no-install", "vitest", "run", "--no-isolate", "--root", ".", "--config", config],
+    {
+      stdio: "inherit",
+      env,
+    },
+  );
   if (status !== 0) throw new Error("the unit tests failed");
   const logs = new Map<string, Step[]>();
   for (const line of readFileSync(recording, "utf8").trimEnd().split("\n")) {

@@ -70,6 +70,7 @@ test.each([
   { level: 5, file: levelLogOf(5), logsAt: diskLogsAt, play: playRaised },
   { level: 6, file: levelLogOf(6), logsAt: diskLogsAt, play: playRaised },
   { level: 7, file: levelLogOf(7), logsAt: diskLogsAt, play: playRaised },
+  { level: 8, file: levelLogOf(8), logsAt: diskLogsAt, play: playRaised },
 ])(
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
@@ -90,7 +91,7 @@ test.each([
   },
 );
 
-test.each([5, 6, 7])(
+test.each([5, 6, 7, 8])(
   "the own logs of level %i give the same digests as then, and accept each of its commands",
   (level) => {
     const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, index) => {
@@ -106,7 +107,7 @@ test.each([5, 6, 7])(
   },
 );
 
-test("the data of former versions has less than 200 kB up to level 6, and less than 20 kB for level 7", () => {
+test("the data of former versions has less than 200 kB up to level 6, and less than 20 kB for each later one", () => {
   const directories = ["../../conformance/levels", "../../upgrade"].map((path) =>
     fileURLToPath(new URL(path, import.meta.url)),
   );
@@ -116,9 +117,9 @@ test("the data of former versions has less than 200 kB up to level 6, and less t
       .map((name) => `${directory}/${name}`),
   );
   const bytes = files.reduce((sum, path) => sum + statSync(path).size, 0);
-  const seventh = statSync(levelLogOf(7)).size + statSync(ownLogOf(7)).size;
-  expect(bytes - seventh).toBeLessThan(200_000);
-  expect(seventh).toBeLessThan(20_000);
+  const later = [7, 8].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
+  expect(later.reduce((rest, size) => rest - size, bytes)).toBeLessThan(200_000);
+  expect(Math.max(...later)).toBeLessThan(20_000);
 });
 
 function played(player: GoldenPlayer, line: GoldenLine, title: string): Outcome {
