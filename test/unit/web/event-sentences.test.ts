@@ -22,7 +22,7 @@ test.each([
   ["worker", "pool-available", "n2", "pool fast", "n2 can use a pool again: pool fast"],
   ["worker", "removed", "n2", "", "n2 ceases to be a worker"],
   ["member", "moved", "n2", "voter at 192.0.2.1:7100", "n2 gets another address: voter at 192.0.2.1:7100"],
-  ["member", "brought-disks", "n2", "", "n2 brings the disks of a former member"],
+  ["member", "brought-disks", "n2", "", "n2 adopts the disks of a former member"],
   ["cluster", "pool-added", "rbd", "", "The Ceph pool rbd is added"],
   ["cluster", "pool-image-left", "rbd", "", "An image is left in the Ceph pool rbd"],
   ["cluster", "switched-off", "check of traces", "", "The check of traces is switched off"],
