@@ -171,7 +171,8 @@ async function withRolledBackWorker(): Promise<readonly [Cluster, TestNode, Test
 }
 
 async function expectExplicitStart(cluster: Cluster, n1: TestNode, n3: TestNode): Promise<void> {
-  const advice = async () => /no former worker has brought.*older copy on n3/.test((await cluster.vm("db", n1)).advice);
+  const advice = async () =>
+    /no former worker has rejoined.*older copy on n3/.test((await cluster.vm("db", n1)).advice);
   await eventually(advice, waitMs, "the VM waits for an operator");
   expect(guestsIn(dirname(n3.dataDir), "db")).toEqual([]);
   await n1.json(["vm", "start", "db", "--accept-data-loss", "--wait"]);
