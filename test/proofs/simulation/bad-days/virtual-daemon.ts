@@ -126,9 +126,13 @@ function requestsOf(node: SimulatedNode): Requests {
       return pass(world, Math.max(1, Math.min(ms, lookEveryMs)));
     }
   }
-  const virtualAttempts = Object.fromEntries(
-    (["propose", "read", "change", "transfer"] as const).map((method) => [method, inNode(method)]),
-  );
+  const virtualAttempts = {
+    propose: inNode("propose"),
+    read: inNode("read"),
+    change: inNode("change"),
+    transfer: inNode("transfer"),
+    callRoll: (timeoutMs: number) => node.runInIncarnation(incarnation, () => attempts.callRoll(timeoutMs)),
+  };
   return new VirtualRequests("meta", node.replica!, virtualAttempts as never, () => node.clock.localMs(), {
     self: node.id,
     addressOf: () => null,
