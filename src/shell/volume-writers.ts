@@ -73,7 +73,7 @@ export class VolumeWriters {
     const pending = this.#ask(
       { kind: "begin", image },
       (volume): FencingEpoch => ({
-        volume: present(volume, "a turn has a row"),
+        volume: present(volume, "a fencing epoch has a row"),
         admit: (addresses) => this.#ask({ kind: "admit", begun, addresses }, nothing),
         release: (addresses, isOrderly) => this.#ask({ kind: "release", begun, addresses, isOrderly }, nothing),
         commit: (step) => this.#ask({ kind: "commit", begun, step }, nothing),

@@ -1,6 +1,6 @@
 /** A set of the chunks of a volume, such as those that have data. It needs 128 KiB for each TiB. */
 
-import { setImmediate as nextFencingEpoch } from "node:timers/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { Holes } from "../../system/holes.ts";
 import { chunkBytes } from "../volumes/chunk-reader.ts";
@@ -21,7 +21,7 @@ export class ChunkSet {
       const found = extent.exec(text);
       if (found === null) return null;
       set.addBytes(Number(found[1]), Number(found[2]));
-      if (count % extentsPerTurn === 0) await nextFencingEpoch();
+      if (count % extentsPerTurn === 0) await nextTurn();
     }
     return set;
   }

@@ -41,7 +41,7 @@ export async function replaceContent(
   replacement: Replacement,
   options: CopyOptions,
 ): Promise<void> {
-  const { turn, snapshots } = work;
+  const { fencingEpoch, snapshots } = work;
   const { former } = replacement;
   if ((await snapshots.list()).some(({ name }) => name === former)) throw existingSnapshot(former);
   const replace = async (writer: ImageWriter): Promise<void> => {
@@ -54,7 +54,7 @@ export async function replaceContent(
     const source = await content.source();
     replacement.announce();
     await snapshots.take(former, { createdMs: Date.now(), bytes, description: { layout, bytes } });
-    await turn.commit({ kind: "shared-replace", snapshot: former });
+    await fencingEpoch.commit({ kind: "shared-replace", snapshot: former });
     await copyAndClose(work, former, async () => {
       await copySegments(source, writer, content.segments(layout), options);
       await content.check();
@@ -63,7 +63,7 @@ export async function replaceContent(
   try {
     await ImageWriter.use(work, replace, options.signal);
   } catch (error) {
-    await undoOpenReplacement(work).catch(ignore("POOL_UNAVAILABLE")); // the next turn tries again
+    await undoOpenReplacement(work).catch(ignore("POOL_UNAVAILABLE")); // the next epoch tries again
     throw error;
   }
 }
@@ -94,9 +94,13 @@ export async function ownSnapshot(image: RbdImage, view: ImagePointInTimeView, n
   return { ...(await view.source()), differing: await image.chunks({ since: name }) };
 }
 
-async function copyAndClose({ record, turn }: ImageWork, before: string, copy: () => Promise<void>): Promise<void> {
+async function copyAndClose(
+  { record, fencingEpoch }: ImageWork,
+  before: string,
+  copy: () => Promise<void>,
+): Promise<void> {
   const number = await record.noteCopy(before);
   await copy();
   await record.noteDone(number);
-  await turn.commit({ kind: "shared-replaced" });
+  await fencingEpoch.commit({ kind: "shared-replaced" });
 }

@@ -25,7 +25,7 @@ export interface WriterSite {
   readonly image: RbdImage;
   readonly serverOptions: ImageServerOptions;
   readonly record: ImageRecord;
-  readonly turn: ImageFencingEpoch;
+  readonly fencingEpoch: ImageFencingEpoch;
 }
 
 interface Admitted {
@@ -123,12 +123,12 @@ export class ImageWriter implements BlockDevice {
 }
 
 async function admit(site: WriterSite): Promise<Admitted> {
-  const { image, serverOptions, record, turn } = site;
+  const { image, serverOptions, record, fencingEpoch } = site;
   const server = await ImageServer.start(image, serverOptions, "write");
   let addresses: readonly string[] = [];
   try {
     addresses = await findAddresses(server.dir, image, 1);
-    await turn.admit(addresses);
+    await fencingEpoch.admit(addresses);
     await record.noteWriters(addresses);
     return { server, addresses };
   } catch (error) {
@@ -137,10 +137,10 @@ async function admit(site: WriterSite): Promise<Admitted> {
   }
 }
 
-async function end({ turn }: WriterSite, { server, addresses }: Admitted): Promise<void> {
+async function end({ fencingEpoch }: WriterSite, { server, addresses }: Admitted): Promise<void> {
   const isOrderly = await server.end();
   try {
-    await turn.release(addresses, isOrderly);
+    await fencingEpoch.release(addresses, isOrderly);
   } catch (error) {
     if (!isError(error, UserError)) logUnexpected(error);
     // The worker releases this writer when the fencing epoch has ended.

@@ -27,7 +27,7 @@ export class RbdDraft implements VolumeDraft {
     this.isFilled = isFilled;
   }
 
-  /** The image must exist and be empty. If this succeeds, the draft is responsible for ending `work.turn`. */
+  /** The image must exist and be empty. If this succeeds, the draft is responsible for ending `work.fencingEpoch`. */
   static async open(work: ImageWork, wanted: NewVolume): Promise<RbdDraft> {
     await work.image.grow(wanted.bytes);
     const writer = await ImageWriter.open(work);
@@ -78,7 +78,7 @@ export class RbdDraft implements VolumeDraft {
   }
 
   async #end(): Promise<void> {
-    await this.#writer.close().finally(() => this.#work.turn.end());
+    await this.#writer.close().finally(() => this.#work.fencingEpoch.end());
   }
 }
 

@@ -236,7 +236,7 @@ export class RbdVolume implements VolumeStore {
       await this.#create();
       return await RbdDraft.open(work, wanted);
     } catch (error) {
-      work.turn.end();
+      work.fencingEpoch.end();
       throw error;
     }
   }
@@ -298,7 +298,7 @@ export class RbdVolume implements VolumeStore {
       await undoOpenReplacement(work);
       return await run(work);
     } finally {
-      work.turn.end();
+      work.fencingEpoch.end();
     }
   }
 
@@ -309,7 +309,7 @@ export class RbdVolume implements VolumeStore {
       serverOptions: this.#serverOptions,
       record: this.#record,
       snapshots: this.#snapshots,
-      turn: fencingEpoch,
+      fencingEpoch,
     };
   }
 }
