@@ -61,9 +61,10 @@ describe.skipIf(missing !== null)(`the disk of a guest${missing === null ? "" : 
     const handle = await started(vm);
     await handle.ready(bootMs);
     expect(hasDirectVolume(fixture.running(vm)!)).toBe(true);
-    shell("sync -f failing; mount -o remount,size=8m failing.device");
-    await runInGuest(handle, "yes | head -c 16777216 >/tmp/data");
-    const writing = runInGuest(handle, "dd if=/tmp/data of=/dev/vda bs=1M conv=fsync 2>/dev/null; echo $?");
+    await runInGuest(handle, "yes | head -c 8388608 >/tmp/data; dd if=/tmp/data of=/dev/vda bs=1M conv=fsync 2>&1");
+    // Leave no free page: the loop device of Linux 6.18 reports success for a write of which only a part fits.
+    shell("sync -f failing; mount -o remount,size=32m failing.device; ! cat /dev/zero >failing.device/filler");
+    const writing = runInGuest(handle, "dd if=/tmp/data of=/dev/vda bs=1M seek=8 conv=fsync 2>/dev/null; echo $?");
     await until(async () => (await handle.status(5_000)) === "blocked", bootMs, "it is paused");
     shell("mount -o remount,size=300m failing.device");
     expect(await writing).toBe("0\n");
