@@ -78,6 +78,8 @@ export class SmallEdits {
   at(location: Location): readonly Edit[] {
     if (location.path.length === 0) return this.#ofLine(location.line);
     const changes = this.#otherValuesAt(location).flatMap((value) => this.#ofField("field", location, value));
+    // `BlixardTrace.tla` reads a missing `room` as "", so omitting this value is no edit.
+    if (nameOf(location) === "Resume.vms[].room" && valueAt(location) === "") return changes;
     return [...changes, ...this.#ofField("omit", location, absent)];
   }
 
