@@ -5,6 +5,7 @@
  * the same steps under the same names.
  */
 
+import { backoffMs } from "../base/backoff.ts";
 import { quorumValue } from "./configuration.ts";
 import { hasLease } from "./lease.ts";
 import type { NodeId, ReadIndexRequest, ReadIndexResponse } from "./message.ts";
@@ -185,7 +186,8 @@ const longestWait = 16;
  */
 export function askAgain(state: RaftState): void {
   const { asked, next, repeated } = state.reads;
-  const retryTimeoutMs = state.options.electionTimeoutMs * Math.min(2 ** repeated, longestWait);
+  const firstMs = state.options.electionTimeoutMs;
+  const retryTimeoutMs = backoffMs({ firstMs, lastMs: longestWait * firstMs }, repeated);
   if (asked === null || asked.grant !== null || state.nowMs - asked.sinceMs < retryTimeoutMs) return;
   state.reads.repeated += 1;
   state.reads.next = [...asked.ids, ...next];
