@@ -19,7 +19,7 @@ const advice: readonly (readonly [readonly WordingName[], string])[] = [
   ],
   [
     ["no-room-for-copy"],
-    "A replica needs another worker with enough free disk. `blixard worker list` shows what is free. Add a worker, or keep only one copy of the disk.",
+    "A replica needs another worker that could run the VM and has enough free disk. `blixard worker list` shows each worker. Give one what the reason names, add a worker, or keep only one copy of the disk.",
   ],
   [
     ["lacks-room", "disk-without-room"],

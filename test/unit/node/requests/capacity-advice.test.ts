@@ -7,7 +7,7 @@ test.each<[string, Options, RegExp]>([
   ["memory", { memoryMib: 999 }, /Ask for less/],
   ["disk on the named worker", { diskMib: 999_999, node: "n1" }, /Ask for less/],
   ["a driver", { driver: "runner" }, /what the driver needs/],
-  ["a worker for the second copy", replicated, /needs another worker/],
+  ["a worker for the replica", replicated, /needs another worker that could run the VM.*the reason names/],
   ["a label", { place: { strategy: "spread", label: "zone" } }, /the reason names/],
 ])("a create that lacks %s has a next step", (_what, options, advice) => {
   const reply = new FailoverCluster([500]).log.run(create("web", options));
