@@ -90,7 +90,9 @@ export class CopyStamps {
       throw new UserError("CONFLICT", "the disk on this worker is newer than its record");
     // A late request must neither lower the stamp, nor end the link of the next run.
     const isLate = present !== undefined && !isBefore(present, stamp);
-    if (isLate && (file.note?.isSealed !== true || seals === true)) return { verdict, stamp: present };
+    // With a sealed note, or one from before a reboot, the guest's writes would look like those of another program.
+    const allowsWrites = file.note?.isSealed !== true && (file.note?.file ?? file.facts).boot === file.facts.boot;
+    if (isLate && (allowsWrites || seals === true)) return { verdict, stamp: present };
     const taken = isLate ? present : stamp;
     if (seals === true) yield* wait(this.#ports.settle(uuid));
     const facts = seals === true ? (yield* wait(this.#ports.read(uuid)))?.facts : file.facts;

@@ -294,6 +294,12 @@ export class CopyLinks {
       this.#watch(request, waiting);
     };
     const stamps = new LinkStamps(this.#node, uuid, reopening);
-    stamps.beforeReopen(request.to, () => this.#step(request, reopening, isAwaited, reopen));
+    this.#step(request, reopening, isAwaited, (other, volume) => {
+      // The real daemon takes the stamp and opens the file in one request.
+      const { parts } = other;
+      stamps.beforeReopen(request.to, () =>
+        other.parts === parts && isAwaited() ? reopen(other, volume) : failed("no answer"),
+      );
+    });
   }
 }

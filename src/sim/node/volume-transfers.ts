@@ -44,8 +44,8 @@ function transfer(
 ): void {
   const { network, nodes } = node.world;
   const { incarnation, chance } = node;
+  node.host.links.endServer(request.uuid);
   if (request.isInSync && node.host.volumes.has(request.uuid)) {
-    node.host.links.endServer(request.uuid);
     node.host.volumes.sync(request.uuid);
     return done({ kind: "complete" });
   }

@@ -66,6 +66,26 @@ test.each(Object.entries(copyMistakes))("a planted mistake is found: %s", { time
   expect.unreachable("no seed endangers the data");
 });
 
+test("a replica whose machine reboots between the stamp of a start and its link raises no alarm", () => {
+  play(function* (ops) {
+    const [owner, keeper] = [ops.ownerOf(name)!, ops.keeper!];
+    yield* stop(ops);
+    yield 1_000;
+    const records = () => keeper.host.volumes.fileOf(uuid)!.records;
+    const before = records();
+    ops.give({ kind: "vm-start", name });
+    while (owner.host.alive().length === 0) yield 1;
+    keeper.crash("kept");
+    keeper.host.losePower();
+    keeper.start();
+    while (records() === before) yield 5;
+    keeper.host.links.endServer(uuid);
+    yield 500;
+    expect(yield* ops.untilInSync()).toBe(true);
+    expect(ops.vm(name)?.damages).toBeUndefined();
+  });
+});
+
 const movingLive = { untilMs: 40_000, deathShare: 0, movesLive: true };
 
 test(
