@@ -168,6 +168,12 @@ Readmits(i, e) ==
     /\ origin.isShard /\ ToSet(e.voters) = Voters(i)
     /\ \E j \in Server \ Members(i) : ToSet(e.learners) = Learners(i) \cup {j}
 
+(* Below level 8, daemons also passed an expiry on to the next leader.     *)
+ExpiriesAreFresh(l, entries) ==
+    expiries # <<>> /\ HasEvidence(applied[l]) =>
+        \A k \in 1..Len(entries) :
+            entries[k].kind = "vm" /\ IsStaleExpiry(entries[k].command, currentTerm[l]) => MayBeEarlierDecision(entries[k].command)
+
 RaftAction(i, e) ==
     CASE e.event = "Restart"                     -> RestartAs(i, e)
       [] e.event = "Bootstrap"                   -> e.voters = <<i>> /\ Bootstrap(i)
@@ -184,7 +190,9 @@ RaftAction(i, e) ==
       [] e.event = "TransferLeadership"          -> TransferLeadership(i, e.to)
       [] e.event = "HandleTimeoutNowRequest"     -> HandleTimeoutNowRequest(i, ShortIn(e, "TimeoutNowRequest"))
       [] e.event = "ClientRequest"               -> LET entries == Entries(e.entries)
-                                                    IN  ReportsAreMade(i, entries) /\ ClientRequest(i, entries)
+                                                    IN  /\ ReportsAreMade(i, entries)
+                                                        /\ ExpiriesAreFresh(i, entries)
+                                                        /\ ClientRequest(i, entries)
       [] e.event = "ChangeConfiguration"         -> IF Readmits(i, e) THEN \E j \in ToSet(e.learners) : Readmit(i, j)
                                                     ELSE ChangeConfiguration(i, ToSet(e.voters), ToSet(e.learners))
       [] e.event = "EnterJoint"                  -> EnterJoint(i, ToSet(e.voters), ToSet(e.learners))
@@ -572,7 +580,8 @@ KillAction(i, e) ==
 UsesLease(e) == (e.event = "ReportVm" /\ "holdsLease" \in DOMAIN e) \/ (e.event = "LaunchVm" /\ "once" \in DOMAIN e)
 
 ExpiryAction(i, e) ==
-    CASE e.event = "ExpireLease" -> WaitsByTerms(i, e.worker, e.leaseMs, e.killBudgetMs) /\ NoteExpiry(e.worker, e.epoch, e.asserted # "")
+    CASE e.event = "ExpireLease" -> /\ WaitsByTerms(i, e.worker, e.leaseMs, e.killBudgetMs)
+                                    /\ NoteExpiry(e.worker, e.epoch, currentTerm[i], e.asserted # "")
       [] e.event = "HoldLease"   -> MayStillHold(i, e.epoch) /\ UNCHANGED expiries
       [] OTHER                   -> (UsesLease(e) => MayStillHold(i, holding[i])) /\ UNCHANGED expiries
 

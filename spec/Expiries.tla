@@ -12,17 +12,25 @@
 EXTENDS Kills
 
 VARIABLES
-    expiries,  \* expiries[w]: the `epoch` of the last lease of w that a leader has given up, whether an operator
-               \* has `asserted` that w is off, the `index` of the committed entry or 0, and whether w has `heard` of it
+    expiries,  \* expiries[w]: the `epoch` of the last lease of w that a leader has given up, the Raft terms that it was
+               \* `decidedIn`, whether an operator has `asserted` that w is off, the `index` of the committed entry
+               \* or 0, and whether w has `heard` of it
     terms      \* history: the terms that the entry at an index has set
 
 ExpiriesInit == expiries = <<>> /\ terms = <<>>
 
-NoteExpiry(w, epoch, asserted) ==
+NoteExpiry(w, epoch, term, asserted) ==
     expiries' = IF ~Has(expiries, w) \/ expiries[w].epoch < epoch
-                THEN Put(expiries, w, [epoch |-> epoch, asserted |-> asserted, index |-> 0, heard |-> FALSE])
-                ELSE IF expiries[w].epoch = epoch /\ asserted THEN [expiries EXCEPT ![w].asserted = TRUE]
+                THEN Put(expiries, w, [epoch |-> epoch, decidedIn |-> {term}, asserted |-> asserted, index |-> 0, heard |-> FALSE])
+                ELSE IF expiries[w].epoch = epoch
+                THEN [expiries EXCEPT ![w].decidedIn = @ \cup {term}, ![w].asserted = @ \/ asserted]
                 ELSE expiries
+
+(* The command c ends a lease that was given up, but not in this term.     *)
+(* A leader in between may have renewed it.                                *)
+IsStaleExpiry(c, term) ==
+    /\ c.op = "lease-expire" /\ Has(expiries, c.node)
+    /\ expiries[c.node].epoch = c.generation /\ term \notin expiries[c.node].decidedIn
 
 (* A node applies these changes of leases.                                 *)
 CommitExpiries(changes) ==

@@ -169,10 +169,12 @@ export class Attempts {
 
   /**
    * Passes the collected requests to the core as one batch. While the disk is `busy`, commands wait until there are
-   * many: each batch costs every node a transaction, whatever its size.
+   * many: each batch costs every node a transaction, whatever its size. A candidate refuses them at once, so that no
+   * command waits from one term of this leader until its next.
    */
   gather(busy: boolean): void {
-    if (this.#proposals.length > (busy ? Math.max(leastBatch, this.#open.size * batchShare) : 0)) {
+    const mayWait = busy && this.#loop.replicas.get(this.#group)?.raft.role !== "Candidate";
+    if (this.#proposals.length > (mayWait ? Math.max(leastBatch, this.#open.size * batchShare) : 0)) {
       const proposals = this.#proposals;
       this.#proposals = [];
       this.#loop.handle(this.#group, { kind: "propose", proposals, timeMs: this.#wallClock() });

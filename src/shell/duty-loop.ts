@@ -111,6 +111,7 @@ export class DutyLoop {
       case "log":
         return log[effect.level](effect.message, effect.fields);
       case "submit":
+        if (effect.submission.command.kind === "lease-expire") return spawn(this.#proposeOnce(effect.submission));
         return spawn(this.#submit(effect.submission));
       case "confirm-leadership":
         this.#renewals.add(effect.renewal, this.#options.replica.machine);
@@ -120,6 +121,17 @@ export class DutyLoop {
       default:
         return unreachable(effect);
     }
+  }
+
+  /**
+   * An expiry is valid only in the term that has decided it, because the next leader may renew the lease (`NewLeader`
+   * in `spec/MCLease.tla`). So it is neither forwarded nor retried.
+   */
+  *#proposeOnce(submission: Submission): Task<void> {
+    const attempt = yield* this.#session.send(submission.command, (envelope) =>
+      this.#options.requests.attemptHere({ kind: "submit", envelope }, submitTimeoutMs),
+    );
+    this.#step({ kind: "submit-answered", submission, answer: expiryAnswer(attempt) });
   }
 
   *#submit(submission: Submission): Task<void> {
@@ -148,4 +160,12 @@ export class DutyLoop {
     this.#renewals.noteConfirmed(renewal);
     this.#step({ kind: "leadership-confirmed", renewal });
   }
+}
+
+/** After `NOT_LEADER`, an operator's fencing confirmation goes to the next leader, which decides it anew. */
+function expiryAnswer(attempt: Attempt): CommandAnswer {
+  if (attempt.kind === "replied" || attempt.kind === "refused") return attempt;
+  const code = attempt.kind === "lost" ? "NOT_LEADER" : "NO_QUORUM";
+  const message = "no quorum confirmed the end of the lease; whether it will be applied is not known";
+  return { kind: "refused", refusal: { code, message, leader: null } };
 }

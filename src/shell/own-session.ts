@@ -4,9 +4,10 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import type { Command, Reply } from "../machine/model/commands.ts";
+import type { Command, Envelope, Reply } from "../machine/model/commands.ts";
 import { clientOfNode } from "../machine/model/access/requester.ts";
 import type { LogRequests } from "./log-requests.ts";
+import type { Pending } from "./ports.ts";
 import { wait, type Task } from "./task.ts";
 
 export class OwnSession {
@@ -22,12 +23,17 @@ export class OwnSession {
   }
 
   /** Returns the reply when this node has applied the entry. Throws `UserError` if the outcome is not known in time. */
-  *submit(command: Command, timeoutMs: number): Task<Reply> {
+  submit(command: Command, timeoutMs: number): Task<Reply> {
+    return this.send(command, (envelope) => this.#requests.submit(envelope, timeoutMs));
+  }
+
+  /** Numbers the command, and passes it to `deliver`. */
+  *send<Result>(command: Command, deliver: (envelope: Envelope) => Pending<Result>): Task<Result> {
     const sequence = ++this.#sequence;
     this.#open.add(sequence);
     try {
       const acknowledged = Math.min(...this.#open);
-      return yield* wait(this.#requests.submit({ client: this.#client, sequence, acknowledged, command }, timeoutMs));
+      return yield* wait(deliver({ client: this.#client, sequence, acknowledged, command }));
     } finally {
       this.#open.delete(sequence);
     }

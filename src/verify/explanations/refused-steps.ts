@@ -153,6 +153,11 @@ export const reasons: readonly Reason[] = [
   { pattern: /^e\.index \\in 1\.\.applied|^applied >= /, but: "it has not applied that entry" },
   { pattern: /^IsLater\(grant/, but: "this index is older than its question" },
   {
+    pattern: /^ExpiriesAreFresh/,
+    but: "one of them is an expiry that was decided in another term, so the lease may have been renewed since",
+    law: "AtMostOneOwnerRunning",
+  },
+  {
     pattern: /^ReportsAreMade/,
     but: "one of them has a report or an expiry that no node has made",
     law: "NoVmChangeWithoutCommit",
