@@ -248,7 +248,9 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
             file.slice(mounted.length),
           );
         });
-        expect(files.filter((file) => /held|mirror|memory|incoming|\.part|\.tmp|\.new|\/\./.test(file))).toEqual([]);
+        // `lease.new` is no draft: it stays beside `lease` (`src/vm/run-directory.ts`).
+        const temporary = /held|mirror|memory|incoming|\.part|\.tmp|(?<!\/lease)\.new|\/\./;
+        expect(files.filter((file) => temporary.test(file))).toEqual([]);
         return true;
       };
       await eventually(isClean, limitMs, `nothing is left of ${story}`);
