@@ -6,8 +6,10 @@ import type { CephVolumeRecord } from "../../../src/machine/model/disks/ceph-vol
 import { cephVolumeOf } from "../../../src/machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
 import { claimNote } from "../../../src/shell/ceph/pool-notes.ts";
+import type { Grant } from "../../../src/shell/job-grants.ts";
 import { run, type Task, wait } from "../../../src/shell/task.ts";
 import type { NodeParts, SimulatedNode } from "../../../src/sim/node/node.ts";
+import { pending } from "../../../src/sim/node/virtual-timers.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import type { Image } from "../../../src/sim/world/ceph.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
@@ -165,12 +167,19 @@ export class CephOperator extends BondOperator {
   enterCeph(node: SimulatedNode): Job {
     const { written } = this.world;
     return this.#begin(node, function* ({ tools, executor }) {
-      const { image } = yield* wait(executor.writers.draft({ uuid, pool, diskMib }));
-      // From here on, the laws of the simulated Ceph follow the content.
-      written.delete(uuid);
-      yield* tools.make(image, "the local content", (fencingEpoch) =>
-        wait(fencingEpoch.commit({ kind: "shared-use" })),
-      );
+      // As in the daemon, no guest starts during this job.
+      const job = { uuid, kind: "relocate", user: "" } as const;
+      const grant = yield* wait(pending<Grant>(node, (done, failed) => executor.grants.ask(job, done, failed)));
+      try {
+        const { image } = yield* wait(executor.writers.draft({ uuid, pool, diskMib }));
+        // From here on, the laws of the simulated Ceph follow the content.
+        written.delete(uuid);
+        yield* tools.make(image, "the local content", (fencingEpoch) =>
+          wait(fencingEpoch.commit({ kind: "shared-use" })),
+        );
+      } finally {
+        grant.end();
+      }
     });
   }
 
