@@ -96,8 +96,10 @@ export class SendWindow {
     const delayMs = roundTripMs - this.#baseMs;
     if (delayMs <= targetDelayMs) {
       this.#lateSinceMs = Infinity;
+      // Probes overtake data that waits in the socket, and so understate the delay. A linear gain would overshoot.
+      const gain = (1 - delayMs / targetDelayMs) ** 2;
       // A window that is not used up says nothing about the link.
-      if (this.#fullMs >= probe.sentMs) this.#resize(probe.bytes * mostChange * (1 - delayMs / targetDelayMs));
+      if (this.#fullMs >= probe.sentMs) this.#resize(probe.bytes * mostChange * gain);
       return;
     }
     // A pause of a daemon delays all open probes once. A queue also delays the probes that are sent afterwards.
