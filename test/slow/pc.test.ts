@@ -44,6 +44,14 @@ printf 'correct horse' | tpm2_create -Q -C primary -L policy -i - -u public -r p
 tpm2_load -Q -C primary -u public -r private -c sealed
 tpm2_evictcontrol -Q -c sealed 0x81000001`;
 
+/** A booting guest extends other PCRs. The TPM then answers `TPM_RC_PCR_CHANGED` (0x128), and only that is retried. */
+const unseal = `for attempt in 1 2 3 4 5; do
+  tpm2_unseal -c 0x81000001 -p pcr:sha256:7 2>/run/unseal && break
+  cat /run/unseal >&2
+  grep -qF '(0x128)' /run/unseal
+  sleep 5
+done`;
+
 const installLoader = `mount /dev/sda2 /mnt
 mv /mnt/EFI/BOOT/BOOTX64.EFI /mnt/EFI/debian/shimx64.efi
 mv /mnt/EFI/BOOT/grubx64.efi /mnt/EFI/debian/
@@ -52,7 +60,7 @@ umount /mnt
 efibootmgr --quiet --create --disk /dev/sda --part 2 --label debian --loader '\\EFI\\debian\\shimx64.efi'`;
 
 async function expectWhole(vm = "pc"): Promise<void> {
-  const script = "tpm2_unseal -c 0x81000001 -p pcr:sha256:7; echo; mokutil --sb-state; efibootmgr";
+  const script = `${unseal}; echo; mokutil --sb-state; efibootmgr`;
   const answer = await inGuest(vm, script);
   expect(answer).toMatch(/^correct horse\nSecureBoot enabled\n/);
   expect(answer).toContain(`Boot${/BootCurrent: (\w+)/.exec(answer)?.[1]}* debian`);
