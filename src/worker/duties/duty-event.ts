@@ -59,7 +59,7 @@ export type DutyAnswer = CommandAnswer | { readonly kind: "renewed"; readonly gr
 
 export type DutyEffect =
   | RecordEffect
-  /** Submit the command; `lease-expire` only in this term. If it fails and is still needed, the leader decides again. */
+  /** Submit the command; `lease-expire` only in this term. After a failure, the leader decides again. */
   | { readonly kind: "submit"; readonly submission: Submission }
   /** Ask a quorum to confirm that this node is the leader, with a round of heartbeats that begins now. */
   | { readonly kind: "confirm-leadership"; readonly renewal: PendingRenewal }

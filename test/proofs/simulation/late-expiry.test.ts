@@ -1,4 +1,4 @@
-/** A leader decides that a lease has expired, and is cut off before the entry is stored. Its successor renews the lease. */
+/** A leader ends a lease, and is cut off before the entry is stored. Its successor renews the lease. */
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../src/machine/model/commands.ts";
