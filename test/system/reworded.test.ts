@@ -75,7 +75,9 @@ describe.skipIf(missingForQemu() !== null)("with every phrase reworded", () => {
     // A VM with a disk would wait for its own worker, and name nobody.
     await site.admin("vm create shop --project team --driver process --wait");
     await site.admin("vm create hush-big --project hush-team --driver process --cpus 8 --priority 9 --preempt --wait");
-    const isShown = async () => (await seen("vm status shop --json")).includes("PREEMPTED-WITHOUT-PLACE");
+    // The command has its own wording for this phrase.
+    const reason = `was preempted by ${anotherVm} and fits on no other worker`;
+    const isShown = async () => (await seen("vm status shop --json")).includes(reason);
     await eventually(isShown, site.waitMs, "the status says why the VM waits");
     for (const line of ["vm list --json", "vm inspect shop --json"])
       expect(await seen(line), line).toContain(anotherVm);
