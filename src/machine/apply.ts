@@ -15,7 +15,7 @@ import type { RefusedAccess, TraceCommand, VolumeCommand } from "./model/command
 import type { ViolationCommand } from "./model/cluster/violation-record.ts";
 import type { UserCommand } from "./model/access/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
-import { commandMessage, openEnvelope } from "./envelope.ts";
+import { openEnvelope } from "./envelope.ts";
 import { authorOf, eventsOfRequest } from "./state/author.ts";
 import { eventsOf, keepEvents, recordEvent } from "./state/events.ts";
 import type { Passage } from "./tables/packed-bytes.ts";
@@ -126,7 +126,10 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   const { index } = entry;
   assert(index > store.lastIndex, "entries are applied in the order of the log, each once");
   const envelope = openEnvelope(entry.payload, state);
-  if ("refused" in envelope) return unwritten({ ok: false, index, code: envelope.refused, message: envelope.message });
+  if ("refused" in envelope) {
+    const refused = { code: envelope.refused, message: envelope.phrase ?? envelope.message };
+    return unwritten(refusalOf(refused, index, levelOf(store)));
+  }
   const { command } = envelope;
   const blocker = store.share.size === 0 ? null : reasonToWait(store, command);
   // Skip the stored reply: in `meta` it may be the reply to `batch-begin`, which does not contain the outcome.
@@ -304,8 +307,10 @@ function writeReservation(
  */
 export function validateCommand(state: MachineState, command: Command, timeMs: number): Refusal | undefined {
   const problem = commandProblem(command, levelOf(state));
-  if (problem !== null) return { ok: false, index: 0, code: "INVALID_ARGUMENT", message: commandMessage(problem) };
-  const decision = decide(state, command, momentOf(state, state.lastIndex + 1, timeMs), newestLevel);
+  const decision =
+    problem === null
+      ? decide(state, command, momentOf(state, state.lastIndex + 1, timeMs), newestLevel)
+      : refuse("INVALID_ARGUMENT", "command-malformed", problem);
   const reply = replyOf(state, decision, 0);
   return reply.ok ? undefined : reply;
 }

@@ -10,6 +10,7 @@ import { present } from "../base/assert.ts";
 import { kindOf } from "../base/workload-name.ts";
 import type { Command, Envelope } from "./model/commands.ts";
 import {
+  inField,
   isBoolean,
   isCount,
   isIdentifier,
@@ -26,10 +27,11 @@ import {
   isValue,
   isWorkloadName,
   orNull,
+  type Problem,
   shape,
+  type Shape,
   shapeProblem,
   shapeWithout,
-  type Shape,
 } from "./model/check-value.ts";
 import { webShapes } from "./model/access/web-record.ts";
 import { credentialShapes } from "./model/access/credential-record.ts";
@@ -73,6 +75,7 @@ import { areProjects } from "./model/access/project-rights.ts";
 import { cephPoolShapes } from "./model/disks/ceph-pool-record.ts";
 import { cephVolumeShapes, writerShapes } from "./model/disks/ceph-volume-record.ts";
 import { validationShapes } from "./model/cluster/validation-record.ts";
+import { textOf } from "./texts/wording.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -426,7 +429,7 @@ export const envelopeShapes: readonly Shape[] = Array.from({ length: lastLevel +
 );
 
 /** Returns what is wrong with `document` as an envelope in a cluster at `level`, or null. */
-export function envelopeProblem(document: unknown, level: number): string | null {
+export function envelopeProblem(document: unknown, level: number): Problem | null {
   if (!isObject(document)) return "the envelope must be an object";
   const problem = shapeProblem(document, present(envelopeShapes[level], "the level of the cluster is known"));
   if (problem !== null) return problem;
@@ -437,12 +440,12 @@ export function envelopeProblem(document: unknown, level: number): string | null
 }
 
 /** Returns what is wrong with `document` as a command in a cluster at `level`, or null. */
-export function commandProblem(document: unknown, level: number): string | null {
+export function commandProblem(document: unknown, level: number): Problem | null {
   const problem = shapedProblem(document, present(shapesByLevel[level], "the level of the cluster is known"));
   return problem ?? meaningProblem(document as Command);
 }
 
-function shapedProblem(document: unknown, known: ReadonlyMap<unknown, Shape>): string | null {
+function shapedProblem(document: unknown, known: ReadonlyMap<unknown, Shape>): Problem | null {
   if (!isObject(document)) return "must be an object";
   const kind = Object.hasOwn(document, "kind") ? (document as { kind: unknown }).kind : undefined;
   const fields = known.get(kind);
@@ -451,7 +454,7 @@ function shapedProblem(document: unknown, known: ReadonlyMap<unknown, Shape>): s
 }
 
 /** Checks rules that concern several fields. */
-function meaningProblem(command: Command): string | null {
+function meaningProblem(command: Command): Problem | null {
   switch (command.kind) {
     case "kv-cas":
       if (command.ifVersion !== undefined || command.ifValue !== undefined) return null;
@@ -462,13 +465,17 @@ function meaningProblem(command: Command): string | null {
       return deadlineProblem(command.spec) ?? specProblem(command.spec);
     }
     case "vm-set":
-      return kindOf(command.name) === "task" ? "field name must not be that of a task: a task does not change" : null;
+      return kindOf(command.name) === "task"
+        ? inField("name", "must not be that of a task: a task does not change")
+        : null;
     case "web-set": {
       const { oidc } = command.settings;
       return oidc?.roles.length === 0 && oidc.projectRoles === undefined ? "gives no group a role" : null;
     }
-    case "image-add":
-      return manifestProblem(command.manifest)?.replace("field ", "field manifest.") ?? null;
+    case "image-add": {
+      const problem = manifestProblem(command.manifest);
+      return problem === null || typeof problem === "string" ? problem : inField("manifest", problem);
+    }
     case "vm-start":
     case "vm-pause":
     case "vm-resume":
@@ -476,10 +483,15 @@ function meaningProblem(command: Command): string | null {
     case "vm-migrate":
     case "vm-switch":
       return kindOf(command.name) === "task"
-        ? "field name must not be that of a task: a task runs to its end, where it is; it can be cancelled, and submitted under another name"
+        ? inField(
+            "name",
+            "must not be that of a task: a task runs to its end, where it is; it can be cancelled, and submitted under another name",
+          )
         : null;
     case "vm-retry":
-      return kindOf(command.name) === "task" ? null : "field name must be that of a task: only a task has attempts";
+      return kindOf(command.name) === "task"
+        ? null
+        : inField("name", "must be that of a task: only a task has attempts");
     case "vm-report":
       if (command.interrupted === true && (command.observed !== "failed" || command.exit === null))
         return "needs the end of the process that was interrupted";
@@ -500,7 +512,7 @@ function operationsProblem(value: unknown): string | null {
   if (value.length > batchLimit) return `must not hold more than ${batchLimit} operations`;
   for (const [index, operation] of value.entries()) {
     const problem = shapedProblem(operation, operationShapes) ?? meaningProblem(operation as Command);
-    if (problem !== null) return `is wrong at operation ${index + 1}: ${problem}`;
+    if (problem !== null) return `is wrong at operation ${index + 1}: ${textOf(problem)}`;
   }
   return null;
 }

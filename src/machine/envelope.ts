@@ -21,11 +21,14 @@ import { PackedReader, PackedWriter, type KnownText, type Passage } from "./tabl
 import { hashPackedRequest } from "./tables/request-hash.ts";
 import type { MachineState } from "./state/state.ts";
 import { mayStay, UnreadPut } from "./tables/unread-value.ts";
+import type { Phrase } from "./texts/phrase.ts";
+import { phrase, textOf } from "./texts/wording.ts";
 
 /** The result for bytes that are not a valid envelope. */
 export interface NotAnEnvelope {
   readonly refused: ErrorCode;
   readonly message: string;
+  readonly phrase?: Phrase;
 }
 
 const packedMarker = 1;
@@ -74,7 +77,9 @@ function open(payload: Uint8Array | Passage, state: MachineState | undefined): E
     if (document === undefined) return { refused: "INVALID_ARGUMENT", message: "the entry is no JSON text" };
   }
   const problem = envelopeProblem(document, state === undefined ? lastLevel : levelOf(state));
-  return problem === null ? (document as Envelope) : { refused: "INVALID_ARGUMENT", message: commandMessage(problem) };
+  if (problem === null) return document as Envelope;
+  const refusal = phrase("command-malformed", problem);
+  return { refused: "INVALID_ARGUMENT", message: textOf(refusal), phrase: refusal };
 }
 
 function passageOf(payload: Uint8Array | Passage): Passage {
@@ -84,10 +89,6 @@ function passageOf(payload: Uint8Array | Passage): Passage {
     start: 0,
     end: payload.byteLength,
   };
-}
-
-export function commandMessage(problem: string): string {
-  return `the command is refused: ${problem}`;
 }
 
 /** The fields of any operation, before validation. */

@@ -44,8 +44,7 @@ function cephWarnings(name: string, views: readonly PoolView[]): readonly string
   const problems = new Set(views.map(({ problem }) => problem).filter((problem) => problem !== ""));
   const warnings = [...problems].map((problem) => {
     const workers = views.filter((view) => view.problem === problem).map(({ worker }) => worker);
-    const waiting = problem.includes("; ") ? "" : "; its VMs there wait until it is back";
-    return `on ${workers.join(", ")}, pool ${name} ${problem}${waiting}`;
+    return `on ${workers.join(", ")}, pool ${name} ${problem}; its VMs there wait until it is back`;
   });
   if (views.some(({ state }) => state === "unconfirmed"))
     warnings.push(

@@ -5,7 +5,19 @@
 
 import { identifierProblem, nameProblem, workloadNameProblem } from "./names.ts";
 
-export type Check = (value: unknown) => string | null;
+/** A problem of a field inside the value. It is a phrase, so that a front end can name the field in its own way. */
+export type FieldProblem = readonly [wording: "field-invalid", path: string, problem: string];
+
+export type Problem = string | FieldProblem;
+
+export type Check = (value: unknown) => Problem | null;
+
+/** Returns the problem of the field at `path`, given the problem of its value. */
+export function inField(path: string, problem: Problem): FieldProblem {
+  if (typeof problem === "string") return ["field-invalid", path, problem];
+  const [, inner, text] = problem;
+  return inField(`${path}.${inner}`, text);
+}
 
 const keyBytesLimit = 512;
 export const valueBytesLimit = 512 * 1024;
@@ -138,28 +150,24 @@ export function shape(
   return [...Object.entries(required).map(field(false)), ...Object.entries(optional).map(field(true))];
 }
 
-/**
- * Returns what is wrong with `value` as an object of this shape, or null. The text has no full stop. Unknown fields are
- * errors.
- */
-export function shapeProblem(value: object, fields: Shape): string | null {
+/** Returns what is wrong with `value` as an object of this shape, or null. Unknown fields are errors. */
+export function shapeProblem(value: object, fields: Shape): FieldProblem | null {
   let found = 0;
   for (const { name, check, optional } of fields) {
     const item = Object.hasOwn(value, name) ? (value as Record<string, unknown>)[name] : undefined;
     if (item === undefined) {
-      if (!optional) return `field ${name} is missing`;
+      if (!optional) return inField(name, "is missing");
       if (Object.hasOwn(value, name)) found += 1;
       continue;
     }
     found += 1;
     const problem = check(item);
-    if (problem !== null)
-      return problem.startsWith("field ") ? problem.replace("field ", `field ${name}.`) : `field ${name} ${problem}`;
+    if (problem !== null) return inField(name, problem);
   }
   const names = Object.keys(value);
   if (names.length === found) return null;
   const unknown = names.find((name) => !fields.some((field) => field.name === name));
-  return `field ${JSON.stringify(unknown)} is unknown`;
+  return inField(JSON.stringify(unknown), "is unknown");
 }
 
 /** A check of a nested object. It gives access to the fields. */

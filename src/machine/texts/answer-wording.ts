@@ -9,6 +9,11 @@ export const answerWordings = {
   clauses: (...clauses: string[]) => clauses.filter((clause) => clause !== "").join("; "),
   advised: (message: string, next: string) => `${message}. ${next}`,
 
+  "command-malformed": (problem: string) => `the command is refused: ${problem}`,
+  /** The value of "settings-contradict" has this text in rows, so never change it. */
+  "field-invalid": (path: string, problem: string) => `field ${path} ${problem}`,
+  "waits-for": (what: string) => `waits for ${what}`,
+
   "loss-start": (back: string, vm: string, copy: string | null) =>
     `${back}. To start it elsewhere ${copy === null ? "with an empty disk" : `from the older copy on ${copy}`}: ${startWithLoss(vm)}`,
   "loss-start-refused": (back: string, vm: string, why: string) => `${back}. ${startWithLoss(vm)} is refused: ${why}`,

@@ -13,6 +13,7 @@ import { phrase, textOf, valueCount, type WordingName } from "./wording.ts";
 
 /** For wordings that vary, or stand inside other texts. The group `v1` is the first value. */
 const patterns: Partial<Record<WordingName, RegExp>> = {
+  "field-invalid": /^(?:the command is refused: )?field (?<v1>\S+) (?<v2>.*)$/s,
   "no-worker": /\bno worker is registered\b/,
   "image-missing": /\bthere is no image\b/,
   "no-room": /^no worker has room/,
@@ -102,8 +103,8 @@ export function subjectValue(subject: string, kind: keyof typeof subjects): stri
   return subjects[kind].exec(subject)?.[1];
 }
 
-/** Returns whether the reason for the state of a workload can follow its name. */
-export const isPredicate = (reason: string): boolean => reason.startsWith("waits");
+/** Former daemons name their accelerator only in the detail of a driver. */
+export const reportsEmulation = (detail: string): boolean => detail.endsWith(" tcg");
 
 /** Puts a title before any message that does not begin with it. */
 export const titled = (title: string, message: string): string =>
@@ -115,11 +116,6 @@ export const withoutLogsAdvice = (failure: string): string => failure.replace(/\
 /** The stored failure of a VM may end with the output of its guest. */
 export const withoutConsoleLine = (failure: string, instead: string): string =>
   failure.replace(/(?<=last console line: )[^]*/, instead);
-
-/** Rewords the refusal of a malformed command, which begins with the path of a field. */
-export function withFieldName(message: string, nameOf: (path: string) => string): string {
-  return message.replace(/^the command is refused: /, "").replace(/^field ([\w.]+)/, (_, path: string) => nameOf(path));
-}
 
 const short = "[a-z0-9](?:[a-z0-9-]*[a-z0-9])?";
 const title = `(?:VM|service|task) ${short}`;

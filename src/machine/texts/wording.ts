@@ -157,9 +157,13 @@ export function namesOthers(text: Value | undefined): text is Phrase {
 
 export type Worded<Key extends string> = Record<Key, string> & Partial<Record<`${Key}Phrase`, string>>;
 
-/** Returns a field of an answer. A text that names a second workload gets its phrase, for hiding the name. */
+/**
+ * Returns a field of an answer, with its phrase if a reader needs that: the wall between projects hides the name of a
+ * second workload, and the web console makes a sentence of a wait.
+ */
 export function worded<Key extends string>(key: Key, text: Text, level: number): Worded<Key> {
-  const beside = level > 1 && namesOthers(text) && { [`${key}Phrase`]: phraseField(text) };
+  const isNeeded = typeof text !== "string" && (text[0] === "waits-for" || namesOthers(text));
+  const beside = level > 1 && isNeeded && { [`${key}Phrase`]: phraseField(text) };
   return { [key]: standardText(text, level), ...beside } as Worded<Key>;
 }
 

@@ -17,7 +17,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import type { ReservationRecord } from "../../machine/model/placement/reservation.ts";
 import { digest, type MachineState } from "../../machine/state/state.ts";
 import { vmInWords } from "../../machine/model/vms/vm-text.ts";
-import { textOf, worded } from "../../machine/texts/wording.ts";
+import { phrase, textOf, worded } from "../../machine/texts/wording.ts";
 import { type Configuration, isJoint, isVoter, type Member, members, staysVoter } from "../../raft/configuration.ts";
 import { committedConfiguration, type RaftState } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
@@ -204,7 +204,7 @@ export function vmView(
 
 interface Doubt {
   readonly observed: "waiting" | "unknown";
-  readonly reason: string;
+  readonly reason: Text;
 }
 
 /** Returns what to show in place of a report that the VM has a process; undefined if the report can be trusted. */
@@ -215,7 +215,7 @@ function doubtAbout(
 ): Doubt | undefined {
   if (!liveStates.has(reported)) return undefined;
   if (isGone === true) {
-    const reason = `waits for a leader: its process has ended, and worker ${worker} has no lease`;
+    const reason = phrase("waits-for", `a leader: its process has ended, and worker ${worker} has no lease`);
     return { observed: "waiting", reason };
   }
   const unknown = (why: string, ms: number): Doubt => {
@@ -359,7 +359,7 @@ export function workerNames(machine: MachineState): ReadonlyMap<string, string> 
   return new Map(listWorkers(machine).map(({ worker }) => [worker.node, worker.name]));
 }
 
-function waitText(machine: MachineState, vm: VmRecord, wait: string): string {
+function waitText(machine: MachineState, vm: VmRecord, wait: string): Text {
   const outage = cephPoolOutage(machine, vm);
-  return outage === null ? `waits for ${wait}` : `waits for ${wait}; ${outage}`;
+  return phrase("waits-for", outage === null ? wait : `${wait}; ${outage}`);
 }

@@ -19,8 +19,7 @@ import { healthNeeds } from "./health-needs.ts";
 import { vmSummary } from "./vm-summary.ts";
 import { workerRows } from "./worker-rows.ts";
 import { canStartWithoutDisk, type Workload } from "./workloads.ts";
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
-import { isPredicate } from "../../machine/texts/former-texts.ts";
+import { matchPhrase, received, says } from "../../machine/texts/phrase-match.ts";
 
 const mostWorkers = 20;
 const mostNeeds = 6;
@@ -172,7 +171,9 @@ function workloadNeeds(state: ClusterState): readonly Need[] {
         link,
       };
     const verb = shown.word === "failed" ? "has" : "is";
-    const predicate = isPredicate(shown.reason)
+    const { waiting = "", waitingPhrase } = one.details;
+    // These two reasons have a verb of their own.
+    const predicate = says(received(waiting, waitingPhrase), "waits-for", "waits-for-preemption")
       ? shown.reason
       : `${verb} ${shown.word}${shown.reason && `: ${shown.reason}`}`;
     const text = say`${kind === "vm" ? "" : `${kind} `}${bold(name)} ${predicate}`;

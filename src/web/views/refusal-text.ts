@@ -7,7 +7,6 @@ import { UserError } from "../../base/errors.ts";
 import { type NameOfFlag, ownText, withOwnAdvice, type Wording } from "../../client/session/own-advice.ts";
 import type { Phrase } from "../../base/phrase.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { withFieldName } from "../../machine/texts/former-texts.ts";
 import { inOwnWords } from "../../machine/texts/phrase-match.ts";
 import type { OwnWordings } from "../../machine/texts/wording.ts";
 
@@ -20,6 +19,8 @@ const wording: Wording = {
 };
 
 const ownWordings: OwnWordings = {
+  "field-invalid": (path, problem) => `${nameOfField(path)} ${problem}`,
+  "command-malformed": (problem) => problem,
   "vm-not-live-movable": (vm, why) => `${titleOf(vm)} ${why}; it can move with a restart`,
   "guest-not-continued": (vm, worker, why) =>
     `${titleOf(vm)} cannot migrate live: worker ${worker} ${why}; it can move with a restart`,
@@ -31,9 +32,8 @@ export function refusalOfPage({ code, message, place, phrase }: UserError): User
 }
 
 export function refusalText(message: string, phrase?: Phrase): string {
-  const text = withFieldName(inOwnWords(message, phrase, ownWordings), nameOfField).replace(
-    /^--([a-z-]+): /,
-    (all, flag: string) => (Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all),
+  const text = inOwnWords(message, phrase, ownWordings).replace(/^--([a-z-]+): /, (all, flag: string) =>
+    Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all,
   );
   return ownText(text, nameOf);
 }

@@ -13,6 +13,7 @@ import { received, says } from "../../machine/texts/phrase-match.ts";
 export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
   readonly state?: string;
   readonly waiting?: string;
+  readonly waitingPhrase?: string;
   readonly health?: string;
   readonly healthDetail?: string;
   readonly addresses?: readonly string[];

@@ -42,6 +42,15 @@ test("the overview promises capacity for a failover by the plan of the daemon, w
   expect(overviewPage(stateOf(big, { hasFailoverCapacity: true })).lead).toContain("the others have memory");
 });
 
+test.each([
+  [{ waiting: "needs n1", waitingPhrase: '["waits-for","n1"]' }, "db needs n1"],
+  [{ waiting: "waits for n1" }, "db waits for n1"],
+  [{ waiting: "worker n1 has no pool fast" }, "db is waiting: worker n1 has no pool fast"],
+])("the overview makes a sentence of %j", (details, sentence) => {
+  const { needs } = overviewPage(stateOf([vmOf("db", { observed: "waiting" }, details)]));
+  expect(needs.map(({ text }) => plainText(text))).toEqual([sentence]);
+});
+
 test("the overview names a second copy that is behind", () => {
   const vms = [vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } })];
   const { needs } = overviewPage(stateOf(vms));

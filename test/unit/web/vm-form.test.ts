@@ -5,11 +5,13 @@ import { compareSync } from "bcryptjs";
 import { expect, test } from "vitest";
 import { changeFlags } from "../../../src/forms/change-flags.ts";
 import { settingFlags, settingsOf } from "../../../src/forms/setting-flags.ts";
+import { newestLevel } from "../../../src/machine/model/level.ts";
 import { errorOf } from "../../../src/web/server/actions.ts";
 import { Fields } from "../../../src/web/server/fields.ts";
 import { changeOf, createRequest } from "../../../src/web/server/vm-forms.ts";
 import { refusalText } from "../../../src/web/views/refusal-text.ts";
 import { formSections, type Purpose } from "../../../src/web/views/vm-form.ts";
+import { create, MachineLog } from "../machine/machine-log.ts";
 
 const fieldsFor = (purpose: Purpose) => formSections(purpose, {}).flatMap(({ fields }) => fields);
 const flagsFor = (purpose: Purpose) => fieldsFor(purpose).map(({ flag }) => flag);
@@ -84,6 +86,13 @@ test.each([
   ["there is no VM field", "there is no VM field"],
 ])("%s is said with the names of the dialog", (message, text) => {
   expect(refusalText(message)).toBe(text);
+});
+
+test("the phrase of a malformed command gives the field, whatever its text says", () => {
+  const reply = MachineLog.started(newestLevel).run(create("web", { cpus: 0 }));
+  expect(reply).toMatchObject({ message: expect.stringContaining("field command.spec.cpus must") });
+  const shown = refusalText("reworded", reply.ok ? undefined : reply.phrase);
+  expect(shown).toBe("CPUs must be a whole number of at least 1: a VM needs a processor");
 });
 
 test("a value that its flag refuses is named by its field", async () => {

@@ -1,5 +1,6 @@
 /** Says why a node does not use KVM, and what follows from that. */
 
+import { reportsEmulation } from "../../../machine/texts/former-texts.ts";
 import type { DriverStatus, WithoutKvm, WorkerResponse } from "../../../transport/messages.generated.ts";
 import type { Cell } from "../table.ts";
 
@@ -13,7 +14,7 @@ const unknownReason: WithoutKvm = {
 };
 
 export function driverWithoutKvm({ available, detail, withoutKvm }: DriverStatus): WithoutKvm | null {
-  return withoutKvm ?? (available && detail.endsWith(" tcg") ? unknownReason : null);
+  return withoutKvm ?? (available && reportsEmulation(detail) ? unknownReason : null);
 }
 
 export function workerWithoutKvm({ worker, withoutKvm }: WorkerResponse): WithoutKvm | null {

@@ -17,6 +17,7 @@ import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
 import { portNic } from "../../model/networks/nic.ts";
 import { overlayMissing, withAddresses } from "../networks/network-addresses.ts";
+import { textOf } from "../../texts/wording.ts";
 
 /** Returns whether the VM has ended, or was never started. */
 export function hasNoProcess({ observed, observedGeneration, generation, waiting }: VmRecord): boolean {
@@ -32,7 +33,8 @@ export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, p
     patched(before, patch.image === undefined ? patch : { imageDigest: null, ...patch, ...bootFor(before, patch) }),
   );
   const problem = specProblem(asked) ?? (concernsDeadlines(patch) ? deadlineProblem(asked) : null);
-  if (problem !== null) return refuse("INVALID_ARGUMENT", "settings-contradict", name, problem);
+  // Rows of frozen levels store this value as a text.
+  if (problem !== null) return refuse("INVALID_ARGUMENT", "settings-contradict", name, textOf(problem));
   const connected = withAddresses(state, asked, vm);
   if ("accepted" in connected) return connected;
   const spec = concernsImage(patch) ? withImage(state, before, connected) : connected;

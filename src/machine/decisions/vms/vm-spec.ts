@@ -5,6 +5,7 @@ import { isHealthCheck, unreachedPort } from "../../model/vms/check-health.ts";
 import {
   type Check,
   fitsBytes,
+  inField,
   isBoolean,
   isCount,
   isIpv4,
@@ -15,6 +16,7 @@ import {
   isShape,
   isWorkloadName,
   orNull,
+  type Problem,
   shape,
   type Shape,
 } from "../../model/check-value.ts";
@@ -163,16 +165,16 @@ export function deadlineProblem({ startWithinMs, bootDeadlineMs = 0 }: VmSpec): 
 }
 
 /** Checks the other rules that concern several fields. */
-export function specProblem(spec: VmSpec): string | null {
+export function specProblem(spec: VmSpec): Problem | null {
   const { publish = [], driver, image, diskMib, boot } = spec;
   if (boot !== undefined && (driver !== "qemu" || image !== builtInImage || diskMib === 0))
-    return "field boot is for a VM of the driver qemu with a disk and without an image";
+    return inField("boot", "is for a VM of the driver qemu with a disk and without an image");
   const misfit = disksProblem(spec) ?? resourcesProblem(spec) ?? kindProblem(spec) ?? unreachedPort(spec);
   if (misfit !== null) return misfit;
   if (spec.validation !== undefined && (spec.preempt === true || spec.protect === true || spec.failover === "never"))
-    return "field validation is for a VM that does not preempt, and is neither protected nor pinned";
+    return inField("validation", "is for a VM that does not preempt, and is neither protected nor pinned");
   if (spec.storage !== undefined && (driver === "runner" || spec.run !== undefined))
-    return "field storage is for a VM whose disks blixard manages";
+    return inField("storage", "is for a VM whose disks blixard manages");
   if (publish.length > 0 && driver !== "qemu") return `cannot publish ports of a VM of the driver ${driver}`;
   return networkProblem(spec) ?? (collidesWithin(publish) ? "publishes a port twice" : placementProblem(spec.place));
 }

@@ -1,6 +1,6 @@
 /** Placement policies of VMs: their validation, and the form in which rows store them. */
 
-import { isOneOf, isShape, shape, type Check } from "../check-value.ts";
+import { type Check, isOneOf, isShape, type Problem, shape } from "../check-value.ts";
 import { isLabel, isLabelKey, isLabels } from "./labels.ts";
 import type { PlacementPolicy } from "../records.ts";
 
@@ -54,6 +54,6 @@ export function listed<K extends string>(
   return fields;
 }
 
-function isKeyOrLabel(value: unknown): string | null {
+function isKeyOrLabel(value: unknown): Problem | null {
   return isLabelKey(value) === null ? null : isLabel(value);
 }

@@ -4,17 +4,19 @@
  */
 
 import {
+  type Check,
+  inField,
+  isBoolean,
   isCount,
   isIdentifier,
   isMessage,
   isName,
   isOneOf,
-  isBoolean,
-  isTrue,
   isSha256,
   isShape,
+  isTrue,
+  type Problem,
   shape,
-  type Check,
   type Shape,
 } from "../check-value.ts";
 import type { Name, NodeId } from "../names.ts";
@@ -158,14 +160,14 @@ const manifestShape = shape(
 export const isManifest = isShape(manifestShape);
 
 /** Returns which file of a valid manifest is missing or superfluous, or null. */
-export function manifestProblem({ kernel, initrd, disk, iso, cmdline, boot }: ImageManifest): string | null {
+export function manifestProblem({ kernel, initrd, disk, iso, cmdline, boot }: ImageManifest): Problem | null {
   if (boot === undefined) {
-    if (iso !== undefined) return "field boot is missing";
-    if (kernel === undefined) return "field kernel is missing";
-    return initrd === undefined ? "field initrd is missing" : null;
+    if (iso !== undefined) return inField("boot", "is missing");
+    if (kernel === undefined) return inField("kernel", "is missing");
+    return initrd === undefined ? inField("initrd", "is missing") : null;
   }
-  if (disk === undefined && iso === undefined) return "field disk is missing";
-  if (disk !== undefined && iso !== undefined) return "field iso cannot be there beside field disk";
+  if (disk === undefined && iso === undefined) return inField("disk", "is missing");
+  if (disk !== undefined && iso !== undefined) return inField("iso", "cannot be there beside field disk");
   const isKernel = kernel !== undefined || initrd !== undefined || cmdline !== undefined;
   return isKernel ? "a disk that boots by itself takes no kernel, initrd or cmdline" : null;
 }

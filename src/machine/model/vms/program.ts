@@ -1,7 +1,7 @@
 /** Programs of services and tasks: their validation, and the form in which rows store them. */
 
 import { kindOf } from "../../../base/workload-name.ts";
-import { type Check, isListOf, isMessage, isShape, shape } from "../check-value.ts";
+import { type Check, inField, isListOf, isMessage, isShape, type Problem, shape } from "../check-value.ts";
 import type { Program, VmSpec } from "../records.ts";
 
 const wordsLimit = 256;
@@ -31,24 +31,25 @@ export function programCopy({ argv, env, cwd }: Program): Program {
 }
 
 /** Returns which field does not fit the kind of the workload, or null. */
-export function kindProblem({ name, run, driver, cpus, diskMib, health, timeoutMs, restart }: VmSpec): string | null {
+export function kindProblem({ name, run, driver, cpus, diskMib, health, timeoutMs, restart }: VmSpec): Problem | null {
   const kind = kindOf(name);
-  if (kind === "task" && timeoutMs === undefined) return "field spec.timeoutMs is missing: a task needs a timeout";
+  if (kind === "task" && timeoutMs === undefined)
+    return inField("spec.timeoutMs", "is missing: a task needs a timeout");
   if (kind !== "task" && timeoutMs !== undefined)
-    return `field spec.timeoutMs must not be there: a ${kind === "vm" ? "VM" : kind} has no timeout`;
+    return inField("spec.timeoutMs", `must not be there: a ${kind === "vm" ? "VM" : kind} has no timeout`);
   if (kind === "task" && health !== undefined)
-    return "field spec.health must not be there: a task runs to its end and has no health check";
+    return inField("spec.health", "must not be there: a task runs to its end and has no health check");
   if (kind === "task" && restart?.when === "always")
-    return "field spec.restart cannot be always: a task runs to its end and is not started again after it";
+    return inField("spec.restart", "cannot be always: a task runs to its end and is not started again after it");
   if (kind === "vm") {
-    if (run !== undefined) return "field spec.run must not be there: a VM runs an image, no program";
-    return cpus === 0 ? "field spec.cpus must be a whole number of at least 1: a VM needs a processor" : null;
+    if (run !== undefined) return inField("spec.run", "must not be there: a VM runs an image, no program");
+    return cpus === 0 ? inField("spec.cpus", "must be a whole number of at least 1: a VM needs a processor") : null;
   }
-  if (run === undefined) return `field spec.run is missing: a ${kind} needs a program`;
+  if (run === undefined) return inField("spec.run", `is missing: a ${kind} needs a program`);
   if (driver !== "process")
-    return `field spec.driver must be process: a ${kind} is a process without a disk of its own`;
-  if (diskMib !== 0) return `field spec.diskMib must be 0: a ${kind} is a process without a disk of its own`;
+    return inField("spec.driver", `must be process: a ${kind} is a process without a disk of its own`);
+  if (diskMib !== 0) return inField("spec.diskMib", `must be 0: a ${kind} is a process without a disk of its own`);
   return health?.probe.kind === "exec"
-    ? `field spec.health must not run a command: a ${kind} has no agent that could run it`
+    ? inField("spec.health", `must not run a command: a ${kind} has no agent that could run it`)
     : null;
 }

@@ -44,6 +44,7 @@ import { withStopTimeout } from "../vms/new-vm-stop-timeout.ts";
 import { presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import { projectIdOf } from "../../../machine/state/project-ids.ts";
 import { getVm } from "../../../machine/state/query.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
 
 type ArchiveHandlers = Pick<
   ServiceHandlers["vm"],
@@ -206,7 +207,8 @@ export function specOf(parts: Pick<VmServiceParts, "replica">, text: string): Vm
   if (spec === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
   const command = { kind: "vm-create", spec, uuid: "planned", start: false };
   const problem = commandProblem(command, levelOf(parts.replica.machine));
-  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${problem}`);
+  if (problem !== null)
+    throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${textOf(problem)}`);
   const valid = spec as VmSpec;
   if (kindOf(valid.name) !== "vm") throw new UserError("INVALID_ARGUMENT", `${titleOf(valid.name)} is not a VM`);
   // The cluster would put the NVRAM where the volume that is sent has its first disk.

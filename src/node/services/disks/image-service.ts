@@ -37,6 +37,7 @@ import type { BuiltInImage } from "../../host/drivers.ts";
 import type { LocalImages, ImageProgress as Progress } from "../../worker/local-images.ts";
 import { forwardStream } from "../forwarded-call.ts";
 import { type Asked, executeAsked, readAs, requireCluster, type ServiceParts } from "../service-parts.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
 
 export interface ImageServiceParts extends ServiceParts {
   readonly self: NodeId;
@@ -154,7 +155,7 @@ function manifestOf({ manifest }: ImageAddRequest): ImageManifest {
   const document = parseJson(manifest);
   if (document === undefined) throw new UserError("INVALID_ARGUMENT", "the manifest is not valid JSON");
   const problem = isManifest(document) ?? manifestProblem(document as ImageManifest);
-  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the manifest: ${problem}`);
+  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the manifest: ${textOf(problem)}`);
   return copyOfManifest(document as ImageManifest);
 }
 

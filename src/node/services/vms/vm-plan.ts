@@ -12,7 +12,7 @@ import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { withNewDisk } from "../../../machine/model/disks/vm-disks.ts";
 import { pendingSettings } from "../../../machine/model/vms/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrase, phrasedError, textOf } from "../../../machine/texts/wording.ts";
 import type { SettingName } from "../../../machine/model/vms/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -67,7 +67,7 @@ export async function planOf(
   // The default of the boot deadline may be longer than the time for a start, as in a create.
   const checked = volumes.reduce(withNewDisk, { ...asked, diskMib: whole.diskMib });
   const problem = commandProblem({ kind: "vm-create", spec: checked, uuid: "planned", start: true }, levelOf(machine));
-  if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the command is refused: ${problem}`);
+  if (problem !== null) throw phrasedError("INVALID_ARGUMENT", phrase("command-malformed", problem));
   const plan = planVm(machine, spec, node);
   const vm = getVm(machine, spec.name);
   if (vm === undefined) return { ...plan, differences: null };

@@ -105,11 +105,14 @@ test("a field of a later level is refused as unknown before it, as by an older p
   );
   const before = shapeWithout(["spec.pool", "owner"], after);
   const given = { spec: { cpus: 1, size: 2, pool: 3 } };
-  expect([shapeProblem(given, after), shapeProblem(given, before)]).toEqual([null, 'field spec."pool" is unknown']);
+  expect([shapeProblem(given, after), shapeProblem(given, before)]).toEqual([
+    null,
+    ["field-invalid", 'spec."pool"', "is unknown"],
+  ]);
   expect([
     shapeProblem({ spec: { cpus: 1 }, owner: 1 }, after),
     shapeProblem({ spec: { cpus: 1 }, owner: 1 }, before),
-  ]).toEqual([null, 'field "owner" is unknown']);
+  ]).toEqual([null, ["field-invalid", '"owner"', "is unknown"]]);
   expect(shapeProblem({ spec: { cpus: 1, size: 2 } }, before)).toBeNull();
 });
 

@@ -11,15 +11,15 @@ const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
   .map((path) => ({ path, code: readFileSync(join(src, path), "utf8").replace(/^\s*(?:\/\/|\/?\*).*$/gm, "") }));
 
 const search = "(?:includes|startsWith|endsWith|indexOf|split|replace|replaceAll|match|RegExp)";
-const subject = "(?:message|next|advice|reason|failure|detail|note)";
+const subject = "(?:message|next|advice|reason|failure|detail|note|problem)";
 /** Regular expressions, and the strings that code searches for. */
 const needles = new RegExp(
   String.raw`/(?<=(?:[(,=:[!?&|>]|^|return)\s{0,20}/)(?![/*> ])(?:[^/\\\n]|\\.)+/(?=[a-z]*[.,;)\]])|\b${search}\(\s*(?:"[^"\n]*"|\x60[^\x60\n]*\x60)`,
   "gm",
 );
-/** A search in a message for a named constant, for a flag, or for the digits at its end. */
+/** A search in a message for a constant, for at most one word that is no system error, or for its last digits. */
 const wordless = new RegExp(
-  String.raw`\b${subject}\??\.(?:includes|startsWith|endsWith)\((?:\w+\)|"--)|\$/\.exec\([\w.]*${subject}\)`,
+  String.raw`\b${subject}\??\.(?:includes|startsWith|endsWith)\((?:\w+\)|"(?!E[A-Z]+"|[^"]*[a-z] [a-z]))|\$/\.exec\([\w.]*${subject}\)`,
   "g",
 );
 
@@ -68,6 +68,8 @@ test.each([
   'view.advice.includes("--accept-data-loss")',
   String.raw`Number(/\d+$/.exec(message)?.[0])`,
   "error.message.includes(someSentence)",
+  'reason.startsWith("waits")',
+  'problem.includes("; ")',
 ])("the search for parsers finds %s", (code) => {
   expect(searchesIn(code)).toHaveLength(1);
 });

@@ -40,6 +40,11 @@ test("a VM does not run on a worker that has lost its lease, whatever this worke
   expect(shown("web")).toEqual({ observed: "pending", waiting: undefined });
 });
 
+test("the phrase of a wait stands beside its text", () => {
+  const { details = "" } = vmView(log.state, getVm(log.state, "db")!, "n1", { pid: 0 });
+  expect(JSON.parse(JSON.parse(details).waitingPhrase)).toEqual(["waits-for", expect.stringContaining("worker n1")]);
+});
+
 test("a VM whose disk was given up waits for another worker, and does not count as started", () => {
   expect(shown("db").waiting).toContain("holds its disk");
   log.accept({ kind: "volume-give-up", name: name("db") });
