@@ -84,6 +84,10 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
     const { vm } = seen;
     if (vm === null) return { done: false, state: "nothing is known of it" };
     if (vm.observed === "failed" || vm.observed === "stopped") throw ended(vm, name);
+    if (vm.observed === "pending" && vm.ownerId !== from && vm.doing === "") {
+      const worker = vm.ownerName || vm.ownerId;
+      return { done: false, state: `${titleOf(name)} has moved to ${worker}, where it does not run yet` };
+    }
     if (vm.movingTo !== "" || vm.observed !== "running") return moving(vm, name);
     if (moves && vm.ownerId === from) {
       throw new UserError(

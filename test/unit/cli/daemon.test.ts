@@ -60,6 +60,7 @@ const handlers = {
   vm: {
     list: async () => ({ vms: [web], freshness }),
     create: async () => ({ index: 19, vm: { ...web, observed: "pending", changedIndex: 19 } }),
+    migrate: async () => ({ index: 21, vm: { ...web, movingTo: "id-2" } }),
     get: async () => ({ vm: seen.shift() ?? web, freshness }),
     async *logs() {
       yield { text: Buffer.from("first\n") };
@@ -184,6 +185,13 @@ describe("--wait", () => {
     expect(exit).toBe(0);
     expect(stdout).toBe("VM web created on n1: running\n");
     expect(stderr).toBe("VM web is pending on n1, wanted running\nVM web is starting on n1, wanted running\n");
+  });
+
+  test("does not call a VM pending that a live migration has handed over", async () => {
+    const moved = { ...web, ownerId: "id-2", ownerName: "n2" };
+    seen = [{ ...moved, observed: "pending" }, moved];
+    const { exit, stderr } = await ask("vm", "migrate", "web", "--live", "--wait");
+    expect({ exit, stderr }).toEqual({ exit: 0, stderr: "VM web has moved to n2, where it does not run yet\n" });
   });
 
   test("ends with the driver's reason when it failed", async () => {
