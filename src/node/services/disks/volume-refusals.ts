@@ -14,6 +14,7 @@ import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
 import { hasVolume, type CopyRecord } from "../../../machine/model/disks/volume-record.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { errorOf } from "../../membership/guarded-copies.ts";
+import { callRoll, type RollCallParts } from "../../membership/roll-call.ts";
 import type { VmHere } from "../../peers.ts";
 import { slicesOf } from "../slices.ts";
 
@@ -21,6 +22,8 @@ export interface RefusalParts {
   readonly replica: { readonly machine: MachineState };
   readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
 }
+
+export type ConfirmationParts = RefusalParts & RollCallParts;
 
 /** Throws if VM `name` has a volume on its worker. A move to the same worker is allowed, since it changes nothing. */
 export async function refuseMigrationFromVolume(parts: RefusalParts, name: string, to?: NodeId): Promise<void> {
@@ -64,10 +67,10 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
  * Throws if the worker of the VM does not confirm that it has the volume. This copy may then be the best one that is
  * left.
  */
-export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Promise<void> {
+export async function refuseLastCopy(parts: ConfirmationParts, copy: CopyRecord, mostMs: number): Promise<void> {
   const { machine } = parts.replica;
   const vm = getVmByUuid(machine, copy.uuid);
-  const isConfirmed = vm?.disk === "made" && (await parts.askOwner(vm)).hasData === true;
+  const isConfirmed = vm?.disk === "made" && (await confirmedData(parts, vm, mostMs)) === true;
   const sacrifice = { kind: "forget", node: copy.node, uuid: copy.uuid } as const;
   const objection = copyObjection(machine, sacrifice, () => isConfirmed);
   if (objection !== null) throw errorOf(machine, sacrifice, objection);
@@ -75,7 +78,7 @@ export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Pro
 
 /** Throws if the settings give up the replica or the failover, and the owner gives no answer within `mostMs`. */
 export async function refuseLostFailover(
-  parts: RefusalParts,
+  parts: ConfirmationParts,
   command: Extract<VmCommand, { kind: "vm-set" }>,
   mostMs: number,
 ): Promise<void> {
@@ -87,9 +90,25 @@ export async function refuseLostFailover(
   const changed = decision.accepted ? decision.writes.find((write) => write.table === "vm")?.record : undefined;
   const objection = changed == null ? null : failoverObjection(machine, vm, changed);
   if (objection === null) return;
-  const hasData = isAlive(machine, vm.owner) ? (await parts.askOwner(vm, mostMs)).hasData : undefined;
+  const hasData = await confirmedData(parts, vm, mostMs);
   const isConfirmed = vm.disk === "made" ? hasData === true : hasData !== undefined;
   if (!isConfirmed) throw errorOf(machine, { node: vm.owner }, objection);
+}
+
+/**
+ * Returns whether the worker of the VM has its data, or undefined if that worker is silent. It must also answer the
+ * leader: one that reaches only this node is about to lose its lease.
+ */
+async function confirmedData(parts: ConfirmationParts, vm: VmRecord, mostMs: number): Promise<boolean | undefined> {
+  const { replica, requests } = parts;
+  if (!isAlive(replica.machine, vm.owner)) return undefined;
+  const deadlineMs = requests.clock() + mostMs;
+  const { hasData } = await parts.askOwner(vm, mostMs);
+  if (hasData === undefined) return undefined;
+  const silent = await callRoll(parts, Math.max(1, deadlineMs - requests.clock()), (hasAnswered) =>
+    hasAnswered(vm.owner) ? null : vm.owner,
+  );
+  return silent === null ? hasData : undefined;
 }
 
 /**

@@ -27,7 +27,7 @@ import { disksOf, usedMib } from "../../../machine/model/disks/volume-layout.ts"
 import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
-import { type Asked, executeAsked, readAs, requireLevel } from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
 import { copySizeMib } from "./second-copy-view.ts";
 import { slicesOf } from "../slices.ts";
 import { workerNames } from "../views.ts";
@@ -134,7 +134,7 @@ async function forgetVolume(
     throw new UserError("NOT_FOUND", `worker ${request.node} keeps no copy of the disk of VM ${request.vm}`, {
       next: "See `blixard volume list`.",
     });
-  await refuseLastCopy(parts, copy);
+  await refuseLastCopy(parts, copy, memberTimeOf(context));
   const { index } = await execute(parts, request, { kind: "volume-forget", uuid: copy.uuid, node }, context);
   return { index };
 }

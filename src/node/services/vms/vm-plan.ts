@@ -16,14 +16,14 @@ import { phrase, phrasedError, textOf } from "../../../machine/texts/wording.ts"
 import type { SettingName } from "../../../machine/model/vms/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { refuseLostFailover, type RefusalParts } from "../disks/volume-refusals.ts";
+import { type ConfirmationParts, refuseLostFailover } from "../disks/volume-refusals.ts";
 import { memberTimeOf, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
 import { withAddresses } from "../../../machine/decisions/networks/network-addresses.ts";
 import type { Phrase, Text } from "../../../machine/texts/phrase.ts";
 
-type Parts = ServiceParts & RefusalParts;
+type Parts = ServiceParts & ConfirmationParts;
 
 export interface PlannedCreate extends Plan {
   /** Differences in the settings that `apply` compares at level 4. Null if the VM does not exist. */

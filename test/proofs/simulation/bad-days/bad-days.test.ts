@@ -35,6 +35,9 @@ const known: readonly (readonly [title: string, story: RegExp])[] = [
   ["the owner has just died, and never returns: vm set db --replicas 1", /does not confirm[^]*--replicas 1: done/],
   ["the owner has just died, and never returns: vm set db --failover never", /would be pinned[^]*never: done/],
   ["the owner of a stopped VM is long dead, and never returns: vm set db --replicas 1", /does not confirm/],
+  ["the owner is cut off from the leader, and never returns: vm set db --replicas 1", /does not confirm/],
+  ["the owner is cut off from the leader, and never returns: vm set db --failover never", /would be pinned/],
+  ["the owner is cut off from the leader, and never returns: volume forget db spare", /does not confirm/],
 ];
 
 test.each(known)("%s", async (title, expected) => {

@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { Command, VmSettings } from "../../../../../src/machine/model/commands.ts";
 import { failoverGuardLevel } from "../../../../../src/machine/model/level.ts";
 import { refuseLostFailover } from "../../../../../src/node/services/disks/volume-refusals.ts";
+import { askedLeader } from "../../../node/services/disks/asked-leader.ts";
 import { create, name, report } from "../../machine-log.ts";
 import { CopyStory, db } from "../copy-story.ts";
 
@@ -18,12 +19,8 @@ function storyAt(level: number): CopyStory {
 
 /** Asks the guard of a daemon. `hasData` is undefined if the owner does not answer. */
 function askDaemon({ log }: CopyStory, settings: VmSettings, hasData?: boolean): Promise<void> {
-  const askOwner = async () => ({ pid: 0, doing: "", ...(hasData !== undefined && { hasData }) });
-  return refuseLostFailover(
-    { replica: { machine: log.state }, askOwner },
-    { kind: "vm-set", name: db, ...settings },
-    1,
-  );
+  const here = { pid: 0, doing: "", ...(hasData !== undefined && { hasData }) };
+  return refuseLostFailover(askedLeader(log.state, here), { kind: "vm-set", name: db, ...settings }, 1);
 }
 
 const losses: readonly (readonly [string, VmSettings, RegExp])[] = [

@@ -7,6 +7,7 @@ import { volumeLevel } from "../../../../../src/machine/model/level.ts";
 import { listCopies } from "../../../../../src/machine/state/query.ts";
 import { emptyState } from "../../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../../machine/machine-log.ts";
+import { askedLeader } from "./asked-leader.ts";
 
 test("an older copy stays while the disk itself is not confirmed", async () => {
   const log = new MachineLog(emptyState(), volumeLevel);
@@ -19,14 +20,14 @@ test("an older copy stays while the disk itself is not confirmed", async () => {
   log.accept({ kind: "volume-found", name: db, uuid, node: "n2" });
   const copy = listCopies(log.state)[0]!;
   const here = { pid: 0, doing: "" };
-  const ask = (answer: VmHere) =>
-    refuseLastCopy({ replica: { machine: log.state }, askOwner: async () => answer }, copy);
+  const ask = (answer: VmHere, leader?: string) => refuseLastCopy(askedLeader(log.state, answer, leader), copy, 100);
   const refusal = {
     code: "WRONG_STATE",
     message: "worker n1 does not confirm that it has the disk of VM db, so the copy on n2 is kept",
   };
   await expect(ask(here)).rejects.toMatchObject(refusal);
   await expect(ask({ ...here, hasData: false })).rejects.toMatchObject(refusal);
+  await expect(ask({ ...here, hasData: true }, "n2")).rejects.toMatchObject(refusal);
   await ask({ ...here, hasData: true });
   log.accept({ kind: "vm-delete", name: db });
   log.accept(report("db", "gone", 2, { node: "n1" }));

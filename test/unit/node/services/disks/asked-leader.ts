@@ -1,0 +1,14 @@
+import type { MachineState } from "../../../../../src/machine/state/state.ts";
+import type { VmHere } from "../../../../../src/node/peers.ts";
+import type { ConfirmationParts } from "../../../../../src/node/services/disks/volume-refusals.ts";
+
+/** The parts of the daemon `self`. It leads, but has heard from no follower. The owner of a VM answers `here`. */
+export function askedLeader(machine: MachineState, here: VmHere, self = "n1"): ConfirmationParts {
+  let nowMs = 0;
+  return {
+    replica: { machine, raft: { role: "Leader", self, progress: new Map() } as never },
+    requests: { clock: () => nowMs, nextChange: async (ms) => void (nowMs += ms) },
+    dialNode: () => null,
+    askOwner: async () => here,
+  };
+}
