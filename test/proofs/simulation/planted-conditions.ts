@@ -311,6 +311,8 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
     faults: [],
     clients: 0,
   },
+  // A request is lost only when its leader is deposed, which a mix of all faults rarely shows.
+  "lost-request-reported-as-done": { faults: ["isolate-leader", "transfer"], vmShare: 0 },
   "address-lost-by-a-change": networks,
   "port-given-twice": networks,
   "worker-left-out-of-a-network": networks,
