@@ -13,13 +13,13 @@ import { spawn, type Task, tried, wait } from "./task.ts";
 
 /** Returns ports that add the index of the log to each note, and check it in the notes of earlier daemons. */
 export function withRollbackCheck(ports: StampPorts): StampPorts {
-  /** By VM uuid. An entry exists once the VM's stamp note has been read. */
+  /** By VM uuid. An entry exists once the note of an earlier daemon has been judged or replaced. */
   const isReportDue = new Map<string, boolean>();
 
+  const recordOf = (uuid: string) => recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self);
+
   function provesRollback(uuid: string, { note }: StampedFile): boolean {
-    // A file that was adopted from a former member has the index of another log, and no record.
-    const record = recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self);
-    return isComplete(record) && note?.uuid === uuid && (note.logIndex ?? 0) > ports.restoredIndex;
+    return isComplete(recordOf(uuid)) && note?.uuid === uuid && (note.logIndex ?? 0) > ports.restoredIndex;
   }
 
   function* report(uuid: string): Task<true> {
@@ -29,6 +29,8 @@ export function withRollbackCheck(ports: StampPorts): StampPorts {
 
   /** The file is intact, so its use does not wait for the report. After a failure, the next read tries again. */
   function* check(uuid: string, file: StampedFile): Task<void> {
+    // Either the entry with the record is not applied yet, or the file has the index of the log of a former member.
+    if (recordOf(uuid) === undefined) return;
     const isDue = isReportDue.get(uuid) ?? provesRollback(uuid, file);
     isReportDue.set(uuid, false);
     if (isDue && (yield* tried(report(uuid))) === undefined) isReportDue.set(uuid, true);
@@ -44,6 +46,9 @@ export function withRollbackCheck(ports: StampPorts): StampPorts {
           done(file);
         }, failed),
     }),
-    write: (uuid, note) => ports.write(uuid, { ...note, logIndex: ports.lastingIndex() }),
+    write(uuid, note) {
+      if (!isReportDue.has(uuid)) isReportDue.set(uuid, false);
+      return ports.write(uuid, { ...note, logIndex: ports.lastingIndex() });
+    },
   };
 }

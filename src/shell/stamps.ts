@@ -24,7 +24,7 @@ export class Stamps {
     this.#ports = checked;
   }
 
-  /** Must be called for each file when the daemon starts. The first read of a note checks the log against it. */
+  /** Must be called for each file when the daemon has applied its log. A read of a note checks the log against it. */
   *adopt(uuid: string): Task<void> {
     if (getVmByUuid(this.#ports.machine(), uuid)?.stamps !== undefined) yield* wait(this.#ports.read(uuid));
   }

@@ -89,30 +89,37 @@ test.skipIf(missingForQemu("qemu-nbd") !== null)(
   },
 );
 
-test("the data directory of a single machine goes back without its pool: the newer disk is used, and named", async () => {
-  const cluster = await run.cluster(1, steadyVms);
-  const n1 = cluster.any;
-  await cluster.work();
-  const pool = poolPath(run.directory, "pool");
-  await must(n1, `pool add fast ${pool}`);
-  const { uuid } = (await must(n1, "vm create db --driver process --disk 4 --storage fast", ...waits)).vm;
-  await must(n1, "vm stop db", ...waits);
-  await n1.stop();
-  saveDataDirectory(n1);
-  await n1.start();
-  await must(n1, "vm start db", ...waits);
-  const disk = join(filesIn(pool, n1, uuid), "disk.raw");
-  writeFileSync(disk, "newer", { flag: "r+" });
-  await must(n1, "vm stop db", ...waits);
-  await n1.stop();
-  restoreDataDirectory(n1);
-  await n1.start();
-  const isNamed = async () => /newer than the log/.test((await n1.cli(["cluster", "health"])).stderr);
-  await eventually(isNamed, waitMs, "health names the rollback before the disk is used");
-  await must(n1, "vm start db", ...waits);
-  expect(readFileSync(disk, "latin1")).toMatch(/^newer/);
-  expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/so the data directory went back in time/);
-});
+// After a kill, the stored state is older than the first stamp, so the next daemon finds its record only in the log.
+test.each(["stop", "kill9"] as const)(
+  "the data directory of a single machine, saved after %s, goes back without its pool: the newer disk is used, and named",
+  async (end) => {
+    const cluster = await run.cluster(1, steadyVms);
+    const n1 = cluster.any;
+    await cluster.work();
+    const pool = poolPath(run.directory, `pool-${end}`);
+    await must(n1, `pool add fast ${pool}`);
+    const { uuid } = (await must(n1, "vm create db --driver process --disk 4 --storage fast --no-start")).vm;
+    // A backup waits until the state is stored.
+    await must(n1, "cluster backup", join(run.directory, `${end}.backup`));
+    await must(n1, "vm start db", ...waits);
+    await must(n1, "vm stop db", ...waits);
+    await n1[end]();
+    saveDataDirectory(n1);
+    await n1.start();
+    await must(n1, "vm start db", ...waits);
+    const disk = join(filesIn(pool, n1, uuid), "disk.raw");
+    writeFileSync(disk, "newer", { flag: "r+" });
+    await must(n1, "vm stop db", ...waits);
+    await n1.stop();
+    restoreDataDirectory(n1);
+    await n1.start();
+    const isNamed = async () => /newer than the log/.test((await n1.cli(["cluster", "health"])).stderr);
+    await eventually(isNamed, waitMs, "health names the rollback before the disk is used");
+    await must(n1, "vm start db", ...waits);
+    expect(readFileSync(disk, "latin1")).toMatch(/^newer/);
+    expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/so the data directory went back in time/);
+  },
+);
 
 test.skipIf(missingForQemu("qemu-nbd") !== null)(
   "all data directories go back to before a failover: the VM goes on with the newer disk",

@@ -5,12 +5,10 @@ import { passedOverAt } from "../../machine/decisions/disks/data-loss.ts";
 import type { Guest } from "../../machine/decisions/migrations/planned-move.ts";
 import { disksOf } from "../../machine/model/disks/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import { hangMs, within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
-import type { Stamps } from "../../shell/stamps.ts";
-import { fallBack, sleep } from "../../system/expected-errors.ts";
 import { isUuid } from "../../vm/vm-name.ts";
 import { unlessStalled } from "../../vm/volumes/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../worker/vms/event.ts";
@@ -35,16 +33,13 @@ import { VmImages } from "./vm-images.ts";
 import { CopyKeeper } from "./replicas/copy-keeper.ts";
 import { VmShutdown } from "./vm-shutdown.ts";
 import { CopyLinks } from "./replicas/copy-links.ts";
+import { patrolStamps } from "./replicas/stamp-patrol.ts";
 import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
 import { CephOutages } from "./ceph/ceph-outages.ts";
 import { CephRequests } from "./ceph/ceph-requests.ts";
 import { PoolDuty } from "./disks/pool-duty.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { VolumeMover } from "./disks/volume-mover.ts";
-
-const roundPauseMs = 5_000;
-
-const copyPauseMs = 100;
 
 /** Detects a failed target. It is short, because the guest is suspended meanwhile. */
 const handOverMs = 5_000;
@@ -146,8 +141,11 @@ export class LocalExecutor {
   /** Adopts the VMs that an earlier daemon left running, then starts the missing ones. */
   async start(): Promise<void> {
     await Promise.all([this.#options.runs.removeIncoming(), this.poolDuty.start()]);
-    this.#executor.start(await this.#vms.directories());
-    void patrolStamps(this.#options, this.#vms.disks.stamps, this.#stopped.signal);
+    const directories = await this.#vms.directories();
+    this.#executor.start(directories);
+    const { self, machine } = this.#options;
+    const patrol = { self, machine, stamps: this.#vms.disks.stamps, isCaughtUp: this.leased.known };
+    void patrolStamps(patrol, directories, this.#stopped.signal);
   }
 
   /** Must be called when the applied state has changed. */
@@ -387,23 +385,4 @@ export function moveLimits(slowestWriteMs: () => number): LiveMigrationLimits {
       return handOverMs + writesPerHandOver * slowestWriteMs();
     },
   };
-}
-
-/**
- * Periodically checks the stamps of the in-sync replicas on this worker, even idle ones. A pool can be rolled back at
- * any moment, and that must be detected before a failover needs its replicas.
- */
-async function patrolStamps(
-  { self, machine }: Pick<ExecutorOptions, "self" | "machine">,
-  stamps: Stamps,
-  signal: AbortSignal,
-): Promise<void> {
-  const pause = (ms: number): Promise<boolean> => sleep(ms, { signal, ref: false });
-  while (await pause(roundPauseMs))
-    for (const [uuid] of [...machine().secondCopies].filter(([, node]) => node === self)) {
-      if (!(await pause(copyPauseMs))) return;
-      // The pool may be unavailable. Each use of the copy checks it, too.
-      if (copyInSync(machine(), { uuid })?.node === self)
-        await promiseOf(stamps.copies.check(uuid)).catch(fallBack(null, "POOL_UNAVAILABLE", "no-quorum"));
-    }
 }

@@ -33,7 +33,7 @@ function workerWith(logIndex: number, stamps: readonly StampRecord[]) {
     await ports.write("db", { uuid: "db", stamp });
     await nextTurn();
   }
-  return { site, use };
+  return { site, use, ports };
 }
 
 test.each<[string, number, StampRecord[], string[]]>([
@@ -55,4 +55,22 @@ test("a report that finds no quorum is repeated with the next use of the disk", 
   site.hasQuorum = true;
   await use();
   expect(site.reports).toEqual(["diverged"]);
+});
+
+test("a note that is read before the log is applied is checked again", async () => {
+  const stamps: StampRecord[] = [];
+  const { site, use, ports } = workerWith(11, stamps);
+  await ports.read("db");
+  stamps.push(record);
+  await use();
+  expect(site.reports).toEqual(["diverged"]);
+});
+
+test("the first record of a brought file does not make the notes of this daemon suspect", async () => {
+  const stamps: StampRecord[] = [];
+  const { site, use } = workerWith(11, stamps);
+  await use();
+  stamps.push(record);
+  await use();
+  expect(site.reports).toEqual([]);
 });

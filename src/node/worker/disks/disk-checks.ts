@@ -224,7 +224,6 @@ export class DiskChecks {
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(volumePath(dir)).catch(ignore("absent"));
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await noteSize(dir);
-    await promiseOf(this.stamps.adopt(uuid));
   }
 
   /** Makes the file here a snapshot whose name begins with `prefix`. Returns the name, or null if there is no file. */
