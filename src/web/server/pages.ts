@@ -20,7 +20,8 @@ import {
   needsEventLog,
   type Reading,
 } from "../views/timeline-page.ts";
-import { eventsAbout, noSnapshots, workloadPage } from "../views/workload-page.ts";
+import { noSnapshots, workloadPage } from "../views/workload-page.ts";
+import { pastOf, type WorkloadPast } from "../views/workload-past.ts";
 import type { ClusterMirror } from "./cluster-mirror.ts";
 import type { EventLogReadings } from "./event-log-readings.ts";
 import type { TraceReadings } from "./trace-readings.ts";
@@ -83,9 +84,9 @@ export class Pages {
     const workload = mirror.workloads[kind].get(name);
     if (workload === undefined) return { is: "missing", text: `There is no ${nouns[kind]} ${name}` };
     mirror.workloadMirror.see(kind, name);
-    const about = fullName(kind, name);
-    const read = mayTrace(mirror) ? this.#story(about) : null;
-    const story = read === null ? null : storyOf(about, read.items, check).timeline;
+    const past = pastOf(mirror, fullName(kind, name));
+    const read = mayTrace(mirror) ? this.#story(past) : null;
+    const story = read === null ? null : storyOf(past, read.items, check).timeline;
     const snapshots =
       kind === "vm" && workload.view.diskMib > 0 ? mirror.workloadMirror.snapshotsOf(name) : noSnapshots;
     return workloadPage(mirror, workload, { story: story?.rows.length ? story : null, snapshots });
@@ -99,28 +100,29 @@ export class Pages {
       const wanted = eventsWanted(query);
       return eventsPage(mirror, check, query, needsEventLog(mirror, wanted) ? this.#eventLog.past(wanted) : null);
     }
+    const past = pastOf(mirror, about);
     if (level === "decisions") {
-      const read = this.#story(about);
+      const read = this.#story(past);
       return read === null ? readingTraces : decisionsPage(mirror, check, about, read);
     }
-    const events = about === "" ? mirror.events : eventsAbout(mirror, kindOf(about), shortName(about));
+    const events = about === "" ? mirror.events : past.events;
     const latest =
       events.findLast(({ what }) => about === "" || what === "moved" || what === "created") ?? events.at(-1);
     const read = this.#traces.section(query.get("at") || String(latest?.index ?? 1));
-    const landmarks = about === "" ? [] : (this.#story(about)?.items ?? []);
+    const landmarks = about === "" ? [] : (this.#story(past)?.items ?? []);
     return read === null ? readingTraces : messagesPage(mirror, check, about, read, landmarks);
   }
 
   /** The timeline begins with the oldest event that the cluster keeps about the workload, or with its last change. */
-  #story(about: string): Reading<Landmark> | null {
-    const kind = kindOf(about);
-    const name = shortName(about);
-    const events = eventsAbout(this.#mirror, kind, name);
-    const view = this.#mirror.workloads[kind].get(name)?.view;
+  #story({ uuid, name, events }: WorkloadPast): Reading<Landmark> | null {
+    const holder = this.#mirror.workloads[kindOf(name)].get(shortName(name))?.view;
+    const view = holder?.uuid === uuid ? holder : undefined;
     const fromIndex = Math.min(events[0]?.index ?? Infinity, view?.changedIndex ?? Infinity);
     if (fromIndex === Infinity) return { items: [], missing: new Map() };
     const leaders = this.#mirror.events.filter((event) => event.kind === "leader");
     const nodes = [...events, ...leaders].map(({ nodeId }) => nodeId);
-    return this.#traces.story(about, fromIndex, [...new Set([...nodes, view?.ownerId ?? "", view?.movingTo ?? ""])]);
+    return this.#traces.story({ uuid, name }, fromIndex, [
+      ...new Set([...nodes, view?.ownerId ?? "", view?.movingTo ?? ""]),
+    ]);
   }
 }

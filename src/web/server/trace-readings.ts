@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { inParallel } from "../../base/serial-queue.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { isShard } from "../../trace/group-names.ts";
-import { type Landmark, Landmarks } from "../timeline/landmarks.ts";
+import { type Landmark, Landmarks, type Subject } from "../timeline/landmarks.ts";
 import { stepId } from "../timeline/step-context.ts";
 import { membersOf, votes } from "../views/cluster-state.ts";
 import type { Reading } from "../views/timeline-page.ts";
@@ -106,22 +106,23 @@ export class TraceReadings {
   }
 
   /** Returns the lines about a workload from `fromIndex` on; null until they are read. `nodes` have hosted it. */
-  story(vm: string, fromIndex: number, nodes: readonly string[]): Reading<Landmark> | null {
+  story(subject: Subject, fromIndex: number, nodes: readonly string[]): Reading<Landmark> | null {
     const open = async (): Promise<Source<Landmark>> => {
       const byNode = new Map<string, Landmarks>();
       const take = (line: TraceLine): true => {
         if (shardOf(line) !== "") return true;
-        const landmarks = byNode.get(line.node) ?? new Landmarks(vm);
+        const landmarks = byNode.get(line.node) ?? new Landmarks(subject);
         byNode.set(line.node, landmarks);
         landmarks.add(line);
         return true;
       };
       return { start: { fromIndex }, take, items: () => [...byNode.values()].flatMap(({ all }) => all) };
     };
+    const key = subject.uuid ?? subject.name;
     // Older events may have arrived since the reading began.
-    if (fromIndex < (this.#stories.get(vm)?.fromIndex ?? 0)) this.#stories.delete(vm);
-    const reading = this.#see(this.#stories, vm, open, nodes);
-    const follower = this.#stories.get(vm);
+    if (fromIndex < (this.#stories.get(key)?.fromIndex ?? 0)) this.#stories.delete(key);
+    const reading = this.#see(this.#stories, key, open, nodes);
+    const follower = this.#stories.get(key);
     if (follower !== undefined) follower.fromIndex ??= fromIndex;
     return reading;
   }

@@ -2,7 +2,7 @@
 
 import type { TracedLease, TracedVmChange, TraceLine } from "../../trace/event.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
-import type { Landmark } from "./landmarks.ts";
+import { isAbout, type Landmark, type Subject } from "./landmarks.ts";
 
 export interface Decision {
   readonly index: number;
@@ -24,10 +24,14 @@ interface Placed {
 }
 
 /** `events` give the times of entries. */
-export function happeningsOf(vm: string, landmarks: readonly Landmark[], events: readonly ClusterEvent[]): Happening[] {
+export function happeningsOf(
+  subject: Subject,
+  landmarks: readonly Landmark[],
+  events: readonly ClusterEvent[],
+): Happening[] {
   const decided = new Map<string, Placed>();
   for (const landmark of landmarks) {
-    for (const happening of decisionsIn(vm, landmark)) {
+    for (const happening of decisionsIn(subject, landmark)) {
       const key = `${happening.index} ${happening.is === "lease" ? happening.lease.node : ""}`;
       const placed = { happening, position: positionOf(happening.line, landmark, () => 0) };
       const known = decided.get(key);
@@ -49,7 +53,7 @@ export function happeningsOf(vm: string, landmarks: readonly Landmark[], events:
   return [...entries, ...steps].sort(compare).map(({ happening }) => happening);
 }
 
-function decisionsIn(vm: string, { line, leader, commits }: Landmark): (Happening & Decision)[] {
+function decisionsIn(subject: Subject, { line, leader, commits }: Landmark): (Happening & Decision)[] {
   if (line.event !== "Apply") return [];
   const decision = (index: number): Decision => {
     const commit = commits.find(({ after, upTo }) => after < index && index <= upTo);
@@ -60,7 +64,7 @@ function decisionsIn(vm: string, { line, leader, commits }: Landmark): (Happenin
   return [
     ...(line.leaseChanges ?? []).map((lease) => ({ is: "lease" as const, lease, ...decision(lease.index) })),
     ...line.vmChanges
-      .filter((change) => change.vm === vm)
+      .filter((change) => isAbout(subject, change))
       .map((change) => ({ is: "change" as const, change, ...decision(change.index) })),
   ];
 }

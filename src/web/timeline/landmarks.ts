@@ -2,6 +2,18 @@
 
 import type { TraceLine } from "../../trace/event.ts";
 
+/** The workload of a timeline. */
+export interface Subject {
+  /** Null if it was deleted before level 7, whose events have no uuid. */
+  readonly uuid: string | null;
+  /** Its latest full name. */
+  readonly name: string;
+}
+
+export function isAbout({ uuid, name }: Subject, line: { readonly vm: string; readonly uuid: string }): boolean {
+  return uuid === null ? line.vm === name : line.uuid === uuid;
+}
+
 /** The step of a leader that has decided entries, and the followers that had stored them. */
 export interface Commit {
   readonly line: TraceLine;
@@ -33,16 +45,15 @@ export class Landmarks {
   readonly all: Landmark[] = [];
   /** The name in the header of the trace. */
   name = "";
-  readonly #vm: string;
+  readonly #subject: Subject;
   #incarnation: Incarnation & { readonly number: number } = { number: 0, startMs: 0, heardClock: null };
   #leader = "";
   #commitIndex = 0;
   #commits: readonly Commit[] = [];
   readonly #matched = new Map<string, number>();
 
-  /** `vm` is the full name of the workload. */
-  constructor(vm: string) {
-    this.#vm = vm;
+  constructor(subject: Subject) {
+    this.#subject = subject;
   }
 
   add(line: TraceLine): void {
@@ -75,8 +86,8 @@ export class Landmarks {
 
   #concerns(line: TraceLine): boolean {
     if (line.event === "Apply")
-      return line.leaseChanges !== undefined || line.vmChanges.some(({ vm }) => vm === this.#vm);
+      return line.leaseChanges !== undefined || line.vmChanges.some((change) => isAbout(this.#subject, change));
     if (line.event === "Restart") return line.incarnation > 1;
-    return "vm" in line ? line.vm === this.#vm : line.event === "ExpireLease" || line.event === "LoseLease";
+    return "vm" in line ? isAbout(this.#subject, line) : line.event === "ExpireLease" || line.event === "LoseLease";
   }
 }

@@ -9,7 +9,7 @@ import type { Sentence, Step, Timeline } from "../page-data.ts";
 import { bold, listed, say, seconds, timelineHref } from "../sentence.ts";
 import { Bars } from "./bars.ts";
 import { type Decision, type Happening, happeningsOf } from "./happenings.ts";
-import type { Landmark } from "./landmarks.ts";
+import type { Landmark, Subject } from "./landmarks.ts";
 import { isViolation, lineStep, mostRows, type NodeStep, type StepContext, stepId, withLanes } from "./step-context.ts";
 import { workloadSentence } from "./step-sentences.ts";
 import { standardDetails } from "../../client/vms/vm-words.ts";
@@ -34,10 +34,9 @@ export const ends = ["VmEnded", "SuspendVm"];
 const unshown = ["ReportVm", "OpenDisk"];
 const alive = ["starting", "running", "paused"];
 
-/** `vm` is the full name of the workload. */
-export function storyOf(vm: string, landmarks: readonly Landmark[], context: StepContext): Story {
-  const teller = new Teller(vm, context);
-  const happenings = happeningsOf(vm, landmarks, context.events);
+export function storyOf(subject: Subject, landmarks: readonly Landmark[], context: StepContext): Story {
+  const teller = new Teller(subject.name, context);
+  const happenings = happeningsOf(subject, landmarks, context.events);
   for (const [at, happening] of happenings.entries()) teller.tell(happening, () => happenings.slice(at + 1));
   return teller.story();
 }

@@ -2,7 +2,7 @@
 
 import { fallBack, tryOr } from "../../system/expected-errors.ts";
 import type { TraceLine } from "../../trace/event.ts";
-import { kindOf, shortName } from "../../base/workload-name.ts";
+import { shortName } from "../../base/workload-name.ts";
 import { parsePeriod } from "../../client/values/period.ts";
 import type { ClusterEvent, HistoryGap } from "../../transport/messages.generated.ts";
 import type { Level, TimelinePage } from "../page-data.ts";
@@ -14,7 +14,7 @@ import { mostRows } from "../timeline/step-context.ts";
 import { storyOf } from "../timeline/story.ts";
 import type { CheckState } from "./check-state.ts";
 import { type ClusterState, datesElections, mayTrace, projectsOf } from "./cluster-state.ts";
-import { eventsAbout } from "./workload-page.ts";
+import { pastOf } from "./workload-past.ts";
 
 /** What the server has read of the traces. */
 export interface Reading<Item> {
@@ -101,7 +101,7 @@ function isInTime({ index, timeMs }: ClusterEvent, { beforeIndex, toMs }: Events
 function eventsOf(state: ClusterState, wanted: EventsWanted, past: PastEvents | null): readonly ClusterEvent[] {
   const { about } = wanted;
   const { events: read = [], vmUuid = "" } = past ?? {};
-  const named = new Set(about === "" ? state.events : eventsAbout(state, kindOf(about), shortName(about)));
+  const named = new Set(about === "" ? state.events : pastOf(state, about).events);
   const isNew = (event: ClusterEvent): boolean =>
     event.index > (read.at(-1)?.index ?? -1) && (named.has(event) || (vmUuid !== "" && event.vmUuid === vmUuid));
   return [...read, ...state.events.filter((event) => isNew(event) && isInTime(event, wanted))];
@@ -158,8 +158,9 @@ export function decisionsPage(
   about: string,
   read: Reading<Landmark>,
 ): TimelinePage {
-  const { timeline, isChecked, mayHaveRunTwice, assertions, isCut } = storyOf(about, read.items, check);
-  const name = shortName(about);
+  const subject = pastOf(state, about);
+  const { timeline, isChecked, mayHaveRunTwice, assertions, isCut } = storyOf(subject, read.items, check);
+  const name = shortName(subject.name);
   const isProved = isChecked && check.isWhole && timeline.rows.length > 0 && read.missing.size === 0;
   const claim = isProved ? `${name} never ran on two nodes at once` : `What was decided about ${name}`;
   return {

@@ -1,5 +1,6 @@
 /** The page of one VM, service or task. */
 
+import { fullName } from "../../base/workload-name.ts";
 import { comesFromFile, settingText, wordsOf } from "../../forms/setting-forms.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { settingsIn } from "../../client/vms/viewed-settings.ts";
@@ -8,14 +9,15 @@ import type { Placement, VmSpec } from "../../machine/model/records.ts";
 import { damageText } from "../../client/disks/damage-text.ts";
 import { rollbackNotes } from "../../client/snapshots/snapshot-notes.ts";
 import { killText } from "../../machine/texts/event-wording.ts";
-import type { DiskDamage, ClusterEvent, SnapshotView } from "../../transport/messages.generated.ts";
+import type { DiskDamage, SnapshotView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vms/vm-settings.ts";
 import { disksOf } from "../../machine/model/disks/volume-layout.ts";
-import type { Kind, State, Timeline, WorkloadPage } from "../page-data.ts";
+import type { State, Timeline, WorkloadPage } from "../page-data.ts";
 import { asSentence, commandText } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
 import { formValues } from "./vm-form.ts";
+import { pastOf } from "./workload-past.ts";
 import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
 import { inOwnWords } from "../../machine/texts/phrase-match.ts";
 
@@ -51,7 +53,7 @@ export interface WorkloadParts {
 export function workloadPage(state: ClusterState, workload: Workload, parts: WorkloadParts): WorkloadPage {
   const { view, details, row, group } = workload;
   const nameOf = namesIn(state);
-  const events = eventsAbout(state, row.kind, row.name);
+  const { events } = pastOf(state, fullName(row.kind, row.name));
   const { present, wanted } = settingsIn(view);
   const disks = disksOf(details.disks === undefined ? present : { ...present, disks: details.disks });
   const isQemu = row.kind === "vm" && view.driver === "qemu";
@@ -98,10 +100,6 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
 
 function damageNote(damage: DiskDamage): string {
   return `damaged, ${damageText(damage)}. \`blixard volume acknowledge ${damage.vm}\` ends this warning`;
-}
-
-export function eventsAbout({ events }: ClusterState, kind: Kind, name: string): readonly ClusterEvent[] {
-  return events.filter((event) => event.kind === kind && event.subject === name);
 }
 
 /** Returns the last rows, without their details. */

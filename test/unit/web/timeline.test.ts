@@ -42,12 +42,13 @@ function sampleOf(name: string): Sample {
   return { lines, context, rejected };
 }
 
-function story({ lines, context }: Pick<Sample, "lines" | "context">, vm: string) {
+function story({ lines, context }: Pick<Sample, "lines" | "context">, name: string, uuid: string | null = null) {
+  const subject = { uuid, name };
   const byNode = new Map(lines.map(({ node }) => [node, null as Landmarks | null]));
-  for (const node of byNode.keys()) byNode.set(node, new Landmarks(vm));
+  for (const node of byNode.keys()) byNode.set(node, new Landmarks(subject));
   for (const line of lines) byNode.get(line.node)?.add(line);
   return storyOf(
-    vm,
+    subject,
     [...byNode.values()].flatMap((landmarks) => landmarks?.all ?? []),
     context,
   );
@@ -115,6 +116,17 @@ test("rejected samples show the line in red, among the messages and in the story
     return [name, [...around(section), ...ofVm, ""]] as const;
   });
   await expectStored("rejected-rows.txt", texts);
+});
+
+test("the story of a VM follows its uuid through a rename", () => {
+  const sample = sampleOf("accepted/vm-settings");
+  const changes = sample.lines.flatMap((line) => (line.event === "Apply" ? line.vmChanges : []));
+  const first = changes.find(({ uuid, vm }) => changes.some((other) => other.uuid === uuid && other.vm !== vm))!;
+  const last = changes.findLast(({ uuid }) => uuid === first.uuid)!;
+  const entries = story(sample, last.vm, last.uuid).timeline.rows.map(({ entry }) => entry);
+  const own = changes.filter(({ uuid }) => uuid === first.uuid).map(({ index }) => index);
+  expect(entries).toEqual(expect.arrayContaining(own));
+  expect(story(sample, last.vm, "another").timeline.rows).toEqual([]);
 });
 
 test("a second process of a VM lies beside the first one", () => {

@@ -18,6 +18,7 @@ import { frameOf } from "../../../src/web/views/frame.ts";
 import { listPage } from "../../../src/web/views/lists.ts";
 import { overviewPage } from "../../../src/web/views/overview.ts";
 import { decisionsPage, eventsPage } from "../../../src/web/views/timeline-page.ts";
+import { pastOf } from "../../../src/web/views/workload-past.ts";
 import { Workloads } from "../../../src/web/views/workloads.ts";
 import { eventOf, nodes, settings, stateOf, vmOf } from "./sample-state.ts";
 
@@ -112,7 +113,7 @@ function decisions(
   more: Partial<ClusterState> = {},
   missing = new Map(),
 ) {
-  const landmarks = new Landmarks("a");
+  const landmarks = new Landmarks({ uuid: null, name: "a" });
   for (const line of lines) landmarks.add(line);
   const state = stateOf([], more, check);
   return decisionsPage(state, checkState(state), "a", { items: landmarks.all, missing });
@@ -199,7 +200,7 @@ test("among all messages, a VM has a bar as far as the lines of its node show it
   const moved = { ...launch, node: "n2", seq: 13, clock: 13 };
   const section = [other("n2", 10), other("n1", 11), other("n2", 12), moved, other("n2", 14)];
   const bars = (...earlier: readonly TraceLine[]) => {
-    const landmarks = new Landmarks("a");
+    const landmarks = new Landmarks({ uuid: null, name: "a" });
     for (const line of [...earlier, ...section]) landmarks.add(line);
     return messageRows(section, checkState(stateOf([])), landmarks.all).stretches;
   };
@@ -216,6 +217,22 @@ test.each([
 ])("the end %s is said in words", (text, words) => {
   const sentence = eventSentence(eventOf({ kind: "vm", subject: "a", what: "stopped", text }), String);
   expect(plainText(sentence)).toBe(`a has stopped: ${words}`);
+});
+
+test("the past of a VM goes through its renames, and has nothing of another VM with its name", () => {
+  const events = [
+    { what: "created", subject: "a", vmUuid: "first" },
+    { what: "renamed", subject: "b", vmUuid: "first", text: "former name a" },
+    { what: "created", subject: "a", vmUuid: "second" },
+    { what: "deleted", subject: "a", vmUuid: "second" },
+    { what: "created", subject: "c" },
+    { what: "deleted", subject: "c" },
+    { what: "created", subject: "c" },
+  ].map((fields, index) => eventOf({ kind: "vm", index, ...fields }));
+  const state = stateOf([vmOf("b", { uuid: "first" }), vmOf("c", { uuid: "older than level 7" })], { events });
+  const indexes = (about: string) => pastOf(state, about).events.map(({ index }) => index);
+  expect(["b", "first", "a", "c", "d"].map(indexes)).toEqual([[0, 1], [0, 1], [2, 3], [6], []]);
+  expect(pastOf(state, "a")).toMatchObject({ uuid: "second", name: "a" });
 });
 
 test("the browser gets 2,000 events, without times for elections, and a link to the earlier ones", () => {
@@ -315,7 +332,7 @@ test("the timeline takes neither the leader nor the indexes of a shard for those
     { group: "meta", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 4 },
     { group: "shard-1-3", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 900 },
     { group: "meta", event: "AdvanceCommitIndex", role: "Leader", commitIndex: 5 },
-    { group: "meta", event: "StartVm", vm: "a" },
+    { group: "meta", event: "StartVm", vm: "a", uuid: "u" },
   ];
   const text = steps.map((step, seq) => `${JSON.stringify({ node: "n1", seq, clock: seq, ...step })}\n`).join("");
   const ended = new AbortController();
@@ -335,7 +352,9 @@ test("the timeline takes neither the leader nor the indexes of a shard for those
   await expect.poll(seqsAround("5"), soon).toEqual([0, 2, 3]);
   expect(readings.section("5")?.anchor).toBe("n1:2");
   await expect.poll(() => seqsAround("n1:1")()?.[0], soon).toBe(1);
-  await expect.poll(() => readings.story("a", 1, [])?.items[0]?.commits.map(({ upTo }) => upTo), soon).toEqual([4, 5]);
+  await expect
+    .poll(() => readings.story({ uuid: "u", name: "a" }, 1, [])?.items[0]?.commits.map(({ upTo }) => upTo), soon)
+    .toEqual([4, 5]);
 });
 
 test.each([
