@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { type FileName, stampOf } from "./schedule-folder.ts";
 
 /** What the head of a file says about its writer. */
@@ -122,12 +123,14 @@ export function subjectText(vm: string): string {
 
 function ambiguous(vm: string, files: readonly Candidate[]): UserError {
   const what = vm === "" ? "the target has the state of several clusters" : `several VMs have backups as ${vm}`;
-  return new UserError("CONFLICT", `${what}: ${sourcesIn(files)}`, { next: "Choose one with --source." });
+  return new UserError("CONFLICT", `${what}: ${sourcesIn(files)}`, {
+    next: withFlags`Choose one with ${flag("source")}.`,
+  });
 }
 
 function notOwn(vm: string, why: string, files: readonly Candidate[]): UserError {
   const message = `VM ${vm} has no such backup; the VM whose files have this name ${why}: ${sourcesIn(files)}`;
-  return new UserError("NOT_FOUND", message, { next: "To take such a file, give --source." });
+  return new UserError("NOT_FOUND", message, { next: withFlags`To take such a file, give ${flag("source")}.` });
 }
 
 function sourcesIn(files: readonly Candidate[]): string {

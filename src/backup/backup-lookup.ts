@@ -3,6 +3,7 @@
 import { randomInt } from "node:crypto";
 import { basename, dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { type BackupTime, timeIn } from "../client/backups/schedule-values.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
@@ -178,7 +179,7 @@ function noBackup(vm: string, hasOthers: boolean, { at, source }: LookupFlags): 
   const when = hasOthers && at !== undefined ? ` from ${at.text} or before` : "";
   const whose = source === undefined ? "" : ` with the source ${source}`;
   return new UserError("NOT_FOUND", `there is no backup of ${subjectText(vm)}${whose}${when}`, {
-    next: "See `blixard backup list` with --files or --from.",
+    next: withFlags`See \`blixard backup list\` with ${flag("files")} or ${flag("from")}.`,
   });
 }
 

@@ -5,6 +5,7 @@
 
 import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { either, flag, withFlags } from "../base/flagged-text.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import type { KeepRule } from "../machine/model/disks/schedule-record.ts";
@@ -115,7 +116,7 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
   if (schedule === undefined) throw noSchedule(name);
   if (schedule.id === "")
     throw new UserError("NOT_IMPLEMENTED", `the daemon at ${daemon.address} has a version without \`backup prune\``, {
-      next: "Update it, or name another one with --addr.",
+      next: either("Update it", withFlags`name another one with ${flag("addr")}`),
     });
   const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
   const store = await storeOf(daemon, schedule, key);

@@ -1,6 +1,8 @@
 /** Finds the files of schedules: through the cluster, or in a target alone. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, sentences, withFlags } from "../base/flagged-text.ts";
+import type { Phrase } from "../base/phrase.ts";
 import { within } from "../base/time-limits.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
@@ -109,14 +111,14 @@ function reasonOf(error: unknown): string {
 
 export function noSchedule(name: string | undefined): UserError {
   return new UserError("NOT_FOUND", `there is no schedule ${name ?? "of backups"}`, {
-    next: "See `blixard backup list`. Name a target without a schedule with --from.",
+    next: sentences("See `blixard backup list`.", withFlags`Name a target without a schedule with ${flag("from")}.`),
   });
 }
 
 /** The store decrypts with `key`. Without it, the store fetches the schedule's key when a file needs it. */
 export async function storeOf(daemon: DaemonSession, schedule: ScheduleView, key?: BackupKey): Promise<FileStore> {
   const { name, to, endpoint, region, encrypt, encryptedSinceMs: sinceMs } = schedule;
-  const stored = (next: string) =>
+  const stored = (next: string | Phrase) =>
     daemon
       .read((asked, options) => asked.cluster.readScheduleKey({ name }, options))
       .catch((thrown: unknown) => {
@@ -128,7 +130,8 @@ export async function storeOf(daemon: DaemonSession, schedule: ScheduleView, key
   const store = await storeFor(to, endpoint === "" ? undefined : { endpoint, region, ...(await access()) });
   if (!encrypt) return withKey(store, key);
   let known = key;
-  const ask = async () => storedKey((await stored("Give --key-file with its recovery key.")).recoveryKey);
+  const ask = async () =>
+    storedKey((await stored(withFlags`Give ${flag("key-file")} with its recovery key.`)).recoveryKey);
   return encryptedStore(store, { key: async () => (known ??= await ask()), sinceMs });
 }
 

@@ -1,8 +1,11 @@
 /** Decides the settings of a VM that is cloned or restored: what it shares with its original, and what it lacks. */
 
+import { flag, withFlags, withHints } from "../base/flagged-text.ts";
 import type { UserError } from "../base/errors.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
 import { withoutAddresses } from "../client/disks/volume-sending.ts";
+import type { Phrase, Text } from "../machine/texts/phrase.ts";
+import { textOf } from "../machine/texts/wording.ts";
 import type { CloudInit } from "../machine/model/vms/cloud-init.ts";
 import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/model/vms/guest-identity.ts";
 import { isOnUserNetwork, nicsOf } from "../machine/model/networks/nic.ts";
@@ -35,6 +38,8 @@ export interface Copying extends Wishes {
 export interface LeftOut {
   readonly setting: SettingName;
   readonly text: string;
+  /** Only if the text names a flag. */
+  readonly phrase?: Phrase;
 }
 
 export interface Copy {
@@ -51,7 +56,7 @@ interface Rule {
   readonly without: (spec: VmSpec) => VmSpec;
   /** `copy` is the specification after the rules above this one. */
   readonly verdict: (copying: Copying, copy: VmSpec) => Verdict;
-  readonly reason: string;
+  readonly reason: Text;
 }
 
 const byWish = (wish: boolean | undefined, otherwise: Verdict): Verdict =>
@@ -185,7 +190,7 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
     part: ({ cloudInit }) => (cloudInit?.userData === undefined ? "" : "the user data"),
     without: withoutPart("userData"),
     verdict: ({ skipsUserData }) => (skipsUserData === true ? "drop" : "keep"),
-    reason: "it would run again over the copied disks; --run-user-data keeps it",
+    reason: withHints("it would run again over the copied disks", withFlags`${flag("run-user-data")} keeps it`),
   },
 };
 
@@ -201,7 +206,8 @@ export async function copyOf(original: VmSpec, copying: Copying): Promise<Copy> 
     const leftOut: LeftOut[] = [];
     for (const { setting, part, verdict, reason, without: drop } of applying) {
       if (!dropped.includes(setting) && verdict(copying, spec) !== "drop") continue;
-      leftOut.push({ setting, text: `${part(original)}: ${reason}` });
+      const said = withFlags`${part(original)}: ${reason}`;
+      leftOut.push({ setting, text: textOf(said), ...(typeof reason !== "string" && { phrase: said }) });
       spec = drop(spec);
     }
     return { spec, leftOut };

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { flag, sentences, withFlags } from "../base/flagged-text.ts";
 import { parseJson } from "../base/json.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import {
@@ -106,7 +107,7 @@ async function openEncrypted(file: StoredFile, path: string, encryption: Encrypt
     if (label === undefined) throw damaged(path, "it is cut off, or is no backup");
     if ((parseFileName(basename(path))?.takenMs ?? Infinity) < (encryption.sinceMs ?? 0)) return file;
     throw new UserError("BACKUP_KEY_WRONG", `${path} is not encrypted, so the key cannot prove who has written it`, {
-      next: "If you trust the file, name it or its target (--from) without --key-file.",
+      next: withFlags`If you trust the file, name it or its target (${flag("from")}) without ${flag("key-file")}.`,
     });
   }
   if (label.format !== 1) throw damaged(path, "its label was changed, or has a format of a later version");
@@ -167,14 +168,17 @@ export function refuseEncrypted(path: string, head: unknown): void {
   const { blixard, keyId } = (head ?? {}) as Partial<EncryptedLabel>;
   if (blixard !== "encrypted") return;
   throw new UserError("BACKUP_KEY_WRONG", `${path} is encrypted with the key ${shownId(keyId)}`, {
-    next: "Give --key-file with the file of this key, or with a file that contains its recovery key.",
+    next: withFlags`Give ${flag("key-file")} with the file of this key, or with a file that contains its recovery key.`,
   });
 }
 
 function wrongKey(path: string, needed: unknown, given: string): UserError {
   const message = `the key is wrong: ${path} is encrypted with the key ${shownId(needed)}, not with ${given}`;
   return new UserError("BACKUP_KEY_WRONG", message, {
-    next: "Nothing was changed. Give --key-file with the key with which the backup was written.",
+    next: sentences(
+      "Nothing was changed.",
+      withFlags`Give ${flag("key-file")} with the key with which the backup was written.`,
+    ),
   });
 }
 

@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { type FileHandle, link, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { either, flag, withFlags } from "../base/flagged-text.ts";
 import { succeeds } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 
@@ -67,5 +68,7 @@ export async function refuseExisting(path: string): Promise<void> {
 }
 
 function alreadyExists(path: string): UserError {
-  return new UserError("ALREADY_EXISTS", `${path} exists already`, { next: "Name another file, or give --replace." });
+  return new UserError("ALREADY_EXISTS", `${path} exists already`, {
+    next: either("Name another file", withFlags`give ${flag("replace")}`),
+  });
 }

@@ -1,6 +1,7 @@
 /** Opens the target of a schedule, with its key. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import type { ScheduleRecord } from "../machine/model/disks/schedule-record.ts";
 import { BackupKey } from "../system/backup-key.ts";
 import { encryptedStore } from "./encrypted-store.ts";
@@ -25,6 +26,6 @@ export function storedKey(recoveryKey = ""): BackupKey {
   if (recoveryKey !== "") return BackupKey.parse(recoveryKey);
   const message = "the schedule is encrypted, but the cluster lacks its key: it was restored from a backup in clear";
   throw new UserError("BACKUP_KEY_WRONG", message, {
-    next: "Repeat `blixard backup schedule` with --key-file and a file that contains the recovery key.",
+    next: withFlags`Repeat \`blixard backup schedule\` with ${flag("key-file")} and a file that contains the recovery key.`,
   });
 }

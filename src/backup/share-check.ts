@@ -3,6 +3,7 @@
 import { mkdir, stat } from "node:fs/promises";
 import type { BackupJob } from "../schedule/job.ts";
 import { UserError } from "../base/errors.ts";
+import { either, flag, withFlags } from "../base/flagged-text.ts";
 import { recover } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 
@@ -22,7 +23,7 @@ export async function prepareFolder({ schedule, settings: { to, local }, isUsed,
   const ownDevices = await Promise.all(["/", dataDir].map(async (path) => (await stat(path)).dev));
   if (!local && ownDevices.includes(target.dev))
     throw new UserError("WRONG_STATE", `${to} is on a disk of this worker, so its share is not mounted`, {
-      next: "Mount it, or give --local to `blixard backup schedule`.",
+      next: either("Mount it", withFlags`give ${flag("local")} to \`blixard backup schedule\``),
     });
   if ((await stat(folder).catch(recover(null, "ENOENT"))) !== null) return;
   if (isUsed)

@@ -1,6 +1,7 @@
 /** How a target in S3 is reached if no schedule describes it. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import type { S3Access } from "../machine/model/disks/schedule-record.ts";
 
 export interface TargetFlags {
@@ -16,16 +17,20 @@ export function accessOf(
 ): S3Access | undefined {
   if (!target.startsWith("s3:")) {
     if ((endpoint ?? region) === undefined) return undefined;
-    throw new UserError("INVALID_ARGUMENT", "--endpoint and --region are for a target in S3", {
-      next: "Name one as s3://BUCKET/PREFIX, or leave them out.",
-    });
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      withFlags`${flag("endpoint")} and ${flag("region")} are for a target in S3`,
+      {
+        next: "Name one as s3://BUCKET/PREFIX, or leave them out.",
+      },
+    );
   }
   if (endpoint !== undefined && key !== null) return { endpoint, region: region ?? "us-east-1", ...key };
   throw new UserError(
     "INVALID_ARGUMENT",
     `${target} needs ${endpoint === undefined ? "an endpoint" : "an S3 access key"}`,
     {
-      next: "Give --endpoint URL, and set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY.",
+      next: withFlags`Give ${flag("endpoint")} URL, and set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY.`,
     },
   );
 }

@@ -3,6 +3,7 @@
  * do next. Any other exception is a bug of blixard and keeps its stack trace.
  */
 
+import { flaggedText } from "./flagged-text.ts";
 import type { Phrase } from "./phrase.ts";
 
 /** Exit statuses of every command (row O3). */
@@ -88,6 +89,18 @@ export interface ErrorDetails {
   readonly leader?: string;
   /** What the user can do next, as one sentence. */
   readonly next?: string;
+  /** The same advice as data, if it names flags. */
+  readonly nextPhrase?: Phrase;
+}
+
+/** Advice that names a flag is given as a phrase of `flagged-text.ts`. */
+export type GivenDetails = Omit<ErrorDetails, "next"> & { readonly next?: string | Phrase };
+
+/** Drops a phrase that says something else than the text, as after a caller has replaced or redacted that. */
+function withTextOfAdvice({ next, nextPhrase, ...where }: GivenDetails): ErrorDetails {
+  if (next === undefined) return where;
+  if (typeof next !== "string") return { ...where, next: flaggedText(next), nextPhrase: next };
+  return { ...where, next, ...(nextPhrase !== undefined && flaggedText(nextPhrase) === next && { nextPhrase }) };
 }
 
 /** Error for the user. `message` says what is wrong and why; `place.next` says what to do. */
@@ -98,11 +111,12 @@ export class UserError extends Error {
   /** What the message says, as data. */
   readonly phrase: Phrase | undefined;
 
-  constructor(code: ErrorCode, message: string, details: ErrorDetails = {}, phrase?: Phrase) {
-    super(message);
+  /** A message that names a flag is given as a phrase of `flagged-text.ts`. */
+  constructor(code: ErrorCode, message: string | Phrase, details: GivenDetails = {}, phrase?: Phrase) {
+    super(flaggedText(message));
     this.code = code;
-    this.place = details;
-    this.phrase = phrase;
+    this.place = withTextOfAdvice(details);
+    this.phrase = typeof message === "string" ? phrase : message;
   }
 
   get exit(): ExitStatus {
@@ -117,9 +131,6 @@ export class UserError extends Error {
 /** Advice for an operator who gives up a data directory. Pinned VMs have no deadline, so they would run on unseen. */
 export const oldDirectoryAdvice =
   "End the VMs of the old directory with `blixard node end-vms`, and keep it: it has their disks.";
-
-/** Only the command line gives this advice. */
-export const firstClusterAdvice = "If you have no cluster yet, run `blixard init`.";
 
 /** Advice for a member that has missed both a join and a change of the certificate authority. */
 export const strandedAdvice =

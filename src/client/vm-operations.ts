@@ -113,6 +113,6 @@ export async function cloneOperation(
   return {
     vm: present(clone.created.vm, "the answer to a creation has its VM"),
     leftOut: clone.leftOut.map(({ setting }) => setting),
-    notes: notes.map((note) => ownText(note, namesOfFields(cloneFields))),
+    notes: notes.map((note) => ownText(note, { nameOf: namesOfFields(cloneFields) })),
   };
 }

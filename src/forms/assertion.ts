@@ -1,6 +1,7 @@
 /** The statement of an operator that a machine is off. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 
 const assertionLimit = 160;
 /** Parses the operator's statement that a machine is off. Throws `UserError INVALID_ARGUMENT`. */
@@ -11,7 +12,7 @@ export function parseAssertion(text: string): string {
     "INVALID_ARGUMENT",
     `a fencing confirmation must be a line of 1 to ${assertionLimit} characters`,
     {
-      next: 'Say how you know that the machine is off, for example --assert "powered off, checked by hand".',
+      next: withFlags`Say how you know that the machine is off, for example ${flag("assert")} "powered off, checked by hand".`,
     },
   );
 }

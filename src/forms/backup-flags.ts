@@ -4,6 +4,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { Args, Flags } from "@oclif/core";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { UserError } from "../base/errors.ts";
 import { scheduleLimits } from "../machine/model/disks/schedule-limits.ts";
 import type { KeepRule } from "../machine/model/disks/schedule-record.ts";
@@ -53,7 +54,7 @@ async function readKeyFile(path: string): Promise<BackupKey> {
     ({ code }: { code?: string }) => {
       // The user may have typed the key in place of a path.
       const what = /blixard-key-/i.test(path)
-        ? "--key-file takes the path of a file, not the key"
+        ? withFlags`${flag("key-file")} takes the path of a file, not the key`
         : `the key file ${path} cannot be read (${code})`;
       throw new UserError("INVALID_ARGUMENT", what, {
         next: "Name a file with a recovery key, or with at least 32 random bytes.",

@@ -1,6 +1,7 @@
 /** Health checks as users write them: `process`, `console:TEXT`, `tcp:PORT`, `http:PORT/PATH`, `exec:COMMAND`. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { parseJson } from "../base/json.ts";
 import type { HealthCheck, HealthProbe } from "../machine/model/records.ts";
 import type { HealthCheck as HealthCheckMessage } from "../transport/messages.generated.ts";
@@ -46,9 +47,13 @@ export function healthMessage(
 ): Init<HealthCheckMessage> | null {
   if (probe !== undefined) return { ...probe, intervalMs, timeoutMs, threshold };
   if (intervalMs + timeoutMs + threshold === 0) return null;
-  throw new UserError("INVALID_ARGUMENT", "--health-interval, --health-timeout and --health-threshold need --health", {
-    next: "Add --health.",
-  });
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    withFlags`${flag("health-interval")}, ${flag("health-timeout")} and ${flag("health-threshold")} need ${flag("health")}`,
+    {
+      next: withFlags`Add ${flag("health")}.`,
+    },
+  );
 }
 
 /** `http:80/ready every 10 s, at most 2 s, unhealthy after 3`. */

@@ -1,6 +1,7 @@
 /** Flags whose values have a name: `scsi0=web.qcow2`. */
 
 import { Flags } from "@oclif/core";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { UserError } from "../base/errors.ts";
 
 interface PairFlag {
@@ -28,11 +29,15 @@ function parsePair(text: string, example: string): readonly [string, string] {
 }
 
 /** Returns the values of a flag by their names. Throws `INVALID_ARGUMENT` if a name has two different ones. */
-export function byName(pairs: readonly (readonly [string, string])[], flag: string): ReadonlyMap<string, string> {
+export function byName(pairs: readonly (readonly [string, string])[], flagName: string): ReadonlyMap<string, string> {
   const values = new Map(pairs);
   const [name, value] = pairs.find((pair) => values.get(pair[0]) !== pair[1]) ?? [];
   if (name === undefined) return values;
-  throw new UserError("INVALID_ARGUMENT", `--${flag} gives ${name} both ${value} and ${values.get(name)}`, {
-    next: "Give only one of them.",
-  });
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    withFlags`${flag(flagName)} gives ${name} both ${value ?? ""} and ${values.get(name) ?? ""}`,
+    {
+      next: "Give only one of them.",
+    },
+  );
 }

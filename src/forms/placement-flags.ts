@@ -1,6 +1,8 @@
 /** Flags for the placement of a VM. */
 
 import { Flags } from "@oclif/core";
+import { flag, withFlags } from "../base/flagged-text.ts";
+import type { Phrase } from "../base/phrase.ts";
 import { UserError } from "../base/errors.ts";
 import type { PlacementPolicy } from "../machine/model/records.ts";
 import { labelFlag } from "./value-flags.ts";
@@ -62,18 +64,21 @@ export function placementOf(flags: PlacementFlags): {
   const implied = spread !== undefined ? "spread" : prefer !== undefined ? "locality" : strategy;
   if (strategy !== undefined && strategy !== implied)
     throw contradiction(
-      `--strategy ${strategy} cannot be combined with ${spread === undefined ? "--prefer" : "--spread"}`,
-      "Leave --strategy out.",
+      withFlags`${flag("strategy")} ${strategy} cannot be combined with ${flag(spread === undefined ? "prefer" : "spread")}`,
+      withFlags`Leave ${flag("strategy")} out.`,
     );
   if (implied === "spread" && spread === undefined)
-    throw contradiction("the strategy spread needs a label", "Add --spread LABEL, for example --spread zone.");
+    throw contradiction(
+      "the strategy spread needs a label",
+      withFlags`Add ${flag("spread")} LABEL, for example ${flag("spread")} zone.`,
+    );
   if (implied === "locality" && prefer === undefined)
     throw contradiction(
       "the strategy locality needs a label",
-      "Add --prefer LABEL=VALUE, for example --prefer zone=a.",
+      withFlags`Add ${flag("prefer")} LABEL=VALUE, for example ${flag("prefer")} zone=a.`,
     );
   if (implied === "manual" && node === undefined)
-    throw contradiction("the strategy manual needs a worker", "Add --node NODE.");
+    throw contradiction("the strategy manual needs a worker", withFlags`Add ${flag("node")} NODE.`);
   const affinity = { near, apart, preferNear, preferApart };
   if ((implied === undefined || implied === "manual") && Object.values(affinity).every((list) => list.length === 0))
     return { labels };
@@ -82,6 +87,6 @@ export function placementOf(flags: PlacementFlags): {
   return { labels, place: { strategy: requested, ...(label === undefined ? {} : { label }), ...affinity } };
 }
 
-function contradiction(message: string, next: string): UserError {
+function contradiction(message: string | Phrase, next: string | Phrase): UserError {
   return new UserError("INVALID_ARGUMENT", message, { next });
 }

@@ -2,6 +2,7 @@
 
 import { Flags, type Interfaces } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
+import { either, flag, withFlags } from "../base/flagged-text.ts";
 import { scheduleLimits } from "../machine/model/disks/schedule-limits.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 import { keepFlag, keyFileFlag, parseBandwidth, s3Flags, targetFlag } from "./backup-flags.ts";
@@ -71,7 +72,10 @@ export function scheduleRequestOf(flags: ScheduleFlags, key = keyInEnvironment()
   const { project = "" } = flags;
   if (all && project !== "")
     throw new UserError("INVALID_ARGUMENT", `the schedule cannot be both for all VMs and for project ${project}`, {
-      next: "Leave out --vms for the VMs of the project, or --project for those of the whole cluster.",
+      next: either(
+        withFlags`Leave out ${flag("vms")} for the VMs of the project`,
+        withFlags`${flag("project")} for those of the whole cluster`,
+      ),
     });
   const vms = all ? [] : (flags.vms?.split(",").map((vm) => parseName(vm.trim(), "VM")) ?? []);
   const { endpoint = "", region = "", accessKey = "", secretKey = "" } = accessOf(to, flags, key) ?? {};

@@ -2,14 +2,17 @@
 
 import { UserError } from "../base/errors.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
+import { phrase, phrasedError, textOf } from "../machine/texts/wording.ts";
 
 /** Returns the error for the user, or null for a bug. `next` is the advice for input that the parser refuses. */
 export function inputErrorOf(thrown: unknown, next: string): UserError | null {
   const error = userErrorOf(thrown);
   if (error === null) return usageErrorOf(thrown, next) ?? systemErrorOf(thrown);
   // oclif wraps the message of an error that the parser of a value throws.
-  const message = error.message.replace(/^Parsing (--\S+) \n\t([\s\S]*)\nSee more help with --help$/, "$1: $2");
-  return new UserError(error.code, message, error.place, error.phrase);
+  const [, flag, problem = ""] = /^Parsing --(\S+) \n\t([\s\S]*)\nSee more help with --help$/.exec(error.message) ?? [];
+  if (flag === undefined) return error;
+  const isWhole = error.phrase !== undefined && textOf(error.phrase) === problem;
+  return phrasedError(error.code, phrase("flag-invalid", flag, isWhole ? error.phrase : problem), error.place);
 }
 
 /** Translates an error of oclif about flags and arguments. */

@@ -3,6 +3,7 @@
 import { Parser } from "@oclif/core";
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import type { VmSetRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { type SettingName, settingValue } from "../machine/model/vms/vm-settings.ts";
@@ -36,7 +37,7 @@ export async function setVm(daemon: Requests, name: string, change: VmChange) {
   );
   if (settings.length === 0 && fields.diskMib === undefined && fields.eject !== true)
     throw new UserError("INVALID_ARGUMENT", "nothing to change was given", {
-      next: "Give a setting, such as --cpus, --memory, --disk or --publish; `blixard vm set --help` lists all.",
+      next: withFlags`Give a setting, such as ${flag("cpus")}, ${flag("memory")}, ${flag("disk")} or ${flag("publish")}; \`blixard vm set --help\` lists all.`,
     });
   const dropped = droppedFlags(change);
   const kept = settings.flatMap(flagsOf).filter((flag) => !isGiven(flag) && !dropped.includes(flag));
@@ -46,7 +47,9 @@ export async function setVm(daemon: Requests, name: string, change: VmChange) {
   const words = settings.map((setting) => wordsOf(setting, present && settingValue(setting, present.wanted)));
   const flags = { ...(await flagsFor(Object.assign({}, ...words) as Words, kept)), ...given };
   if (flags.restart === "never" && !isGiven("restart") && flagsOf("restart").some(isGiven))
-    throw new UserError("INVALID_ARGUMENT", `VM ${name} has no restart policy`, { next: "Add --restart." });
+    throw new UserError("INVALID_ARGUMENT", `VM ${name} has no restart policy`, {
+      next: withFlags`Add ${flag("restart")}.`,
+    });
   const values = settingsOf(flags, change.texts);
   const set = await sendSettings(daemon, {
     name,
@@ -60,9 +63,13 @@ export async function setVm(daemon: Requests, name: string, change: VmChange) {
 export function droppedFlags({ given, unset }: VmChange): readonly string[] {
   const twice = unset.find((flag) => given[flag as keyof SettingFlags] !== undefined);
   if (twice !== undefined)
-    throw new UserError("INVALID_ARGUMENT", `--${twice} and --unset ${twice} contradict each other`, {
-      next: "Leave one of them out.",
-    });
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      withFlags`${flag(twice)} and ${flag("unset")} ${twice} contradict each other`,
+      {
+        next: "Leave one of them out.",
+      },
+    );
   if (given.strategy === "manual")
     throw new UserError("INVALID_ARGUMENT", "the strategy manual is for new VMs only", {
       next: "Move the VM with `blixard vm migrate NAME --to NODE`.",

@@ -6,6 +6,7 @@ import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import { shareDone, type ProgressReport, noProgress } from "../client/session/progress.ts";
 
@@ -59,8 +60,8 @@ export async function checkSums(
   if (sha256 !== undefined) {
     const [file, ...others] = files;
     if (file === undefined || others.length > 0)
-      throw new UserError("INVALID_ARGUMENT", "--sha256 is for a single file", {
-        next: "Give the checksums of all files with --checksums FILE.",
+      throw new UserError("INVALID_ARGUMENT", withFlags`${flag("sha256")} is for a single file`, {
+        next: withFlags`Give the checksums of all files with ${flag("checksums")} FILE.`,
       });
     await compareChecksum(file, { algorithm: "sha256", digest: sha256 }, progress, signal);
   }

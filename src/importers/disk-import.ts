@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { either, flag, sentences, withFlags } from "../base/flagged-text.ts";
 import { SerialQueues } from "../base/serial-queue.ts";
 import { isUrl } from "../client/values/image-reference.ts";
 import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
@@ -136,7 +137,13 @@ async function checksumBeside(url: URL, readList: ReadList): Promise<Checksum> {
   }
   const searched = [...endings.map((ending) => `*${ending}`), ...listNames].join(", ");
   throw new UserError("NOT_FOUND", `no checksum is published beside ${shownUrl(url)} (searched: ${searched})`, {
-    next: "Check the URL. Give the checksum with --sha256 or --checksums, or skip the check with --no-checksum.",
+    next: sentences(
+      "Check the URL.",
+      either(
+        withFlags`Give the checksum with ${flag("sha256")} or ${flag("checksums")}`,
+        withFlags`skip the check with ${flag("no-checksum")}`,
+      ),
+    ),
   });
 }
 

@@ -1,6 +1,7 @@
 /** Compares the file of a disk with what the description of its VM says about the disk. All functions are pure. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { formatBytes } from "../client/values/size.ts";
 import type { ForeignDisk } from "./foreign-vm.ts";
 import type { FileKind } from "./image-files.ts";
@@ -75,6 +76,6 @@ function fits(bytes: number, described: number): boolean {
 
 function mismatch({ disk: { device }, path }: FoundDisk, what: string): UserError {
   return new UserError("INVALID_ARGUMENT", `${path}, the disk ${device}, ${what}`, {
-    next: `Give the right file with --disk ${device}=FILE, or correct the description.`,
+    next: withFlags`Give the right file with ${flag("disk")} ${device}=FILE, or correct the description.`,
   });
 }

@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { formatBytes } from "../client/values/size.ts";
 import { fileNameIn, shownUrl } from "../client/values/url.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
@@ -68,7 +69,7 @@ export function downloadText(url: URL, signal: AbortSignal, guard?: AddressGuard
       pieces.push(piece);
       if ((bytes += piece.length) > mostListBytes)
         throw new UserError("INVALID_ARGUMENT", `${shownUrl(url)} is too large for a list of checksums`, {
-          next: "Give a list such as SHA256SUMS with --checksums.",
+          next: withFlags`Give a list such as SHA256SUMS with ${flag("checksums")}.`,
         });
     }
     return Buffer.concat(pieces).toString();

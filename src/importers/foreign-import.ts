@@ -5,6 +5,7 @@ import { open, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { either, flag, withFlags } from "../base/flagged-text.ts";
 import { holesOfFile } from "../system/holes.ts";
 import { fileTooLarge } from "../system/bounded-file.ts";
 import { decodeText } from "../system/text-file.ts";
@@ -101,7 +102,10 @@ export function findDisks(
   if (missing.length === 0) return found;
   const names = missing.map(({ device, source }) => `${device} (${source || "no source"})`).join(", ");
   throw new UserError("NOT_FOUND", `the content of these disks was not found: ${names}`, {
-    next: `Copy it to this machine, and give ${missing.map(({ device }) => `--disk ${device}=FILE`).join(" ")}, or its directory with --disks.`,
+    next: either(
+      `Copy it to this machine, and give ${missing.map(({ device }) => `--disk ${device}=FILE`).join(" ")}`,
+      withFlags`its directory with ${flag("disks")}`,
+    ),
   });
 }
 
@@ -118,7 +122,7 @@ function refuseConfusion(found: readonly FoundDisk[]): void {
     if (twin === undefined) continue;
     const [one, other] = [disk, twin.disk].map(({ device, source }) => `${device} (${source || "no source"})`);
     throw new UserError("INVALID_ARGUMENT", `${path} can be the content of only one of the disks ${one} and ${other}`, {
-      next: `Give each its own file: --disk ${disk.device}=FILE --disk ${twin.disk.device}=FILE.`,
+      next: withFlags`Give each its own file: ${flag("disk")} ${disk.device}=FILE ${flag("disk")} ${twin.disk.device}=FILE.`,
     });
   }
 }
@@ -135,7 +139,7 @@ function requireNetworks({ nics }: ForeignVm, description: string, { networks }:
   if (unknown === undefined) return;
   const names = [...known].join(", ") || "none";
   throw new UserError("NOT_FOUND", `${description} has no network ${unknown}; its networks are: ${names}`, {
-    next: "Give --bridge NETWORK=BRIDGE: first the name in the file, then the bridge of the workers.",
+    next: withFlags`Give ${flag("bridge")} NETWORK=BRIDGE: first the name in the file, then the bridge of the workers.`,
   });
 }
 
@@ -239,7 +243,7 @@ async function withDisks<T>(
   const { disk, path } = next;
   if (!(await stat(path)).isFile())
     throw new UserError("INVALID_ARGUMENT", `${path}, the disk ${disk.device}, is not a file`, {
-      next: `Copy it with \`qemu-img convert -O qcow2 ${path} FILE\`, and give --disk ${disk.device}=FILE.`,
+      next: withFlags`Copy it with \`qemu-img convert -O qcow2 ${path} FILE\`, and give ${flag("disk")} ${disk.device}=FILE.`,
     });
   const file = await examineFile(path);
   const isConverted = needsConversion(next, file);

@@ -3,6 +3,7 @@
 import { open } from "node:fs/promises";
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import type { PcSettings } from "../machine/model/vms/pc-settings.ts";
 import { nvramMib } from "../machine/model/disks/volume-layout.ts";
 import { encodeTpmRecord, nvramOffsets, smallVariables, variablesBytes, variablesSize } from "../base/nvram-format.ts";
@@ -32,7 +33,7 @@ export async function nvramFrom(
 
 function refusal({ disk, path }: FoundDisk, problem: string): UserError {
   return new UserError("INVALID_ARGUMENT", `${path}, the file for ${disk.device}, ${problem}`, {
-    next: `Give the right one with --disk ${disk.device}=FILE.`,
+    next: withFlags`Give the right one with ${flag("disk")} ${disk.device}=FILE.`,
   });
 }
 

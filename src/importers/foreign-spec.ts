@@ -1,6 +1,7 @@
 /** Makes the specification of a VM from the description of another program. All functions are pure. */
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import type { DiskBoot } from "../machine/model/vms/image-record.ts";
 import { needsNvram, pcLevel, type PcSettings } from "../machine/model/vms/pc-settings.ts";
 import { plainSettings } from "../machine/model/vms/vm-settings.ts";
@@ -34,7 +35,7 @@ export function specFrom(vm: ForeignVm, { sizesMib, boot }: FoundDisks, mapping:
   const name = mapping.name ?? nameFrom(vm.name);
   if (name === "")
     throw new UserError("INVALID_ARGUMENT", `the name ${JSON.stringify(vm.name)} has no letter from a to z`, {
-      next: "Give a name with --name.",
+      next: withFlags`Give a name with ${flag("name")}.`,
     });
   if (mapping.name === undefined && name !== vm.name)
     omitted.push({ line: 0, what: `name ${vm.name}`, why: `names have a-z, 0-9 and '-', so the VM is called ${name}` });

@@ -4,6 +4,7 @@ import type { Readable } from "node:stream";
 import { request } from "undici";
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { parseUrl, shownUrl } from "../client/values/url.ts";
 import { dispatcherFor } from "../system/outbound-dispatcher.ts";
 import { proxyFor } from "../system/proxy-choice.ts";
@@ -63,6 +64,6 @@ function redirected(from: URL, location: string, isChecked: boolean): URL {
   const to = parseUrl(URL.canParse(location, from.href) ? new URL(location, from).href : location);
   if (isChecked || from.protocol === "http:" || to.protocol === "https:") return to;
   throw new UserError("FAILED", `${shownUrl(from)} redirects to ${shownUrl(to)}, which is not encrypted`, {
-    next: "Give the checksum of the image with --sha256.",
+    next: withFlags`Give the checksum of the image with ${flag("sha256")}.`,
   });
 }

@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 
 import { UserError } from "../base/errors.ts";
+import { flag, withFlags } from "../base/flagged-text.ts";
 import { isCatalogueName, isUrl } from "../client/values/image-reference.ts";
 import { parseUrl } from "../client/values/url.ts";
 import { requireImageRights } from "../client/logins/early-refusal.ts";
@@ -39,7 +40,7 @@ export function imageSourceOf(named: readonly (string | undefined)[], flags: Imp
   const files = named.filter((file) => file !== undefined);
   const [source = "", initrd] = files;
   if (initrd === undefined && flags.cmdline !== undefined)
-    throw new UserError("INVALID_ARGUMENT", "--cmdline is for an image with a kernel of its own", {
+    throw new UserError("INVALID_ARGUMENT", withFlags`${flag("cmdline")} is for an image with a kernel of its own`, {
       next: "Leave it out, or give: KERNEL INITRD [DISK].",
     });
   if (initrd !== undefined && files.some(isUrl))

@@ -12,7 +12,6 @@ import { type Described, planOf, type Resource, settled } from "./resource.ts";
 import { reviewRemoval, reviewReplacement } from "./removal-review.ts";
 import { resources } from "./resources.ts";
 import { isKnown, pack, type Packed, unpack, type Values } from "./values.ts";
-import { inStandardWords } from "../machine/texts/phrase-match.ts";
 
 const otherwise = "Change the configuration, and apply again.";
 
@@ -205,6 +204,5 @@ export function providerErrorOf(thrown: unknown, attributes: readonly Attribute[
     const attribute = attributes.find(({ flag }) => flag?.name === name);
     return attribute && `\`${attribute.name}\``;
   };
-  const worded = new UserError(error.code, inStandardWords(error.message, error.phrase), error.place);
-  return withOwnAdvice(worded, { nameOf, advice: { TIMEOUT: "Apply again to continue." }, otherwise });
+  return withOwnAdvice(error, { nameOf, phrases: {}, advice: { TIMEOUT: "Apply again to continue." }, otherwise });
 }

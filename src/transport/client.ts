@@ -12,7 +12,9 @@ import {
   connectivityState,
   status,
 } from "@grpc/grpc-js";
-import { UserError, firstClusterAdvice } from "../base/errors.ts";
+import type { Phrase } from "../base/phrase.ts";
+import { UserError } from "../base/errors.ts";
+import { commandLineOnly, either, flag, sentences, withFlags } from "../base/flagged-text.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, secretField, sourceField, writeCaller } from "./access/caller.ts";
@@ -147,17 +149,29 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
 /** Pause between liveness probes of the daemon, during a call that may fail over. */
 const probePauseMs = 1_000;
 
-const adviceAboutDaemon = `Start it with \`systemctl start blixard\` or \`blixard node start\`, or name another with --addr. ${firstClusterAdvice}`;
-const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
-const adviceIfBusy = "The daemon is busy or hangs. Give more time with --timeout, or name another with --addr.";
+const adviceAboutDaemon = sentences(
+  either(
+    "Start it with `systemctl start blixard` or `blixard node start`",
+    withFlags`name another with ${flag("addr")}`,
+  ),
+  commandLineOnly("If you have no cluster yet, run `blixard init`."),
+);
+const adviceIfSilent = sentences(
+  "Its machine may be busy, off or behind a firewall.",
+  either("Try again", withFlags`name another with ${flag("addr")}`),
+);
+const adviceIfBusy = sentences(
+  "The daemon is busy or hangs.",
+  either(withFlags`Give more time with ${flag("timeout")}`, withFlags`name another with ${flag("addr")}`),
+);
 const adviceAboutNode =
   "The request needs this node. See `blixard cluster health`; start its daemon, or wait until its VMs have failed over.";
 
 /** The time was over before a daemon answered or refused the connection. The request was not sent. */
 export class NoAnswer extends UserError {
-  constructor({ target, isAccepted }: Attempt, next = isAccepted ? adviceIfBusy : adviceIfSilent) {
+  constructor({ target, isAccepted }: Attempt, next: string | Phrase = isAccepted ? adviceIfBusy : adviceIfSilent) {
     const said = phrase("daemon-silent", target.address, isAccepted ? "accepted" : "none");
-    super("UNREACHABLE", textOf(said), { next: `The request was not sent. ${next}` }, said);
+    super("UNREACHABLE", textOf(said), { next: sentences("The request was not sent.", next) }, said);
   }
 }
 
@@ -423,7 +437,10 @@ function targetsOf(address: string, options: ClientOptions, security: Security):
 
 function timedOut(address: string, timeoutMs: number, isRead: boolean): UserError {
   const message = `the daemon at ${address} did not answer within ${Math.ceil(timeoutMs)} ms`;
-  if (isRead) return new UserError("TIMEOUT", message, { next: "Try again, or give more time with --timeout." });
+  if (isRead)
+    return new UserError("TIMEOUT", message, {
+      next: either("Try again", withFlags`give more time with ${flag("timeout")}`),
+    });
   const next = "Check whether the change was made before you repeat it.";
   return new UserError("TIMEOUT", `${message}: outcome unknown`, { next });
 }

@@ -13,6 +13,7 @@ import {
 } from "@grpc/grpc-js";
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
+import { either, flag, withFlags } from "../base/flagged-text.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { findGroup, prepareSocketPath } from "./admin-socket.ts";
 import { type CallObserver, countNames, measured, methodName } from "./serving/call-observer.ts";
@@ -305,7 +306,7 @@ function streamImplementations(
     const slowReader = {
       readerTimeoutMs: slowStreams.has(method) ? slowReaderTimeoutMs : readerTimeoutMs,
       advice: resumableStreams.has(method)
-        ? "Continue with --since and the index of the last message."
+        ? withFlags`Continue with ${flag("since")} and the index of the last message.`
         : "Check the disk or the pipe to which the command writes, then try again.",
     };
     implementations[name] = (call: ServerWritableStream<Buffer, Init<unknown>>): void => {
@@ -468,7 +469,7 @@ async function bind(listener: Listener, text: string): Promise<string> {
 
 function bindError(address: string, reason: string): UserError {
   if (reason.includes("EADDRINUSE")) {
-    const next = "Stop the other program, or give another port with --listen.";
+    const next = either("Stop the other program", withFlags`give another port with ${flag("listen")}`);
     return new UserError("PORT_IN_USE", `cannot listen on ${address}: another program uses this port`, { next });
   }
   if (reason.includes("EACCES")) {

@@ -75,17 +75,26 @@ const statusOf: Readonly<Record<ErrorCode, status>> = {
 /** Converts an error to a message; unknown details are omitted. */
 export function toDetail(error: UserError): Init<ErrorDetail> {
   const { code, message, place, phrase } = error;
-  return { code, message, ...place, ...(phrase && { phrase: phraseField(phrase) }) };
+  const { nextPhrase, ...texts } = place;
+  return {
+    code,
+    message,
+    ...texts,
+    ...(phrase && { phrase: phraseField(phrase) }),
+    ...(nextPhrase && { nextPhrase: phraseField(nextPhrase) }),
+  };
 }
 
 /** Converts a message to an error. A code that this version does not know becomes FAILED. */
 export function fromDetail(detail: Init<ErrorDetail>): UserError {
   const { code = "", message = "", node, group, leader, next } = detail;
+  const nextPhrase = readPhrase(detail.nextPhrase);
   const details: ErrorDetails = {
     ...(node ? { node } : {}),
     ...(group ? { group } : {}),
     ...(leader ? { leader } : {}),
     ...(next ? { next } : {}),
+    ...(nextPhrase && { nextPhrase }),
   };
   if (!isErrorCode(code)) return new UserError("FAILED", message || code, details);
   return new UserError(code, message, details, readPhrase(detail.phrase));
@@ -93,7 +102,7 @@ export function fromDetail(detail: Init<ErrorDetail>): UserError {
 
 /** Maximum length of a message. The status is sent in headers, whose size is limited. */
 const longestText = 2000;
-/** A phrase cannot be cut. It is left out if it has more bytes than this together with the message. */
+/** Phrases cannot be cut. They are left out if they have more bytes than this together with the message. */
 const mostPhrasedBytes = 3500;
 
 /** Converts an error to the status of a call. */
@@ -101,9 +110,9 @@ export function toStatus(error: UserError): { code: status; details: string; met
   const metadata = new Metadata();
   // Cutting the text may leave half of a surrogate pair, which a header cannot contain; this replaces it.
   const message = Buffer.from(error.message.slice(0, longestText)).toString();
-  const { phrase = "", ...detail } = toDetail(error);
-  const fits = phrase !== "" && Buffer.byteLength(message + phrase) <= mostPhrasedBytes;
-  metadata.set(errorKey, Buffer.from(JSON.stringify({ ...detail, message, ...(fits && { phrase }) })));
+  const { phrase, nextPhrase, ...detail } = toDetail(error);
+  const fits = Buffer.byteLength([message, phrase, nextPhrase].join("")) <= mostPhrasedBytes;
+  metadata.set(errorKey, Buffer.from(JSON.stringify({ ...detail, message, ...(fits && { phrase, nextPhrase }) })));
   return { code: statusOf[error.code], details: message, metadata };
 }
 
@@ -122,5 +131,6 @@ export function fromStatus(error: { readonly metadata?: Metadata }): UserError |
     leader: text("leader"),
     next: text("next"),
     phrase: text("phrase"),
+    nextPhrase: text("nextPhrase"),
   });
 }

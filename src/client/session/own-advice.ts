@@ -1,62 +1,55 @@
 /**
- * Daemons write advice for the command line, because older CLI releases print it verbatim, and frozen levels store some
- * of it. Other front ends rename or drop the flags in that advice here, whatever its wording is. To reword a whole
- * phrase, see `inOwnWords`.
+ * Words errors for the front ends other than the command line. Daemons send the text for the command line, because
+ * older releases print it verbatim, and beside it a phrase in which each flag is a value (`base/flagged-text.ts`).
  */
 
-import { type ErrorCode, UserError, firstClusterAdvice } from "../../base/errors.ts";
+import { type ErrorCode, UserError } from "../../base/errors.ts";
+import { flaggedText, type FlagNames, sentences } from "../../base/flagged-text.ts";
+import { flagsInAdvice, flagsInMessage } from "../../machine/texts/former-texts.ts";
+import { inOwnWords, received, withOwnFlags } from "../../machine/texts/phrase-match.ts";
+import type { Phrase, Text } from "../../machine/texts/phrase.ts";
+import { type OwnWordings, textOf } from "../../machine/texts/wording.ts";
 
-/** Returns what a front end calls the thing that a flag sets; undefined if it has no such thing. */
-export type NameOfFlag = (flag: string) => string | undefined;
+export type NameOfFlag = FlagNames["nameOf"];
 
-export interface Wording {
+export interface MessageWording {
   readonly nameOf?: NameOfFlag;
+  /** If given, messages are worded as by `inOwnWords`. Otherwise they keep the daemon's words, apart from flags. */
+  readonly phrases?: OwnWordings;
+}
+
+export interface Wording extends MessageWording {
   /** Replaces the sentences for the command line in errors with these codes. */
   readonly advice?: Readonly<Partial<Record<ErrorCode, string>>>;
   /** Fallback advice, used if all of an error's advice was dropped. */
   readonly otherwise: string;
 }
 
-/** Quoted text and whole commands keep their flags, because they can be typed as they are. */
-const quotedOrFlag =
-  /`[^`]*`|"[^"]*"|(?:(?<=: )blixard|apt-get|apt-cache|useradd) [^.;]*|(?<![\w-])--([a-z][a-z\d-]*)/g;
 /** These flags configure a daemon, whose file has settings of the same names. */
 const nodeSettings = ["advertise", "disk-ports", "election-timeout", "isolate-guests", "open"];
 
-function renamed(text: string, nameOf?: NameOfFlag): string {
-  return text.replaceAll(quotedOrFlag, (found, flag: string | undefined) => {
-    if (flag === undefined) return found;
-    return nameOf?.(flag) ?? (nodeSettings.includes(flag) ? `the node setting \`${flag}\`` : found);
-  });
+function flagNames({ nameOf }: MessageWording): FlagNames {
+  const nameOfSetting = (flag: string) => (nodeSettings.includes(flag) ? `the node setting \`${flag}\`` : undefined);
+  return { nameOf: (flag) => nameOf?.(flag) ?? nameOfSetting(flag) };
 }
 
-function isForCommandLine(text: string): boolean {
-  return [...text.matchAll(quotedOrFlag)].some(([, flag]) => flag !== undefined);
+/** Words a message or a note. `phrase` is the one that was sent beside a plain text. */
+export function ownText(given: Text, wording: MessageWording = {}, phrase?: Phrase): string {
+  const { phrases } = wording;
+  const names = flagNames(wording);
+  const text = textOf(given);
+  const said = typeof given === "string" ? received(text, phrase) : given;
+  if (typeof said === "string")
+    return flaggedText(flagsInMessage(phrases === undefined ? text : inOwnWords(text, phrase, phrases)), names);
+  return phrases === undefined ? withOwnFlags(text, said, names) : inOwnWords(text, said, phrases, names);
 }
 
-/** Renames the flags in a message or note, and drops each clause after a semicolon that still contains a flag. */
-export function ownText(text: string, nameOf?: NameOfFlag): string {
-  const [fact, ...advice] = renamed(text, nameOf).split("; ");
-  return [fact, ...advice.filter((clause) => !isForCommandLine(clause))].join("; ");
-}
-
-/** Drops the alternatives that need a flag: "Choose another port, or restore with a flag." keeps the first. */
-function otherChoices(sentence: string): string {
-  const [first = "", ...others] = sentence.replace(/\.$/, "").split(/(?=, or |; )/);
-  return isForCommandLine(first) ? "" : `${[first, ...others.filter((one) => !isForCommandLine(one))].join("")}.`;
-}
-
-export function withOwnAdvice(
-  { code, message, place, phrase }: UserError,
-  { nameOf, advice, otherwise }: Wording,
-): UserError {
-  if (place.next === undefined) return new UserError(code, ownText(message, nameOf), place, phrase);
-  const sentences = renamed(place.next, nameOf)
-    .split(/(?<=\.) (?=[A-Z`])/)
-    .filter((sentence) => sentence !== firstClusterAdvice)
-    .map((sentence) => (isForCommandLine(sentence) ? (advice?.[code] ?? otherChoices(sentence)) : sentence));
-  const next = [...new Set(sentences)].filter(Boolean).join(" ") || otherwise;
-  return new UserError(code, ownText(message, nameOf), { ...place, next }, phrase);
+export function withOwnAdvice({ code, message, place, phrase }: UserError, wording: Wording): UserError {
+  const text = ownText(message, wording, phrase);
+  if (place.next === undefined) return new UserError(code, text, place, phrase);
+  const advice = sentences(place.nextPhrase ?? flagsInAdvice(place.next));
+  const next = flaggedText(advice, { ...flagNames(wording), instead: wording.advice?.[code] }) || wording.otherwise;
+  return new UserError(code, text, { ...place, next }, phrase);
 }
 
 /** For programs, which know the flag `accept-data-loss` as the field `acceptDataLoss`. */

@@ -1,5 +1,6 @@
 /** Texts of answers, errors and advice that no row stores; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import type { Wording } from "./phrase.ts";
 
 const startWithLoss = (vm: string): string => `\`blixard vm start ${vm} --accept-data-loss\``;
@@ -12,13 +13,14 @@ export const answerWordings = {
   "command-malformed": (problem: string) => `the command is refused: ${problem}`,
   /** The value of "settings-contradict" has this text in rows, so never change it. */
   "field-invalid": (path: string, problem: string) => `field ${path} ${problem}`,
+  "flag-invalid": (name: string, problem: string) => withFlags`${flag(name)}: ${problem}`,
   "waits-for": (what: string) => `waits for ${what}`,
 
   "loss-start": (back: string, vm: string, copy: string | null) =>
     `${back}. To start it elsewhere ${copy === null ? "with an empty disk" : `from the older copy on ${copy}`}: ${startWithLoss(vm)}`,
   "loss-start-refused": (back: string, vm: string, why: string) => `${back}. ${startWithLoss(vm)} is refused: ${why}`,
   "loss-start-here": (wait: string, vm: string, worker: string) =>
-    `${wait}. ${startWithLoss(vm)} starts it now with the disk on ${worker}, or with that of --from WORKER`,
+    withFlags`${wait}. ${startWithLoss(vm)} starts it now with the disk on ${worker}, or with that of ${flag("from")} WORKER`,
   "loss-start-again": choosesAgain,
   /** At present, the command would be refused unless it names a copy. */
   "loss-start-later": choosesAgain,
@@ -27,9 +29,11 @@ export const answerWordings = {
   "without-failover": (vm: string, why: string) => `VM ${vm} cannot fail over to a replica: ${why}`,
   "copy-worker-unfit": (worker: string, why: string) => `the worker of the copy, ${worker}, ${why}`,
   "round-member-silent": (member: string, why: string) =>
-    `${member} does not answer: ${why}; start it, or leave it out with --only`,
-  "round-move-blocked": (why: string, fallback: string) =>
-    `${why}; stop it, or choose --if-not-live ${fallback === "stop" ? "restart or --if-not-live shutdown" : "shutdown"}`,
+    withHints(`${member} does not answer: ${why}`, withFlags`start it, or leave it out with ${flag("only")}`),
+  "round-move-blocked": (why: string, fallback: string) => {
+    const restart = fallback === "stop" ? withFlags`${flag("if-not-live")} restart or ` : "";
+    return withHints(why, withFlags`stop it, or choose ${restart}${flag("if-not-live")} shutdown`);
+  },
 
   /** `settings` are the names that the front end uses, such as `ssh-key` or `ssh_key`. */
   "first-boot-only": (title: string, ...settings: string[]) => {
@@ -47,7 +51,10 @@ export const answerWordings = {
   "check-catches-up": () => "catching up with the lines from before its start",
 
   compacted: (what: string, after: number, first: number) =>
-    `the ${what} after index ${after} are not all known here any more; the first --since that this node can serve is ${first}`,
+    withHints(
+      `the ${what} after index ${after} are not all known here any more`,
+      withFlags`the first ${flag("since")} that this node can serve is ${first}`,
+    ),
   "daemon-silent": (address: string, connection: "accepted" | "none") =>
     `no daemon can be reached at ${address}: ${connection === "accepted" ? "it has accepted the connection, but " : ""}it does not answer`,
   "joiner-unreachable": (member: string, why: string) => `${member} cannot connect to the joining node: ${why}`,

@@ -1,12 +1,16 @@
 /** Texts about scheduled backups, from level 5 on; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import type { Wording } from "./phrase.ts";
 
 export const backupWordings = {
   "schedule-missing": (name: string) => `there is no schedule ${name}; see \`blixard backup list\``,
   "too-many-schedules": (most: number) => `a cluster has at most ${most} schedules`,
   "schedule-empty": () =>
-    "the schedule must be for all VMs, for named VMs, or for the state of the cluster; give --vms, --project or --cluster",
+    withHints(
+      "the schedule must be for all VMs, for named VMs, or for the state of the cluster",
+      withFlags`give ${flag("vms")}, ${flag("project")} or ${flag("cluster")}`,
+    ),
   "schedule-target": () => "a target in S3 needs an endpoint and a key, and a directory has neither",
   "schedule-key": (name: string, has: string, given: string) =>
     `schedule ${name} is encrypted with the key ${has}, not with ${given}, and a schedule keeps its key; give that key or none, or use the new key for a schedule with another name`,

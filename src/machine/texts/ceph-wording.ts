@@ -1,5 +1,6 @@
 /** Texts about pools and volumes in Ceph; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
@@ -26,7 +27,10 @@ export const cephWordings = {
     `pool ${pool} has ${freeMib} MiB that are not assigned, and the disks need ${neededMib} MiB`,
 
   "copies-in-ceph": (vm: string, pool: string) =>
-    `${titleOf(vm)} cannot have a replica in pool ${pool}: Ceph replicates its disks, and every worker that reaches the pool can take it over; use --replicas 1`,
+    withHints(
+      `${titleOf(vm)} cannot have a replica in pool ${pool}: Ceph replicates its disks, and every worker that reaches the pool can take it over`,
+      withFlags`use ${flag("replicas")} 1`,
+    ),
   "ceph-of-driver": (vm: string, pool: string, driver: string) =>
     `${titleOf(vm)} cannot have its disks in pool ${pool}: only the driver qemu can use Ceph, not ${driver}`,
   "move-across-ceph": (vm: string, pool: string) =>
@@ -35,7 +39,10 @@ export const cephWordings = {
   "copy-in-the-way": (vm: string, worker: string) =>
     `worker ${worker} keeps an older copy of the disks of ${titleOf(vm)}, which their move out of Ceph would overwrite; migrate the VM to another worker first`,
   "disk-in-ceph": (vm: string, pool: string) =>
-    `the disks of ${titleOf(vm)} are in the Ceph pool ${pool}, not on a worker, so no data needs to be given up; start it without --accept-data-loss`,
+    withHints(
+      `the disks of ${titleOf(vm)} are in the Ceph pool ${pool}, not on a worker, so no data needs to be given up`,
+      withFlags`start it without ${flag("accept-data-loss")}`,
+    ),
 
   "disks-of-image": (disks: string) => `it gets the disks that its image in Ceph has: ${disks}`,
   "disks-not-compared": (vm: string) =>

@@ -7,6 +7,8 @@
  */
 
 import type { Rights } from "./rights-text.ts";
+import { either, flag, sentences, withFlags, withHints } from "../../base/flagged-text.ts";
+import type { Phrase } from "../../base/phrase.ts";
 import { anotherVm, fullName, type WorkloadKind } from "../../base/workload-name.ts";
 import { type Cause, causeTexts } from "./event-wording.ts";
 import { phrase, textOf, valueCount, type WordingName } from "./wording.ts";
@@ -116,6 +118,31 @@ export const withoutLogsAdvice = (failure: string): string => failure.replace(/\
 /** The stored failure of a VM may end with the output of its guest. */
 export const withoutConsoleLine = (failure: string, instead: string): string =>
   failure.replace(/(?<=last console line: )[^]*/, instead);
+
+/** Quoted text and whole commands keep their flags, because they can be typed as they are. */
+const quotedOrFlag =
+  /`[^`]*`|"[^"]*"|(?:(?<=: )blixard|apt-get|apt-cache|useradd) [^.;]*|(?<![\w-])--([a-z][a-z\d-]*)/g;
+
+function flagsIn(text: string): Phrase {
+  const found = [...text.matchAll(quotedOrFlag)].filter(([, name]) => name !== undefined);
+  const starts = [0, ...found.map(({ index, 0: whole }) => index + whole.length)];
+  const texts = starts.map((start, at) => text.slice(start, found[at]?.index));
+  return withFlags(texts, ...found.map(([, name = ""]) => flag(name)));
+}
+
+/** Former daemons give hints after a semicolon. */
+export function flagsInMessage(message: string): Phrase {
+  const [fact = "", ...hints] = message.split("; ").map(flagsIn);
+  return withHints(fact, ...hints);
+}
+
+export function flagsInAdvice(advice: string): Phrase {
+  const choicesIn = (sentence: string): Phrase => {
+    const [first = "", ...others] = sentence.slice(0, -1).split(", or ").map(flagsIn);
+    return others.length > 0 && sentence.endsWith(".") ? either(first, ...others) : flagsIn(sentence);
+  };
+  return sentences(...advice.split(/(?<=\.) (?=[A-Z`])/).map(choicesIn));
+}
 
 const short = "[a-z0-9](?:[a-z0-9-]*[a-z0-9])?";
 const title = `(?:VM|service|task) ${short}`;

@@ -1,5 +1,6 @@
 /** Texts about networks and addresses of VMs; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
@@ -9,7 +10,10 @@ export const networkWordings = {
   "address-taken": (vm: string, address: string, other: string, bridge: string) =>
     `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it on the bridge ${bridge}, which is one network on all workers`,
   "address-in-network-taken": (vm: string, address: string, other: string, network: string) =>
-    `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it in network ${network}; leave the address out, or restore with --no-address, to get a free one`,
+    withHints(
+      `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it in network ${network}`,
+      withFlags`leave the address out, or restore with ${flag("no-address")}, to get a free one`,
+    ),
   "address-outside": (address: string, network: string, range: string, first: string, last: string) =>
     `${address} is no address for VMs in network ${network} (${range}); choose one from ${first} to ${last}, or leave it out`,
   "port-in-cluster-taken": (vm: string, port: string, other: string) =>
@@ -31,7 +35,8 @@ export const networkWordings = {
   "network-unencryptable": (name: string, worker: string, reason: string) =>
     `network ${name} cannot be encrypted: on worker ${worker}, ${reason}`,
   "network-range": (range: string) => `range ${range}`,
-  "no-free-range": (name: string) => `no default range is free for network ${name}; give one with --range`,
+  "no-free-range": (name: string) =>
+    withHints(`no default range is free for network ${name}`, withFlags`give one with ${flag("range")}`),
   "range-overlaps": (range: string, other: string, otherRange: string) =>
     `the range ${range} overlaps ${otherRange} of network ${other}; choose another one`,
   "range-size": (range: string, least: number, most: number) =>
@@ -42,10 +47,15 @@ export const networkWordings = {
     `the range ${range} overlaps ${reserved}, in which hosts have no addresses; choose one such as 10.100.0.0/16`,
   "range-of-user-network": (range: string, user: string) =>
     `the range ${range} overlaps ${user}, which is the way out of every guest; choose another one`,
-  "only-for-pools": (flag: string) => `--${flag} is only for a pool on a bridge; add --bridge, or leave it out`,
-  "not-for-pools": (flag: string) => `--${flag} is only for private networks; leave it out, or --bridge`,
+  "only-for-pools": (name: string) =>
+    withHints(
+      withFlags`${flag(name)} is only for a pool on a bridge`,
+      withFlags`add ${flag("bridge")}, or leave it out`,
+    ),
+  "not-for-pools": (name: string) =>
+    withHints(withFlags`${flag(name)} is only for private networks`, withFlags`leave it out, or ${flag("bridge")}`),
   "pool-incomplete": () =>
-    "a network on a bridge needs --range, and in --pool the addresses that no other machine uses",
+    withFlags`a network on a bridge needs ${flag("range")}, and in ${flag("pool")} the addresses that no other machine uses`,
   "not-a-host": (address: string, range: string) => `${address} is not the address of a host in the range ${range}`,
   "pool-reversed": (first: string, last: string) => `the pool ends before it begins; write ${last}-${first}`,
   "gateway-in-pool": (gateway: string) => `the pool contains the gateway ${gateway}; choose a pool without it`,

@@ -1,5 +1,6 @@
 /** Matches received texts by their phrase, and lets a front end replace the daemon's wording. */
 
+import type { FlagNames } from "../../base/flagged-text.ts";
 import { readPhrase } from "../../base/phrase.ts";
 import { matchText } from "./former-texts.ts";
 import type { Phrase, Text, Value } from "./phrase.ts";
@@ -28,15 +29,20 @@ export function says(text: Text, ...names: readonly WordingName[]): boolean {
 }
 
 /** Words a text anew if `own` has a wording for its phrase, or for one inside. The rest gets the standard words. */
-export function inOwnWords(text: string, field: Phrase | string | undefined, own: OwnWordings): string {
+export function inOwnWords(
+  text: string,
+  field: Phrase | string | undefined,
+  own: OwnWordings,
+  names?: FlagNames,
+): string {
   const said = received(text, field);
   for (const name of Object.keys(own) as WordingName[]) {
     const [part, ...values] = matchPhrase(said, name) ?? [];
     if (part === undefined) continue;
-    if (typeof said !== "string") return textOf(said, Infinity, { ...standardWordings, ...own });
+    if (typeof said !== "string") return textOf(said, Infinity, { ...standardWordings, ...own }, names);
     return text.replace(part, () => textOf([name, ...values], Infinity, own));
   }
-  return inStandardWords(text, field);
+  return withPart(text, said, standardWordings, names);
 }
 
 /**
@@ -44,12 +50,17 @@ export function inOwnWords(text: string, field: Phrase | string | undefined, own
  * A text without a phrase stays as it is, because a user may have written it.
  */
 export function inStandardWords(text: string, field: Phrase | string | undefined): string {
-  return withStandardPart(text, received(text, field));
+  return withPart(text, received(text, field), standardWordings);
 }
 
-function withStandardPart(text: string, part: Value): string {
+/** Like `inStandardWords`, but changes only the flags, and the advice that needs them. */
+export function withOwnFlags(text: string, said: Phrase, names: FlagNames): string {
+  return withPart(text, said, {}, names);
+}
+
+function withPart(text: string, part: Value, own: OwnWordings, names?: FlagNames): string {
   if (typeof part !== "object" || part === null) return text;
   const sent = textOf(part);
-  if (text.includes(sent)) return text.replace(sent, () => textOf(part, Infinity, standardWordings));
-  return part.reduce<string>(withStandardPart, text);
+  if (text.includes(sent)) return text.replace(sent, () => textOf(part, Infinity, own, names));
+  return part.reduce<string>((changed, inner) => withPart(changed, inner, own, names), text);
 }

@@ -7,8 +7,11 @@ export type { Phrase, Value };
 /** A phrase, or plain text: what a worker or a user wrote, or what a cluster at level 1 stored. */
 export type Text = string | Phrase;
 
-/** Builds a text from its values. Phrases among the values have already been converted to text. */
-export type Wording = (...values: never[]) => string;
+/**
+ * Builds a text from its values. Phrases among the values have already been converted to text.
+ * A text that names a flag is returned as a phrase of `base/flagged-text.ts`.
+ */
+export type Wording = (...values: never[]) => Text;
 
 /** Compares two texts by name and values. Equal phrases can be different objects, for example after a restart. */
 export function isSameText(one: Text | null, other: Text | null): boolean {

@@ -1,19 +1,29 @@
 /** Texts about processors, firmware and versions of QEMU, from level 5 on; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
-const ofHost = "the guest has the processor of its worker (--cpu host, or a start by an earlier release)";
+const ofHost = withFlags`the guest has the processor of its worker (${flag("cpu")} host, or a start by an earlier release)`;
 
 export const processorWordings = {
   "guest-not-continued": (vm: string, worker: string, why: string) =>
-    `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}; move it without --live, which restarts it`,
+    withHints(
+      `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}`,
+      withFlags`move it without ${flag("live")}, which restarts it`,
+    ),
   "guest-unknown": (vm: string, worker: string) =>
     `${titleOf(vm)} cannot migrate live now: its worker ${worker} has not said which machine the guest has; see \`blixard worker list\`, and try again`,
   "setting-needs-pc": (vm: string, setting: string) =>
-    `${titleOf(vm)} cannot have the setting ${setting}: it needs a VM that boots from a disk image or an ISO image; give one with --image`,
+    withHints(
+      `${titleOf(vm)} cannot have the setting ${setting}: it needs a VM that boots from a disk image or an ISO image`,
+      withFlags`give one with ${flag("image")}`,
+    ),
   "nvram-needs-disk": (vm: string) =>
-    `${titleOf(vm)} needs a disk, because the variables of UEFI and the state of a TPM are stored with it; add --disk SIZE`,
+    withHints(
+      `${titleOf(vm)} needs a disk, because the variables of UEFI and the state of a TPM are stored with it`,
+      withFlags`add ${flag("disk")} SIZE`,
+    ),
   "cd-needs-iso": (image: string) =>
     `the image ${image} is no ISO image, so it does not fit into a CD drive; \`blixard image list\` shows the others`,
 
@@ -32,7 +42,7 @@ export const processorWordings = {
   "without-swtpm": () => "has no emulator for a TPM (package swtpm)",
   "other-vendor": (has: string, needed: string) => `has a processor of ${has}, and the guest runs on one of ${needed}`,
   "without-model": (model: string) => `lacks the processor model ${model}, with which the guest was started`,
-  "other-processor": (has: string, needed: string) => `has the processor ${has}, not ${needed}, and ${ofHost}`,
+  "other-processor": (has: string, needed: string) => withFlags`has the processor ${has}, not ${needed}, and ${ofHost}`,
   "without-features": (count: number, ...first: string[]) =>
-    `lacks the processor features ${first.join(", ")}${count > first.length ? ` and ${count - first.length} more` : ""}, and ${ofHost}`,
+    withFlags`lacks the processor features ${first.join(", ")}${count > first.length ? ` and ${count - first.length} more` : ""}, and ${ofHost}`,
 } as const satisfies Readonly<Record<string, Wording>>;

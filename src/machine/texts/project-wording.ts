@@ -1,5 +1,6 @@
 /** Texts about projects, from level 5 on; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { counted } from "../../base/counted.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
@@ -48,12 +49,19 @@ export const projectWordings = {
     `a user of projects cannot make this change (${command}); ask an operator of the whole cluster`,
   "vm-of-others": (vm: string) => `${titleOf(vm)} is in none of your projects`,
   "outside-of-projects": (vm: string, projects: string) =>
-    `${titleOf(vm)} must be in one of your projects (${projects}); name it with --project`,
+    withHints(
+      `${titleOf(vm)} must be in one of your projects (${projects})`,
+      withFlags`name it with ${flag("project")}`,
+    ),
   "driver-closed": (vm: string, driver: string) =>
     `${titleOf(vm)} cannot have the driver ${driver}, which runs programs on a worker; users of projects need the driver qemu`,
   "worker-resources-closed": (vm: string) =>
-    `a user of projects cannot give ${titleOf(vm)} folders or devices of a worker; leave out --share and --device`,
-  "preempt-closed": (vm: string) => `a user of projects cannot let ${titleOf(vm)} preempt others; leave out --preempt`,
+    withHints(
+      `a user of projects cannot give ${titleOf(vm)} folders or devices of a worker`,
+      withFlags`leave out ${flag("share")} and ${flag("device")}`,
+    ),
+  "preempt-closed": (vm: string) =>
+    withHints(`a user of projects cannot let ${titleOf(vm)} preempt others`, withFlags`leave out ${flag("preempt")}`),
   "bridge-closed": (vm: string, bridge: string, project: string) =>
     `a user of projects cannot connect ${titleOf(vm)} to the bridge ${bridge}; choose a network of project ${project} from \`blixard network list\``,
   "network-closed": (vm: string, network: string, project: string) =>

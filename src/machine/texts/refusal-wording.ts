@@ -1,5 +1,6 @@
 /** Texts that explain why a command was refused; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 import { transitionText } from "./transition-text.ts";
@@ -104,7 +105,7 @@ export const refusalWordings = {
   "vm-keeps-owner": (vm: string, observed: string, desired: string) =>
     `${titleOf(vm)} is ${observed}, wanted ${desired}, and does not change its owner now`,
   "vm-not-live-movable": (vm: string, why: string) =>
-    `${titleOf(vm)} ${why}; without --live it is stopped and started again`,
+    withHints(`${titleOf(vm)} ${why}`, withFlags`without ${flag("live")} it is stopped and started again`),
   "driver-without-live-move": (driver: string) =>
     `is run by the driver ${driver}, which cannot move it with its memory`,
   "disk-without-live-move": () => "has a disk on its worker, which cannot be moved with its memory",

@@ -1,5 +1,6 @@
 /** Texts about changed settings and names of VMs, from level 4 on; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { counted } from "../../base/counted.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
@@ -20,7 +21,8 @@ export const settingsWordings = {
   "resources-without-live-move": () => "uses folders or devices of its worker, so it cannot migrate live",
   "resources-need-pc": (image: string) =>
     `only VMs that boot from a disk image or an ISO image can use folders and devices of a worker; ${image} has a kernel of its own`,
-  "disk-not-named": (vm: string) => `${titleOf(vm)} has several disks; name one with --volume`,
+  "disk-not-named": (vm: string) =>
+    withHints(`${titleOf(vm)} has several disks`, withFlags`name one with ${flag("volume")}`),
   "disk-missing": (vm: string, disk: string) => `${titleOf(vm)} has no disk ${disk}`,
   "disk-is-first": (vm: string, disk: string) =>
     `${titleOf(vm)} was created with its disk ${disk}, which cannot be detached`,

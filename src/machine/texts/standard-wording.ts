@@ -3,6 +3,7 @@
  * them on the wire, and users read the wordings here.
  */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { counted } from "../../base/counted.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { type Cause, causeTexts } from "./event-wording.ts";
@@ -22,7 +23,10 @@ export const standardWordings = {
   "moved-without-return": (why: string, whyNotHere: string) => `${withoutTarget(why)}; and ${whyNotHere}`,
   "disk-not-moved": (worker: string, why: string) => `the migration to worker ${worker} failed: ${why}`,
   "guest-not-continued": (vm: string, worker: string, why: string) =>
-    `${titleOf(vm)} cannot migrate live: worker ${worker} ${why}; move it without --live, which restarts it`,
+    withHints(
+      `${titleOf(vm)} cannot migrate live: worker ${worker} ${why}`,
+      withFlags`move it without ${flag("live")}, which restarts it`,
+    ),
 
   // Rows of level 1 store these.
   "no-room-to-start": (vm: string, worker: string, node: string, why: string) =>

@@ -1,5 +1,6 @@
 /** Texts about volumes of VMs and their copies, from level 4 on; see `wording.ts`. */
 
+import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
@@ -42,7 +43,7 @@ export const volumeWordings = {
   "no-copy-in-sync": (vm: string) => `${titleOf(vm)} has no replica in sync`,
   "copy-changed": (vm: string, since: number) => `the replica of ${titleOf(vm)} has changed since entry ${since}`,
   "copy-is-second": (vm: string, node: string) =>
-    `node ${node} has the replica of the disk of ${titleOf(vm)}; set --replicas 1 first`,
+    withHints(`node ${node} has the replica of the disk of ${titleOf(vm)}`, withFlags`set ${flag("replicas")} 1 first`),
   "has-volume": () => "has the disk itself",
   "has-other-copy": () => "has another copy of this disk, or is no member",
   "no-room-for-copy": (vm: string, ...reasons: string[]) =>
@@ -50,8 +51,12 @@ export const volumeWordings = {
   "copies-of-driver": (vm: string, driver: string) =>
     `${titleOf(vm)} has the driver ${driver}, and only the driver qemu can write two copies of a disk`,
   "copies-without-disk": (vm: string) =>
-    `${titleOf(vm)} has no disk that could have a replica; give it one with --disk`,
-  "copies-without-live-move": () => "has a replica of its disk; move it without --live, or set --replicas 1 first",
+    withHints(`${titleOf(vm)} has no disk that could have a replica`, withFlags`give it one with ${flag("disk")}`),
+  "copies-without-live-move": () =>
+    withHints(
+      "has a replica of its disk",
+      withFlags`move it without ${flag("live")}, or set ${flag("replicas")} 1 first`,
+    ),
 
   // Damaged and replaced disks, from level 7 on.
   "disk-damaged": (worker: string, detail: string) => `on ${worker}, ${detail}`,

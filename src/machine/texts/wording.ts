@@ -11,6 +11,7 @@
  */
 
 import { present } from "../../base/assert.ts";
+import { flaggedText, type FlagNames, isFlagged } from "../../base/flagged-text.ts";
 import { phraseField } from "../../base/phrase.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { credentialWordings } from "./credential-wording.ts";
@@ -31,7 +32,7 @@ import { projectWordings } from "./project-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
 import { cephWordings } from "./ceph-wording.ts";
 import { answerWordings } from "./answer-wording.ts";
-import { type ErrorCode, type ErrorDetails, UserError } from "../../base/errors.ts";
+import { type ErrorCode, type GivenDetails, UserError } from "../../base/errors.ts";
 import { validationWordings } from "./validation-wording.ts";
 import { standardWordings } from "./standard-wording.ts";
 
@@ -99,7 +100,7 @@ const firstWordings: Readonly<Record<string, Wording | undefined>> = {
 type Wordings = typeof wordings;
 export type WordingName = keyof Wordings;
 /** The wordings that a front end has in place of those of the daemon. */
-export type OwnWordings = { readonly [N in WordingName]?: (...values: Parameters<Wordings[N]>) => string };
+export type OwnWordings = { readonly [N in WordingName]?: (...values: Parameters<Wordings[N]>) => Text };
 /** The values of a wording. A phrase is accepted wherever a text is. */
 export type ValuesOf<N extends WordingName> = OrPhrases<Parameters<Wordings[N]>>;
 type OrPhrases<Values extends readonly unknown[]> = { [At in keyof Values]: OrPhrase<Values[At]> };
@@ -133,7 +134,7 @@ export function isWording(name: unknown): boolean {
 /** Returns whether this release can word a phrase that it has received. */
 export function isKnown(said: Phrase): boolean {
   const hasWording = (value: Value): boolean =>
-    !Array.isArray(value) || (isWording(value[0]) && value.every(hasWording));
+    !Array.isArray(value) || ((isWording(value[0]) || isFlagged(value as Phrase)) && value.every(hasWording));
   try {
     return hasWording(said) && typeof textOf(said) === "string";
   } catch {
@@ -146,7 +147,7 @@ export function isKnown(said: Phrase): boolean {
 export const valueCount = (name: WordingName): number => wordings[name].length;
 
 /** Returns an error that has the text of a phrase, and the phrase beside it. */
-export function phrasedError(code: ErrorCode, said: Phrase, details: ErrorDetails = {}): UserError {
+export function phrasedError(code: ErrorCode, said: Phrase, details: GivenDetails = {}): UserError {
   return new UserError(code, textOf(said), details, said);
 }
 
@@ -177,9 +178,11 @@ export function standardText(text: Text, level = Infinity): string {
   return textOf(text, level, level === 1 ? undefined : standardWordings);
 }
 
-/** Returns the text as a cluster at `level` shows it. */
-export function textOf(text: Text, level = Infinity, own?: OwnWordings): string {
+/** Returns the text as a cluster at `level` shows it. Without `names`, its flags are those of the command line. */
+export function textOf(text: Text, level = Infinity, own?: OwnWordings, names?: FlagNames): string {
   if (typeof text === "string") return text;
+  const word = (inner: Phrase): string => textOf(inner, level, own, names);
+  if (isFlagged(text)) return flaggedText(text, names, word);
   const [name, ...values] = text;
   const wording =
     own?.[name as WordingName] ??
@@ -187,8 +190,7 @@ export function textOf(text: Text, level = Infinity, own?: OwnWordings): string 
     (wordings as Readonly<Record<string, Wording>>)[name];
   const known = present(wording, "a wording is never removed") as (
     ...values: readonly (string | number | null)[]
-  ) => string;
-  return known(
-    ...values.map((value) => (typeof value === "object" && value !== null ? textOf(value, level, own) : value)),
-  );
+  ) => Text;
+  const texts = values.map((value) => (typeof value === "object" && value !== null ? word(value) : value));
+  return flaggedText(known(...texts), names);
 }

@@ -1,6 +1,7 @@
 /** The server of a daemon, and its connections to other daemons. */
 
 import { join } from "node:path";
+import { either, flag, withFlags } from "../../base/flagged-text.ts";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Caller } from "../../transport/access/caller.ts";
@@ -21,7 +22,8 @@ export function openServer({ open }: DaemonConfig, options: ServerOptions): Prom
 
 /** Without TLS, a daemon connects only to the users whose connections it would accept. */
 export function serverCheck({ open }: DaemonConfig): Security["checkServer"] {
-  const next = (): string => "If this is a member of the cluster, start both daemons as the same user, or with --open.";
+  const next = () =>
+    either("If this is a member of the cluster, start both daemons as the same user", withFlags`with ${flag("open")}`);
   return open ? undefined : checkServerOwner({ next });
 }
 

@@ -1,6 +1,7 @@
 /** Explains why a node takes no part in its cluster any more, and how its machine comes back. */
 
 import { UserError } from "../../base/errors.ts";
+import { either, flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import type { Retirement, StoredIdentity } from "../../storage/storage.ts";
 
 export const joinWithDisks =
@@ -38,7 +39,13 @@ export function retirementError({ nodeId: node, name }: StoredIdentity, retired:
         `another daemon runs as ${name} at ${retired.address}, so this one has a copy of its data directory, and takes no part in the cluster`,
         {
           node,
-          next: "The copy has the keys of the node, and old disks of its VMs. Turn this machine off, or stop this daemon, run `blixard node end-vms`, and join with another --data-dir.",
+          next: sentences(
+            "The copy has the keys of the node, and old disks of its VMs.",
+            either(
+              "Turn this machine off",
+              withFlags`stop this daemon, run \`blixard node end-vms\`, and join with another ${flag("data-dir")}`,
+            ),
+          ),
         },
       );
   }

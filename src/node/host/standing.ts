@@ -1,6 +1,7 @@
 /** Compares a node that belongs to a cluster with the cluster that has made a join token. */
 
 import { UserError } from "../../base/errors.ts";
+import { flag, sentences, withFlags, withHints } from "../../base/flagged-text.ts";
 import { formerDiskLevel } from "../../machine/model/level.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { insecure } from "../../transport/access/credentials.ts";
@@ -53,9 +54,13 @@ export async function standingOf(node: JoiningNode, { seeds, token, keepDisks }:
   if (!seed.isGenuine) throw foreignError(seed.at);
   const level = seed.program?.level ?? 1;
   if (level >= formerDiskLevel) return "former";
-  throw new UserError("WRONG_STATE", `the cluster is at level ${level}; --keep-disks needs level ${formerDiskLevel}`, {
-    next: `Nothing was changed here. Run \`blixard cluster upgrade\` on ${seed.name}, and join again.`,
-  });
+  throw new UserError(
+    "WRONG_STATE",
+    withHints(`the cluster is at level ${level}`, withFlags`${flag("keep-disks")} needs level ${formerDiskLevel}`),
+    {
+      next: `Nothing was changed here. Run \`blixard cluster upgrade\` on ${seed.name}, and join again.`,
+    },
+  );
 }
 
 async function askSeeds(node: JoiningNode, seeds: readonly string[], pin: string | null): Promise<Seed | null> {
@@ -75,7 +80,10 @@ async function askSeeds(node: JoiningNode, seeds: readonly string[], pin: string
 
 function inOtherCluster({ name, clusterId, dataDir }: JoiningNode): UserError {
   return new UserError("ALREADY_EXISTS", `this machine is node ${name} of another cluster, ${clusterId}`, {
-    next: `If you do not need that cluster, run \`blixard node stop\`, and join with another --data-dir. Keep ${dataDir}: \`vms\` in it has the disks of that cluster's VMs.`,
+    next: sentences(
+      withFlags`If you do not need that cluster, run \`blixard node stop\`, and join with another ${flag("data-dir")}.`,
+      `Keep ${dataDir}: \`vms\` in it has the disks of that cluster's VMs.`,
+    ),
   });
 }
 
@@ -89,7 +97,10 @@ function fromFormerEpoch({ name, epoch }: JoiningNode, seed: Seed): UserError {
 function isFormer({ nodeId, name, epoch, dataDir }: JoiningNode, seed: Seed): UserError {
   const details = {
     node: nodeId,
-    next: `Repeat the command with --keep-disks. The machine then joins as a new node, with the disks in ${dataDir}.`,
+    next: sentences(
+      withFlags`Repeat the command with ${flag("keep-disks")}.`,
+      `The machine then joins as a new node, with the disks in ${dataDir}.`,
+    ),
   };
   if ((seed.epoch || 1) === epoch)
     return new UserError("REMOVED", `this machine was node ${name}, which the cluster has removed`, details);

@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import { addressLevel, levelOf } from "../../machine/model/level.ts";
@@ -57,7 +58,10 @@ function usableAddress(text: string, hasKeys: boolean): string {
   const address = parseAddress(text);
   if (isUnspecified(address.host))
     throw new UserError("INVALID_ARGUMENT", `other nodes cannot connect to ${text}`, {
-      next: "Give an address of the machine. With `--listen 0.0.0.0`, give the one of --advertise.",
+      next: sentences(
+        "Give an address of the machine.",
+        withFlags`With \`--listen 0.0.0.0\`, give the one of ${flag("advertise")}.`,
+      ),
     });
   if (!hasKeys && !isLoopback(address.host))
     throw new UserError("WRONG_STATE", `other machines can reach ${text}, but the nodes of this cluster have no keys`, {

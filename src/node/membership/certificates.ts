@@ -6,6 +6,7 @@
 
 import { type KeyObject, X509Certificate, createPublicKey } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { credentialLevel, levelOf } from "../../machine/model/level.ts";
@@ -317,7 +318,10 @@ export class Certificates {
       await this.#execute({ kind: "credential-set", subject: nodeSubject(node), publicKey: hash });
     else if (known?.includes(hash) !== true)
       throw new UserError("CONFLICT", `node ${node} is known with another key`, {
-        next: "Restore its `tls` directory. Or remove it, and let it join again, both with --keep-disks.",
+        next: sentences(
+          "Restore its `tls` directory.",
+          withFlags`Or remove it, and let it join again, both with ${flag("keep-disks")}.`,
+        ),
       });
     const issuer = this.#issuer();
     const uri = uriOf(identity.clusterId, { kind: "node", id: node });

@@ -2,6 +2,7 @@
 
 import { X509Certificate, randomUUID, timingSafeEqual } from "node:crypto";
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { ClusterAnswered, Command, Envelope, TokenCreated } from "../../machine/model/commands.ts";
@@ -263,13 +264,16 @@ export class Membership {
     if (clusterId() === "") await setClusterId(joined, joinedEpoch);
     if (clusterId() !== joined)
       throw new UserError("DATA_DIR_FOREIGN", `this node belongs to cluster ${clusterId()}, the seed to ${joined}`, {
-        next: "If you do not need the former cluster, join with another --data-dir. Keep this one: it has its disks.",
+        next: sentences(
+          withFlags`If you do not need the former cluster, join with another ${flag("data-dir")}.`,
+          "Keep this one: it has its disks.",
+        ),
       });
     if (epoch() === joinedEpoch) return;
     throw new UserError(
       "WRONG_EPOCH",
       `this node belongs to epoch ${epoch()} of the cluster, the seed to ${joinedEpoch}`,
-      { next: "Join again with --keep-disks." },
+      { next: withFlags`Join again with ${flag("keep-disks")}.` },
     );
   }
 
@@ -346,7 +350,7 @@ export class Membership {
       const same = nodeId.length === joiner.id.length && timingSafeEqual(Buffer.from(nodeId), Buffer.from(joiner.id));
       if (same) return;
       throw new UserError("CONFLICT", `at ${joiner.address} answers node ${nodeId}, not ${joiner.id}`, {
-        next: "Start the joining node with --advertise set to an address of its own.",
+        next: withFlags`Start the joining node with ${flag("advertise")} set to an address of its own.`,
       });
     } catch (error) {
       const isUnreachable = error instanceof UserError && error.code === "UNREACHABLE";

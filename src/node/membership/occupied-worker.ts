@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import { flag, withFlags } from "../../base/flagged-text.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -32,10 +33,14 @@ export function requireFailed(
   { id, name }: { readonly id: NodeId; readonly name: string },
 ): void {
   if (!machine.workers.has(id) || isExpired(machine, id)) return;
-  throw new UserError("WRONG_STATE", `--keep-disks is for a failed worker, and ${name} still has its lease`, {
-    node: id,
-    next: `If it works, move its VMs with \`blixard worker drain ${name}\`. Otherwise wait until \`blixard worker list\` shows that it has failed.`,
-  });
+  throw new UserError(
+    "WRONG_STATE",
+    withFlags`${flag("keep-disks")} is for a failed worker, and ${name} still has its lease`,
+    {
+      node: id,
+      next: `If it works, move its VMs with \`blixard worker drain ${name}\`. Otherwise wait until \`blixard worker list\` shows that it has failed.`,
+    },
+  );
 }
 
 /** Throws `WRONG_STATE` if the worker stores snapshots of VMs that have left it. A failed worker can be removed. */

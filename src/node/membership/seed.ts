@@ -1,6 +1,7 @@
 /** Connection by which a node joins a cluster. */
 
 import { UserError } from "../../base/errors.ts";
+import { either, flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { type Connection, NoAnswer } from "../../transport/client.ts";
 import { insecure } from "../../transport/access/credentials.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
@@ -37,7 +38,13 @@ export async function dialSeed(
 /** The error of a member whose connection to the address of the joining node has failed. */
 export function joinerIsUnreachable(member: string, { message }: UserError): UserError {
   return phrasedError("UNREACHABLE", phrase("joiner-unreachable", member, message), {
-    next: "Open this TCP port on the joining machine, or start its node with --advertise set to an address that the members reach. Then join with the same token.",
+    next: sentences(
+      either(
+        "Open this TCP port on the joining machine",
+        withFlags`start its node with ${flag("advertise")} set to an address that the members reach`,
+      ),
+      "Then join with the same token.",
+    ),
   });
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { isInOneDirectory, parentOf, shardsUnder } from "../../machine/model/kv/shard-layout.ts";
 import type { KeyChange } from "../../machine/state/watch-cache.ts";
 import { getShard, layoutOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
@@ -59,7 +60,10 @@ export function firstCursors(meta: MachineState, prefix: string, since: number |
   if (since > dividedAt && !isInOneDirectory(prefix, layout.depth)) {
     const message = `the keys under ${JSON.stringify(prefix)} are in several shards, and each has its own indexes`;
     throw new UserError("INVALID_ARGUMENT", message, {
-      next: "Continue with --position, which every message and `blixard kv ls --json` have. Or watch one directory, with a slash at its end.",
+      next: sentences(
+        withFlags`Continue with ${flag("position")}, which every message and \`blixard kv ls --json\` have.`,
+        "Or watch one directory, with a slash at its end.",
+      ),
     });
   }
   // Begin at the group that owned the keys at index `since`.

@@ -1,6 +1,7 @@
 /** Recovery of one shard that has lost its quorum for good, while the cluster goes on (row O7). */
 
 import { UserError } from "../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { shardName } from "../../machine/model/kv/shard-layout.ts";
 import type { ShardCommand, ShardRecord } from "../../machine/model/kv/shard-record.ts";
@@ -81,13 +82,16 @@ export function recoveryOf(
   if (best === undefined && !isEmpty) {
     throw new UserError("NOT_FOUND", `no member that answers has keys of ${group}`, {
       group,
-      next: "Start one of its nodes, or restore a backup. With --empty, the shard begins again without its keys.",
+      next: sentences(
+        "Start one of its nodes, or restore a backup.",
+        withFlags`With ${flag("empty")}, the shard begins again without its keys.`,
+      ),
     });
   }
   if (best !== undefined && isEmpty) {
     throw new UserError("CONFLICT", `${best.name} has keys of ${group}, so it need not begin empty`, {
       group,
-      next: "Leave out --empty.",
+      next: withFlags`Leave out ${flag("empty")}.`,
     });
   }
   const lost = record.source || (record.group ?? group);

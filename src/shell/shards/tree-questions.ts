@@ -1,6 +1,7 @@
 /** What a member of a group answers about its keys, to its own daemon and to those that do not have the group. */
 
 import { UserError } from "../../base/errors.ts";
+import { either, flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { reasonToWait } from "../../machine/decisions/kv/batch.ts";
 import { readBlocker } from "../../machine/decisions/kv/share.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
@@ -272,7 +273,10 @@ export function notYet(replica: Replica, since: number): UserError {
 export function compacted(replica: Replica, what: string, after: number, floor: number, instead: string): UserError {
   return phrasedError("COMPACTED", phrase("compacted", what, after, floor), {
     ...detailsOf(replica),
-    next: `Ask another member, or begin with --since ${floor} and miss the earlier ones. ${instead}`,
+    next: sentences(
+      either("Ask another member", withFlags`begin with ${flag("since")} ${floor} and miss the earlier ones`),
+      instead,
+    ),
   });
 }
 

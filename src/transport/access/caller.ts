@@ -1,5 +1,6 @@
 /** Identity of the other side of a connection. The role of a caller decides which methods it may call. */
 
+import type { Phrase } from "../../base/phrase.ts";
 import type { Role } from "../../machine/model/access/role.ts";
 import type { NodeId } from "../../raft/message.ts";
 
@@ -12,7 +13,7 @@ export type Caller =
       readonly kind: "stranger";
       readonly publicKey?: string;
       readonly reason?: string;
-      readonly next?: string;
+      readonly next?: string | Phrase;
       readonly source?: string;
     }
   | { readonly kind: "node"; readonly id: NodeId }

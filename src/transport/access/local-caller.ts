@@ -1,6 +1,7 @@
 /** Identifies callers whose connections are not encrypted: they must come from this machine. */
 
 import type { Socket } from "node:net";
+import { flag, withFlags } from "../../base/flagged-text.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import { type Caller, local } from "./caller.ts";
 import { type Ends, SocketOwners } from "./socket-owner.ts";
@@ -9,7 +10,7 @@ import { type Ends, SocketOwners } from "./socket-owner.ts";
 const remote: Caller = {
   kind: "stranger",
   reason: "connections from other machines must use TLS",
-  next: "Run `blixard login` and give --context, or run the command on the machine of the daemon.",
+  next: withFlags`Run \`blixard login\` and give ${flag("context")}, or run the command on the machine of the daemon.`,
 };
 
 /**

@@ -5,6 +5,8 @@
 
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { flag, withFlags } from "../../base/flagged-text.ts";
+import type { Phrase } from "../../base/phrase.ts";
 import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import { isFromHere } from "./local-caller.ts";
@@ -15,7 +17,7 @@ export interface Trust {
   /** A user who is trusted besides root and the user of this process. */
   readonly uid?: number | undefined;
   /** Returns what to do if the server is genuine. `uid` is its user; null if that is unknown. */
-  readonly next: (uid: number | null) => string;
+  readonly next: (uid: number | null) => string | Phrase;
 }
 
 const owners = new SocketOwners();
@@ -27,10 +29,10 @@ export function checkServerOwner({ uid: trusted, next }: Trust): CheckServer {
     const { localAddress, localPort, remoteAddress = "", remotePort } = socket;
     const ends = { localAddress, localPort, remoteAddress, remotePort };
     const address = `${remoteAddress.includes(":") ? `[${remoteAddress}]` : remoteAddress}:${remotePort}`;
-    const refusal = (code: "UNAUTHENTICATED" | "UNREACHABLE", why: string, next: string): UserError =>
+    const refusal = (code: "UNAUTHENTICATED" | "UNREACHABLE", why: string, next: string | Phrase): UserError =>
       new UserError(code, `nothing was sent to ${address}: ${why}`, { next });
     if (!isFromHere(ends)) {
-      const login = "Run `blixard login` and give --context, or run the command on the machine of the daemon.";
+      const login = withFlags`Run \`blixard login\` and give ${flag("context")}, or run the command on the machine of the daemon.`;
       throw refusal("UNAUTHENTICATED", "connections to other machines must use TLS", login);
     }
     const uid = await ownerOf(socket, ends);

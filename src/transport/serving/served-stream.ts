@@ -2,13 +2,14 @@
 
 import type { ServerWritableStream } from "@grpc/grpc-js";
 import { UserError } from "../../base/errors.ts";
+import type { Phrase } from "../../base/phrase.ts";
 
 export interface StreamParts<Message> {
   readonly messages: AsyncIterable<Message>;
   /** Maximum time for which the reader may take nothing while the buffer of the stream is full. */
   readonly readerTimeoutMs: number;
   /** Advice for a reader that was disconnected after `readerTimeoutMs`. */
-  readonly advice: string;
+  readonly advice: string | Phrase;
   /** Registers a function that ends the stream when the daemon stops; returns a function that removes it. */
   readonly register: (end: (error: unknown) => void) => () => void;
   /** Ends the call with an error. */

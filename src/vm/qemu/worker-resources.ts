@@ -4,6 +4,8 @@ import { existsSync, readlinkSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { either, flag, withFlags } from "../../base/flagged-text.ts";
+import type { Phrase } from "../../base/phrase.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { SharedFolder, VmSpec } from "../../machine/model/records.ts";
 import type { VmCommand } from "../mechanism.ts";
@@ -13,19 +15,25 @@ const sharers = ["/usr/lib/qemu/virtiofsd", "/usr/libexec/virtiofsd"] as const;
 
 /** Throws `UserError` if this worker does not have what the VM uses. `root` is for tests. */
 export function requireResources({ name, folders = [], devices = [] }: VmSpec, root = "/"): void {
-  const refuse = (what: string, next: string): never => {
+  const refuse = (what: string, next: string | Phrase): never => {
     throw new UserError("DRIVER_UNAVAILABLE", `VM ${name}: ${what}`, { next });
   };
   for (const { path } of folders)
     if (statSync(join(root, path), { throwIfNoEntry: false })?.isDirectory() !== true)
-      refuse(`this worker has no folder ${path}`, "Create it, or place the VM on another worker with --node.");
+      refuse(
+        `this worker has no folder ${path}`,
+        either("Create it", withFlags`place the VM on another worker with ${flag("node")}`),
+      );
   if (folders.length > 0 && !sharers.some((path) => existsSync(join(root, path))))
     refuse(
       "folders cannot be shared without virtiofsd",
       "Run on this worker: `apt-get install -y virtiofsd`. On Debian 12, the package is qemu-system-common.",
     );
   if (folders.length > 0 && process.getuid?.() !== 0)
-    refuse("folders can be shared only by a daemon of root", "Start the daemon as root, or leave out --share.");
+    refuse(
+      "folders can be shared only by a daemon of root",
+      either("Start the daemon as root", withFlags`leave out ${flag("share")}`),
+    );
   for (const address of devices) {
     const device = join(root, "sys/bus/pci/devices", address);
     if (!existsSync(device)) refuse(`this worker has no PCI device ${address}`, "`lspci -D` lists the devices.");

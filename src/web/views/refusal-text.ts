@@ -3,39 +3,37 @@
 import { settingFlags } from "../../forms/setting-flags.ts";
 import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import { labelOf } from "./vm-form.ts";
-import { UserError } from "../../base/errors.ts";
+import type { UserError } from "../../base/errors.ts";
 import { type NameOfFlag, ownText, withOwnAdvice, type Wording } from "../../client/session/own-advice.ts";
-import type { Phrase } from "../../base/phrase.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { inOwnWords } from "../../machine/texts/phrase-match.ts";
+import type { Phrase, Text } from "../../machine/texts/phrase.ts";
 import type { OwnWordings } from "../../machine/texts/wording.ts";
 
 const nameOf: NameOfFlag = (flag) => (Object.hasOwn(settingFlags, flag) ? `the field “${labelOf(flag)}”` : undefined);
 
-const wording: Wording = {
-  nameOf,
-  advice: { UNREACHABLE: "Try again in a moment, or open the web console of another node.", TIMEOUT: "Try again." },
-  otherwise: "Change your input, or use the command line, which has more choices.",
-};
-
 const ownWordings: OwnWordings = {
   "field-invalid": (path, problem) => `${nameOfField(path)} ${problem}`,
+  "flag-invalid": (flag, problem) => `${Object.hasOwn(settingFlags, flag) ? labelOf(flag) : `--${flag}`}: ${problem}`,
   "command-malformed": (problem) => problem,
   "vm-not-live-movable": (vm, why) => `${titleOf(vm)} ${why}; it can move with a restart`,
   "guest-not-continued": (vm, worker, why) =>
     `${titleOf(vm)} cannot migrate live: worker ${worker} ${why}; it can move with a restart`,
 };
 
+const wording: Wording = {
+  nameOf,
+  phrases: ownWordings,
+  advice: { UNREACHABLE: "Try again in a moment, or open the web console of another node.", TIMEOUT: "Try again." },
+  otherwise: "Change your input, or use the command line, which has more choices.",
+};
+
 /** Returns the error as the page shows it. */
-export function refusalOfPage({ code, message, place, phrase }: UserError): UserError {
-  return withOwnAdvice(new UserError(code, refusalText(message, phrase), place), wording);
+export function refusalOfPage(error: UserError): UserError {
+  return withOwnAdvice(error, wording);
 }
 
-export function refusalText(message: string, phrase?: Phrase): string {
-  const text = inOwnWords(message, phrase, ownWordings).replace(/^--([a-z-]+): /, (all, flag: string) =>
-    Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all,
-  );
-  return ownText(text, nameOf);
+export function refusalText(message: Text, phrase?: Phrase): string {
+  return ownText(message, wording, phrase);
 }
 
 /** `spec.cloudInit.hostname` is the host name. */

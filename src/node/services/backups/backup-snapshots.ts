@@ -8,6 +8,7 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { beforeSnapshots, hasLaterBatch, misfitSince, openShardsIn } from "../../../machine/merged-shards.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { shardName, type Layout } from "../../../machine/model/kv/shard-layout.ts";
@@ -131,7 +132,10 @@ export function unreadable(shard: number, why: unknown): UserError {
   const reason = why instanceof Error ? why.message : String(why);
   return new UserError("NO_LEADER", `there is no backup, because ${group} cannot be read: ${reason}`, {
     group,
-    next: "See `blixard cluster health`. With --stale, one member of each shard is enough.",
+    next: sentences(
+      "See `blixard cluster health`.",
+      withFlags`With ${flag("stale")}, one member of each shard is enough.`,
+    ),
   });
 }
 

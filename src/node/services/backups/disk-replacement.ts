@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { settlesWithin } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { withDisks } from "../../../machine/decisions/disks/disk-addition.ts";
@@ -102,7 +103,7 @@ async function outcomeOf({ done, former, copied }: Handover, waitMs: number): Pr
 function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Replacement {
   const { name } = vm.spec;
   const title = titleOf(name);
-  const next = "Restore the backup as a new VM: leave out --in-place, and give --name.";
+  const next = withFlags`Restore the backup as a new VM: leave out ${flag("in-place")}, and give ${flag("name")}.`;
   if (vm.desired !== "stopped" || vm.migration !== undefined || !hasNoProcess(vm))
     throw new UserError("WRONG_STATE", `${title} must be stopped before its disks are replaced`, {
       next: `Run \`blixard vm stop ${name} --wait\`.`,

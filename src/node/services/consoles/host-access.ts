@@ -1,6 +1,7 @@
 /** The driver `process` isolates nothing: commands in its VMs run on the worker, as the user of the daemon. */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import type { DriverName, VmSpec } from "../../../machine/model/records.ts";
 import { usesWorker } from "../../../machine/model/vms/worker-resources.ts";
 import type { Caller } from "../../../transport/access/caller.ts";
@@ -30,7 +31,7 @@ export function requireResources(caller: Caller, spec: VmSpec): void {
   throw new UserError(
     "FORBIDDEN",
     `${caller.name} is ${caller.role}; VMs with folders or devices of a worker need admin`,
-    { next: "Leave out --share and --device." },
+    { next: withFlags`Leave out ${flag("share")} and ${flag("device")}.` },
   );
 }
 

@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { cephSettingProblem, isCephKey, isCephName } from "../../../machine/model/disks/ceph-settings.ts";
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
@@ -51,7 +52,7 @@ export async function addCephPool(
 ): Promise<Init<PoolResponse>> {
   if (asked.path !== "" || asked.node !== "" || asked.newDisk)
     throw new UserError("INVALID_ARGUMENT", "a Ceph pool belongs to the whole cluster, and has no directory", {
-      next: "Leave out the path, --node and --new-disk.",
+      next: withFlags`Leave out the path, ${flag("node")} and ${flag("new-disk")}.`,
     });
   const endMs = monotonicClock() + timeoutOf(context);
   const leftMs = (): number => Math.max(1, endMs - monotonicClock());
@@ -70,7 +71,7 @@ export async function addCephPool(
   const sizeMib = asked.sizeMib || parts.replica.machine.cephPools.get(name)?.sizeMib || found.freeMib;
   if (!sizeMib)
     throw new UserError("INVALID_ARGUMENT", `Ceph does not say how much capacity its pool ${cephPool} has`, {
-      next: "Check with `ceph df` that a manager runs, or give --size.",
+      next: either("Check with `ceph df` that a manager runs", withFlags`give ${flag("size")}`),
     });
   const command = { name, fsid: found.fsid ?? "", cephPool, user, secretKey: key, config, sizeMib };
   await submit(parts, { kind: "pool-set", ...command }, context, leftMs());

@@ -1,6 +1,7 @@
 /** Handlers for storage pools. */
 
 import { atNode, UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { poolUsers } from "../../../machine/decisions/placement/pool-capacity.ts";
 import { storageLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
@@ -46,7 +47,7 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
   const name = await nameAskedFor(parts, asked, context);
   if (asked.ceph !== null && asked.keepDisks)
     throw new UserError("INVALID_ARGUMENT", "a Ceph pool has no disks of former members", {
-      next: "Leave out --keep-disks.",
+      next: withFlags`Leave out ${flag("keep-disks")}.`,
     });
   if (asked.ceph !== null) return addCephPool(parts, name, asked, context);
   if (parts.replica.machine.cephPools.has(name))
@@ -73,7 +74,7 @@ async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallC
   if (parts.replica.machine.cephPools.has(name)) {
     if (asked.node !== "")
       throw new UserError("INVALID_ARGUMENT", `the Ceph pool ${name} belongs to the whole cluster`, {
-        next: "Leave out --node.",
+        next: withFlags`Leave out ${flag("node")}.`,
       });
     return changeCephPool(
       parts,
@@ -114,7 +115,7 @@ function workerAskedFor(parts: Parts, asked: { readonly node: string }): WorkerR
   const worker = parts.replica.machine.workers.get(asked.node === "" ? parts.self.id : parts.resolveNode(asked.node));
   if (worker !== undefined) return worker;
   throw new UserError("NOT_FOUND", `node ${asked.node || parts.self.name} is no worker`, {
-    next: "Name a worker with --node, or run `blixard worker register` first.",
+    next: withFlags`Name a worker with ${flag("node")}, or run \`blixard worker register\` first.`,
   });
 }
 

@@ -1,6 +1,7 @@
 /** `vm migrate --storage`: decides whether a VM changes its pool on its own worker, or by a move to another one. */
 
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
@@ -26,7 +27,10 @@ export function localMoveOf(
   const title = titleOf(name);
   if (live && crossesCephPool(state, vm, storage))
     throw new UserError("WRONG_STATE", `the disks of ${title} cannot move into or out of a Ceph pool while it runs`, {
-      next: "Leave out --live. The VM is then stopped while its disks and snapshots are copied.",
+      next: sentences(
+        withFlags`Leave out ${flag("live")}.`,
+        "The VM is then stopped while its disks and snapshots are copied.",
+      ),
     });
   if (to === undefined ? live : to !== vm.owner) return null;
   if (!hasVolume(vm.spec)) throw new UserError("WRONG_STATE", `${title} has no disk that could move`);
@@ -34,7 +38,10 @@ export function localMoveOf(
   if (presentPoolOf(vm) === storage || vm.desired === "stopped" || hasNoProcess(vm)) return [set];
   if (live)
     throw new UserError("WRONG_STATE", `the disks of ${title} cannot move on its own worker while it runs`, {
-      next: "Name another worker with --to, or leave out --live, which restarts the VM.",
+      next: either(
+        withFlags`Name another worker with ${flag("to")}`,
+        withFlags`leave out ${flag("live")}, which restarts the VM`,
+      ),
     });
   if (vm.desired === "paused")
     throw new UserError("WRONG_STATE", `${title} is paused, and a restart would lose its memory`, {

@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 
 import { atNode, UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { validateCommand } from "../../../machine/apply.ts";
 import { importedSpec } from "../../../machine/decisions/disks/left-disks.ts";
@@ -107,7 +108,9 @@ function ambiguity({ node, vm }: VolumeImportRequest, choice: string): UserError
 function freeName({ replica }: Parts, { newName }: VolumeImportRequest, former: Name): Name {
   const name = parseWorkload("vm", newName === "" ? former : newName);
   if (!replica.machine.vms.has(name)) return name;
-  throw new UserError("ALREADY_EXISTS", `there is a VM ${name} already`, { next: "Give another name with --as." });
+  throw new UserError("ALREADY_EXISTS", `there is a VM ${name} already`, {
+    next: withFlags`Give another name with ${flag("as")}.`,
+  });
 }
 
 async function importAt(parts: VmServiceParts, node: NodeId, request: VolumeImportRequest, context: CallContext) {

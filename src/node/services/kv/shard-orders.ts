@@ -1,6 +1,7 @@
 /** What the calls of `Cluster` do differently when the keys are in shards. */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { shardName, shardOf } from "../../../machine/model/kv/shard-layout.ts";
 import type { ShardRecord } from "../../../machine/model/kv/shard-record.ts";
 import { layoutOf } from "../../../machine/state/shards.ts";
@@ -73,7 +74,9 @@ export async function preferInShard(
   context: CallContext,
 ): Promise<PreferLeaderResponse> {
   if (region !== "")
-    throw new UserError("INVALID_ARGUMENT", "a preferred region holds for all groups", { next: "Leave out --group." });
+    throw new UserError("INVALID_ARGUMENT", "a preferred region holds for all groups", {
+      next: withFlags`Leave out ${flag("group")}.`,
+    });
   await parts.requests.linearize(timeoutOf(context));
   const { shard } = ledBy(parts.replica.machine, group, member);
   await recordAccess(parts, context, "cluster-prefer", `${member?.name ?? "none"} in ${group}`);

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import type { Configuration, CustomFetch } from "openid-client";
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
 import { type Role, roles } from "../../../machine/model/access/role.ts";
 import type { OidcSettings } from "../../../machine/model/access/web-record.ts";
@@ -87,7 +88,7 @@ export class OidcProvider {
     } catch (error) {
       throw new UserError("UNAUTHENTICATED", `the provider has not confirmed the login: ${reasonOf(error)}`, {
         next: isClientRefusal((error as ProviderError).error)
-          ? "Ask an admin to check --oidc-client and --oidc-secret-file of `blixard cluster web`."
+          ? withFlags`Ask an admin to check ${flag("oidc-client")} and ${flag("oidc-secret-file")} of \`blixard cluster web\`.`
           : "Log in again.",
       });
     }
@@ -120,7 +121,7 @@ async function discover({ issuer, clientId, clientSecret }: OidcSettings): Promi
     if (attribute === "issuer") {
       const own = JSON.stringify(String(body?.issuer).slice(0, 200));
       throw new UserError("FAILED", `the provider at ${issuer} cannot be used: it calls itself ${own}`, {
-        next: "Give --oidc-issuer exactly as the provider has it, also with its last slash.",
+        next: withFlags`Give ${flag("oidc-issuer")} exactly as the provider has it, also with its last slash.`,
       });
     }
     throw new UserError("FAILED", `the provider at ${issuer} cannot be used: ${reasonOf(error)}`, {

@@ -3,6 +3,8 @@
 import { isIP } from "node:net";
 import { isAbsolute } from "node:path";
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
+import type { Phrase } from "../../../base/phrase.ts";
 import { isLoopback } from "../../../base/loopback-address.ts";
 import { webLevel } from "../../../machine/model/level.ts";
 import { roles } from "../../../machine/model/access/role.ts";
@@ -169,9 +171,9 @@ function oidcOf(asked: messages.OidcProvider, before: OidcSettings | undefined):
   const clientId = asked.clientId || (kept?.clientId ?? "");
   const clientSecret = asked.clientSecret || kept?.clientSecret;
   const { roles: mapped = [], projectRoles = [] } = asked.roles.length > 0 ? rolesOf(asked.roles) : (kept ?? {});
-  if (clientId === "") throw wrong("the provider needs the id of a client", "Give --oidc-client.");
+  if (clientId === "") throw wrong("the provider needs the id of a client", withFlags`Give ${flag("oidc-client")}.`);
   if (mapped.length + projectRoles.length === 0)
-    throw wrong("no group has a role, so nobody could log in", "Give --oidc-role GROUP=ROLE.");
+    throw wrong("no group has a role, so nobody could log in", withFlags`Give ${flag("oidc-role")} GROUP=ROLE.`);
   const groupsClaim = asked.groupsClaim || (kept?.groupsClaim ?? "groups");
   return {
     issuer,
@@ -200,6 +202,6 @@ function roleOf({ group, role: text }: messages.OidcRole): OidcSettings["roles"]
 
 const quoted = (text: string): string => JSON.stringify(text.slice(0, 100));
 
-function wrong(message: string, next: string): UserError {
+function wrong(message: string, next: string | Phrase): UserError {
   return new UserError("INVALID_ARGUMENT", message, { next });
 }

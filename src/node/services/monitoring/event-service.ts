@@ -1,6 +1,7 @@
 /** The stream of the events of the cluster. Every node serves it (row S3). */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { groupBy } from "../../../base/lists.ts";
 import { waitingForVolumesOf } from "../../../machine/decisions/disks/local-volume.ts";
 import { keyEventsOf } from "../../../machine/key-requests.ts";
@@ -73,7 +74,7 @@ export async function* readEvents(
 
 /** Throws if the cursors do not say where each shard continues. */
 function checkCursors(meta: MachineState, cursors: ReadonlyMap<number, number>, isPosition: boolean): void {
-  const next = "Continue with --position, which every message has.";
+  const next = withFlags`Continue with ${flag("position")}, which every message has.`;
   const unknown = [...cursors.keys()].find((shard) => shard > layoutOf(meta).count);
   if (unknown !== undefined)
     throw new UserError("INVALID_ARGUMENT", `the position names shard-${unknown}, which is not open`, { next });

@@ -1,6 +1,7 @@
 /** What a user of projects gets from the calls about the cluster, its workers and its images. */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { withRows } from "../../../machine/state/forecast.ts";
 import type { ClusterStatusResponse, GroupStatus, ListBackupsResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -80,7 +81,7 @@ export const clusterRules: Rules<"cluster"> = {
   async *events(request, { pass, scope }) {
     if (request.kinds.includes("key"))
       throw new UserError("FORBIDDEN", "requests about keys concern the whole cluster", {
-        next: "Leave out --kind key.",
+        next: withFlags`Leave out ${flag("kind")} key.`,
       });
     for await (const message of pass({ ...request, kinds: request.kinds.length > 0 ? request.kinds : eventKinds })) {
       const { events = [] } = message;
@@ -124,7 +125,7 @@ export const clusterRules: Rules<"cluster"> = {
   async runSchedule(request, { pass, scope, parts, context }) {
     if (request.vm === "")
       throw new UserError("FORBIDDEN", "a whole run of a schedule concerns the whole cluster", {
-        next: "Name one of your VMs with --vm.",
+        next: withFlags`Name one of your VMs with ${flag("vm")}.`,
       });
     await readAs(parts, { consistent: true }, context);
     scope.requireName(request.vm);

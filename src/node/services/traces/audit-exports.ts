@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { ExportJob } from "../../../audit/export-job.ts";
 import { type SigningKey, signatureLine } from "../../../audit/signature.ts";
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
 import type { ExportAuditPart } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -33,7 +34,7 @@ export class AuditExports {
     if (this.#isBusy)
       throw new UserError("OVERLOADED", "this node is making another export, and makes one at a time", {
         node: job.created.node,
-        next: "Try again when it has ended, or ask another member with --addr.",
+        next: either("Try again when it has ended", withFlags`ask another member with ${flag("addr")}`),
       });
     this.#isBusy = true;
     let writer: AuditProcess | undefined;

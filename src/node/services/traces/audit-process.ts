@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline";
 import type { ExportJob, ExportNote } from "../../../audit/export-job.ts";
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { parseJson } from "../../../base/json.ts";
 import { ChildProgram } from "../../host/child-program.ts";
 
@@ -51,6 +52,6 @@ export class AuditProcess {
 
 function failed(how: string): UserError {
   return new UserError("FAILED", `the process that writes the export ${how}`, {
-    next: "Try again, or ask another member with --addr.",
+    next: either("Try again", withFlags`ask another member with ${flag("addr")}`),
   });
 }

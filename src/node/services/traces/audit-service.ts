@@ -4,6 +4,7 @@ import { X509Certificate } from "node:crypto";
 import type { ExportMember } from "../../../audit/records.ts";
 import { isValidAt, type SigningKey } from "../../../audit/signature.ts";
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { listAcknowledgements } from "../../../machine/state/acknowledgements.ts";
 import { localAdministrator } from "../../../machine/state/author.ts";
 import { listUsers } from "../../../machine/state/query.ts";
@@ -87,6 +88,9 @@ function signingKey({ keys: { own }, replica }: AuditParts, nowMs: number): Sign
   const valid = `its certificate is valid from ${certificate.validFrom} to ${certificate.validTo}`;
   throw new UserError("WRONG_STATE", `this node cannot sign an export now: ${valid}`, {
     node: replica.raft.self,
-    next: "Check the clock of its machine and `blixard cluster health`, or ask another member with --addr.",
+    next: either(
+      "Check the clock of its machine and `blixard cluster health`",
+      withFlags`ask another member with ${flag("addr")}`,
+    ),
   });
 }

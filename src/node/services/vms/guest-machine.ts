@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import {
   type Guest,
   guestFieldOf,
@@ -54,7 +55,9 @@ export async function movableGuest(
     if (vm === undefined) return guestFieldOf(guest);
     const obstacle = lastingObstacle(vm, guest);
     if (obstacle !== null)
-      throw new UserError("WRONG_STATE", obstacle, { next: "Restart the VM first, or move it without --live." });
+      throw new UserError("WRONG_STATE", obstacle, {
+        next: either("Restart the VM first", withFlags`move it without ${flag("live")}`),
+      });
     const busy = obstructingJob(vm, guest);
     if (busy === null) return guestFieldOf(guest);
     if (performance.now() >= endMs)

@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { hostOf, ipv4Number, parseIp } from "../../../base/ip-address.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { addressesOnBridge } from "../../../machine/model/networks/network-record.ts";
@@ -40,7 +41,7 @@ export function refuseNodeClaims(nodes: KnownNodes, name: string, settings: Spec
     const use = useOf(nodes, port);
     if (use === null) continue;
     throw new UserError("ALREADY_EXISTS", `${titleOf(name)} cannot publish ${portText(port)}: ${use}`, {
-      next: "Choose another port, or restore with --no-publish.",
+      next: either("Choose another port", withFlags`restore with ${flag("no-publish")}`),
     });
   }
   for (const { bridge, address } of addressesOnBridges(nodes.machine, settings)) {
@@ -51,7 +52,7 @@ export function refuseNodeClaims(nodes: KnownNodes, name: string, settings: Spec
       "ALREADY_EXISTS",
       `${titleOf(name)} cannot have the address ${address}: node ${node.name} has it`,
       {
-        next: "Choose another address, or restore with --no-address.",
+        next: either("Choose another address", withFlags`restore with ${flag("no-address")}`),
       },
     );
   }

@@ -1,6 +1,7 @@
 /** Handlers of the gRPC service `Vm`. */
 
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { randomUUID } from "node:crypto";
 import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { VmAnswered, VmCommand } from "../../../machine/model/commands.ts";
@@ -179,7 +180,7 @@ export function placeAskedFor<Field extends "to" | "node">(
 async function startVm(parts: VmServiceParts, request: VmNameRequest, context: CallContext): Promise<Init<VmResponse>> {
   if (request.from !== "" && !request.acceptDataLoss)
     throw new UserError("INVALID_ARGUMENT", "only a start that accepts the loss of data can name a copy", {
-      next: "Add --accept-data-loss, or leave out --from.",
+      next: either(withFlags`Add ${flag("accept-data-loss")}`, withFlags`leave out ${flag("from")}`),
     });
   const dataNote = request.acceptDataLoss ? await giveUpVolume(parts, request, context) : "";
   const command = { kind: "vm-start", name: parseWorkload("vm", request.name) } as const;

@@ -1,6 +1,7 @@
 /** Handlers for rounds of maintenance. */
 
 import { UserError } from "../../../base/errors.ts";
+import { flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { stopRefusal } from "../../../machine/model/cluster/stop-refusal.ts";
 import { planDrain, type WorkloadPlan } from "../../../machine/decisions/migrations/drain-plan.ts";
 import { isUp } from "../../../machine/decisions/migrations/planned-move.ts";
@@ -53,7 +54,9 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
       // If a round is running, let the state machine decide: only it can tell a second round from a repeated request.
       const [problem] = runningRound(parts.replica.machine) === undefined ? plan.problems : [];
       if (problem !== undefined)
-        throw new UserError("WRONG_STATE", problem, { next: "Nothing was changed. --dry-run shows the whole plan." });
+        throw new UserError("WRONG_STATE", problem, {
+          next: sentences("Nothing was changed.", withFlags`${flag("dry-run")} shows the whole plan.`),
+        });
       return execute(asked, { kind: "maintenance-begin", settings: settingsOf(asked), machines }, context);
     },
     async stopMaintenance(asked, context) {
@@ -73,7 +76,9 @@ function settingsOf({ run, reboot, ifNotLive, stepTimeoutMs }: MaintenanceReques
       next: "Give restart, shutdown or stop.",
     });
   if (run === "" && !reboot)
-    throw new UserError("INVALID_ARGUMENT", "the round has nothing to do", { next: "Give --run, --reboot, or both." });
+    throw new UserError("INVALID_ARGUMENT", "the round has nothing to do", {
+      next: withFlags`Give ${flag("run")}, ${flag("reboot")}, or both.`,
+    });
   return { ...(run !== "" && { run }), reboot, fallback, stepTimeoutMs: stepTimeoutMs || defaultStepTimeoutMs };
 }
 

@@ -3,6 +3,7 @@
 import { availableParallelism, totalmem } from "node:os";
 import { statfsSync } from "node:fs";
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { cpuLimit } from "../../../machine/decisions/vms/vm-spec.ts";
 import { drainObstacles } from "../../../machine/decisions/migrations/drain.ts";
 import { planDrain } from "../../../machine/decisions/migrations/drain-plan.ts";
@@ -252,7 +253,7 @@ async function drainDeadWorker(
 ): Promise<Init<WorkerResponse>> {
   if (node === parts.self.id)
     throw new UserError("WRONG_STATE", "this machine answers, so it is not off", {
-      next: "Without --dead its VMs are moved one by one.",
+      next: withFlags`Without ${flag("dead")} its VMs are moved one by one.`,
     });
   if (asked.releasesBound) await releaseBoundVms(parts, node, asked.asserted, context);
   const { index } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));

@@ -1,5 +1,6 @@
 /** What this worker reads in the targets of schedules: lists of files, and restores. A restore outlives its call. */
 
+import { sentences } from "../../../base/flagged-text.ts";
 import { present } from "../../../base/assert.ts";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import type {
@@ -140,7 +141,9 @@ async function follow(reader: TargetProcess, restore: Restore, recheck: () => vo
     Object.assign(restore, { state: "failed", text: withAdvice(error), code });
     if (error instanceof UserError && error.phrase !== undefined)
       restore.phrase =
-        error.place.next === undefined ? error.phrase : phrase("advised", error.phrase, error.place.next);
+        error.place.next === undefined
+          ? error.phrase
+          : phrase("advised", error.phrase, sentences(error.place.nextPhrase ?? error.place.next));
   } finally {
     reader.kill();
   }

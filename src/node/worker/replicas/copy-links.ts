@@ -6,6 +6,7 @@
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { SerialQueues } from "../../../base/serial-queue.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
@@ -374,7 +375,7 @@ async function reachServer(peer: Connection, server: Omit<CopyTarget, "host">): 
   const { host } = parseAddress(peer.address);
   if ((await knock(host, server.port, checkMs)) === "accepted") return { ...server, host };
   throw new UserError("UNREACHABLE", `${host} accepts no connection at port ${server.port}`, {
-    next: "Open the ports of --disk-ports between the workers.",
+    next: withFlags`Open the ports of ${flag("disk-ports")} between the workers.`,
   });
 }
 

@@ -5,6 +5,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { volumeName, volumePath } from "../../run-directory.ts";
 import { keyName } from "./link-key.ts";
@@ -57,7 +58,10 @@ export class LinkNodes {
     const refusal = await this.#qemu.qmp.attempt("blockdev-add", trial);
     if (refusal !== null)
       throw new UserError("DRIVER_UNAVAILABLE", `QEMU cannot use its block driver quorum: ${refusal.message}`, {
-        next: "Install a QEMU that has it, such as Debian's, on this worker, or set --replicas 1.",
+        next: either(
+          "Install a QEMU that has it, such as Debian's, on this worker",
+          withFlags`set ${flag("replicas")} 1`,
+        ),
       });
     await this.run("blockdev-del", { "node-name": nodes.both });
   }

@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { nextBackoffMs } from "../../../base/backoff.ts";
 import { UserError } from "../../../base/errors.ts";
+import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import { withOrdinaryOomScore } from "../../../system/oom-score.ts";
@@ -72,7 +73,7 @@ export class NbdProcess {
       if (await this.#listen(order, port, path)) return { port, key };
     }
     throw new UserError("DRIVER_FAILED", `the ports ${first} to ${last} are all in use`, {
-      next: "Start the daemon of this worker with a larger range of --disk-ports.",
+      next: withFlags`Start the daemon of this worker with a larger range of ${flag("disk-ports")}.`,
     });
   }
 
