@@ -323,6 +323,8 @@ export interface VmHandle {
   readonly openScreen?: (() => Promise<Duplex | null>) | undefined;
   /** Connects to a port of the guest through QEMU's user network, whether it is published or not. */
   readonly connectUserPort?: ((port: number) => Promise<Socket>) | undefined;
+  /** Identifies the connections to this port that QEMU's user network has accepted, and the guest has not answered. */
+  readonly unansweredConnections?: ((port: number) => Promise<readonly number[]>) | undefined;
   /** Why the guest is blocked, for people; null or undefined if it is not. It continues when its disk works. */
   readonly blocked?: string | null | undefined;
   /** Set while disk requests of the guest have hung for a minute; for people. The guest is not paused by that. */

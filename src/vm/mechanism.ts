@@ -83,6 +83,8 @@ export interface VmControl {
   openScreen?(): Promise<Duplex | null>;
   /** See `VmHandle.connectUserPort`. */
   connectUserPort?(port: number): Promise<Socket>;
+  /** See `VmHandle.unansweredConnections`. */
+  unansweredConnections?(port: number): Promise<readonly number[]>;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory;
   /** See `VmHandle.bitmapTracker`. */

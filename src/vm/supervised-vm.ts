@@ -282,6 +282,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.connectUserPort?.bind(this.#control);
   }
 
+  get unansweredConnections(): VmHandle["unansweredConnections"] {
+    return this.#control.unansweredConnections?.bind(this.#control);
+  }
+
   type(data: Buffer): Promise<void> {
     return this.#console.write(data);
   }

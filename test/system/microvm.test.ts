@@ -148,6 +148,18 @@ test.skipIf(reason !== null)(
     succeeded(await n1!.cli(["vm", "exec", "micro", "--", "sh", "-c", serve]));
     expect(await (await fetch(`http://${web}/`)).text()).toBe("hello\n");
 
+    // QEMU keeps a connection open although the guest does not answer at all.
+    await n1!.json(["vm", "set", "micro", "--health", "tcp:80", "--health-interval", "200ms"]);
+    for (const [link, health] of [
+      ["up", "healthy"],
+      ["down", "unhealthy"],
+      ["up", "healthy"],
+    ] as const) {
+      succeeded(await n1!.cli(["vm", "exec", "micro", "--", "ip", "link", "set", "eth0", link]));
+      await eventually(async () => (await cluster.vm("micro")).health === health, 60_000, `the guest is ${health}`);
+    }
+    await n1!.json(["vm", "set", "micro", "--unset", "health"]);
+
     expectRefusal(await n1!.cli(["vm", "console", "micro"]), 2, "INVALID_ARGUMENT", /terminal/);
     await sendUntilAnswer(n1!.address, ["vm", "console", "micro"], "\necho $((40 + 2))\n", /^42\r?$/m);
 

@@ -5,6 +5,7 @@ import { request } from "node:http";
 import { connect, type Socket } from "node:net";
 
 import type { HealthProbe, VmSpec } from "../../machine/model/records.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { consoleWatch } from "./console-log.ts";
 import type { RunDir, VmHandle } from "../driver.ts";
 
@@ -67,7 +68,7 @@ function asker(reach: Reach, probe: HealthProbe, handle: VmHandle, dir: RunDir, 
         wasHealthy || (await said()) ? null : `the console does not contain ${JSON.stringify(probe.text)}`;
     }
     case "tcp":
-      return async (timeoutMs, signal) => staysOpen(await reach(probe.port, signal), Math.min(openMs, timeoutMs / 2));
+      return (timeoutMs, signal) => accepts(reach, probe.port, handle, Math.min(openMs, timeoutMs / 2), signal);
     case "http":
       return async (_, signal) => answers(await reach(probe.port, signal), probe, signal);
     case "exec":
@@ -90,21 +91,44 @@ async function connectTo(endpoint: Endpoint, signal: AbortSignal): Promise<Socke
   return socket;
 }
 
-/** Succeeds when the connection stays open for `stayMs` or data arrives. */
-function staysOpen(socket: Socket, stayMs: number): Promise<string | null> {
-  return new Promise((resolve) => {
-    const settle = (found: string | null): void => {
-      clearTimeout(stay);
-      resolve(found);
-      socket.destroy();
-    };
-    // If this process was suspended, the events that arrived in the meantime are handled before the time counts as
-    // over.
-    const stay = setTimeout(() => setImmediate(() => settle(null)), stayMs);
-    socket.once("data", () => settle(null));
-    for (const end of ["end", "close"]) socket.once(end, () => settle("the connection was closed at once"));
-    socket.once("error", (error) => settle(error.message));
+/**
+ * Succeeds when data arrives, or when the connection stays open for `stayMs` and the guest has answered it. QEMU's
+ * user network also keeps it open if the guest never answers, so QEMU is asked about that.
+ */
+async function accepts(
+  reach: Reach,
+  port: number,
+  handle: VmHandle,
+  stayMs: number,
+  signal: AbortSignal,
+): Promise<string | null> {
+  // If QEMU cannot tell, nothing is known against the guest.
+  const unanswered = async () => (await handle.unansweredConnections?.(port).catch(ignore("DRIVER_FAILED"))) ?? [];
+  const earlier = await unanswered();
+  const socket = await reach(port, signal);
+  const ended = new Promise<string | null>((resolve) => {
+    socket.once("data", () => resolve(null));
+    for (const end of ["end", "close"]) socket.once(end, () => resolve("the connection was closed at once"));
+    socket.once("error", (error) => resolve(error.message));
   });
+  try {
+    let waiting: readonly number[] | undefined;
+    do {
+      const found = await Promise.race([ended, pause(stayMs)]);
+      if (found !== undefined) return found;
+      const former = waiting;
+      waiting = (await unanswered()).filter((one) => former?.includes(one) ?? !earlier.includes(one));
+    } while (waiting.length > 0);
+    // A refusal that QEMU has just received closes the connection.
+    return (await Promise.race([ended, pause(0)])) ?? null;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** If this process was suspended, it handles the events of the meantime before the pause ends. */
+function pause(ms: number): Promise<undefined> {
+  return new Promise((resolve) => setTimeout(() => setImmediate(resolve, undefined), ms));
 }
 
 function answers(

@@ -297,6 +297,10 @@ export class QemuControl implements VmControl {
     return this.#userPorts.connect(port);
   }
 
+  unansweredConnections(port: number): Promise<readonly number[]> {
+    return this.#userPorts.unanswered(port);
+  }
+
   close(): void {
     this.#tpm.close();
     this.#diskErrors.close();

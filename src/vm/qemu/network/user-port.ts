@@ -32,6 +32,15 @@ export class UserPorts {
     return this.#queue.run(() => this.#whileGuarded(() => this.#connect(port)));
   }
 
+  /** Returns the descriptors of the connections to this port of the guest that it has neither accepted nor refused. */
+  async unanswered(guestPort: number): Promise<readonly number[]> {
+    const text = await this.#monitor("info usernet");
+    const opening = [...text.matchAll(/^\s*TCP\[SYN_SENT\]\s+(\d+)\s+\S+\s+\d+\s+(\S+)\s+(\d+)\s/gm)];
+    return opening.flatMap(([, descriptor, host, port]) =>
+      host === userAddress && Number(port) === guestPort ? Number(descriptor) : [],
+    );
+  }
+
   /** If the daemon dies meanwhile, listener and table stay together until the next connection. */
   async #whileGuarded(work: () => Promise<Socket>): Promise<Socket> {
     const guard = `table ${this.#table} {}
