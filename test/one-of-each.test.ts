@@ -106,6 +106,13 @@ const rules: readonly Rule[] = [
     except: ["machine/model/vms/life-index.ts", "machine/texts/former-texts.ts", "audit/record-redaction.ts"],
   },
   {
+    rule: "the events and trace lines of a VM are not chosen by its name, but by `pastIn` and `isAbout`",
+    pattern: /\bsubject === (?:name|[\w.]+\.name)\b|\b(?:line|change)\.vm === (?:vm|this\.#vm)\b/,
+    samples: ["event.subject === name", "subject === vm.spec.name", "change.vm === vm"],
+    // The checker and the simulator follow the specification, whose table has the VMs by name.
+    except: ["verify/", "sim/"],
+  },
+  {
     rule: "the copies of a file are tried in turn by `firstCopy`",
     pattern:
       /^( +)for \(const \w+ of (?:copies|[\w.#]*holders)\b.*\{\n(?:\1 .*\n)*?\1 .*\b(?:survey\.read|callAndClose)\(/m,

@@ -188,6 +188,9 @@ test("events name the credential and the address of each front end, and only adm
     ["start-asked", "127.0.0.73", expect.stringMatching(/^login:[0-9a-f]{12}$/)],
   ]);
 
+  const { history } = await learner.json(words("vm inspect db2"));
+  expect(history[0], "inspect follows the renames").toMatchObject({ what: "created", subject: "db0" });
+
   const address = /127\.0\.0\.7\d\b/;
   for (const line of ["events --json", "events --from 1h --json", "vm history db --json", "vm inspect db2 --json"]) {
     expect(succeeded(await learner.cli(words(line))).stdout, line).toMatch(address);

@@ -1,13 +1,15 @@
 /** Computes the content of a page from its URL, and tells the mirrors which data is being viewed. */
 
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
+import type { Past } from "../../machine/model/vms/life-index.ts";
+import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { clusterSections } from "../cluster-data.ts";
 import type { Kind, PageData, Update } from "../page-data.ts";
 import { nouns } from "../sentence.ts";
 import type { Landmark } from "../timeline/landmarks.ts";
 import { storyOf } from "../timeline/story.ts";
 import { type CheckState, checkState } from "../views/check-state.ts";
-import { kinds, mayTrace, type WebSettings } from "../views/cluster-state.ts";
+import { kinds, mayTrace, type WebSettings, pastOf } from "../views/cluster-state.ts";
 import { frameOf } from "../views/frame.ts";
 import { findPage, listPage, workersPage } from "../views/lists.ts";
 import { overviewPage, troubled } from "../views/overview.ts";
@@ -21,7 +23,6 @@ import {
   type Reading,
 } from "../views/timeline-page.ts";
 import { noSnapshots, workloadPage } from "../views/workload-page.ts";
-import { pastOf, type WorkloadPast } from "../views/workload-past.ts";
 import type { ClusterMirror } from "./cluster-mirror.ts";
 import type { EventLogReadings } from "./event-log-readings.ts";
 import type { TraceReadings } from "./trace-readings.ts";
@@ -114,7 +115,7 @@ export class Pages {
   }
 
   /** The timeline begins with the oldest event that the cluster keeps about the workload, or with its last change. */
-  #story({ uuid, name, events }: WorkloadPast): Reading<Landmark> | null {
+  #story({ uuid, name, events }: Past<ClusterEvent>): Reading<Landmark> | null {
     const holder = this.#mirror.workloads[kindOf(name)].get(shortName(name))?.view;
     const view = holder?.uuid === uuid ? holder : undefined;
     const fromIndex = Math.min(events[0]?.index ?? Infinity, view?.changedIndex ?? Infinity);

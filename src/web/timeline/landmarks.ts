@@ -1,14 +1,10 @@
 /** Reads the trace of one node line by line, and keeps the few lines that one workload's timeline needs. */
 
+import type { Past } from "../../machine/model/vms/life-index.ts";
 import type { TraceLine } from "../../trace/event.ts";
 
 /** The workload of a timeline. */
-export interface Subject {
-  /** Null if it was deleted before level 7, whose events have no uuid. */
-  readonly uuid: string | null;
-  /** Its latest full name. */
-  readonly name: string;
-}
+export type Subject = Pick<Past<unknown>, "uuid" | "name">;
 
 export function isAbout({ uuid, name }: Subject, line: { readonly vm: string; readonly uuid: string }): boolean {
   return uuid === null ? line.vm === name : line.uuid === uuid;

@@ -1,5 +1,7 @@
 /** What the server knows about the cluster. All pages are computed from it. */
 
+import { kindOf, shortName } from "../../base/workload-name.ts";
+import { type Past, pastIn } from "../../machine/model/vms/life-index.ts";
 import type { HealthWarning } from "../../client/monitoring/health-warnings.ts";
 import { holdersOf, shardAdvice, shardHealth, shardSentence } from "../../client/cluster/shard-health.ts";
 import type { ReachedNode } from "../../client/cluster/node-survey.ts";
@@ -113,4 +115,9 @@ export const projectsOf = ({ own }: Pick<ClusterState, "own">): readonly string[
 /** Below level 7, an election has the time of an earlier entry. */
 export function datesElections({ own }: Pick<ClusterState, "own">): boolean {
   return (own.program?.level ?? 1) >= 7;
+}
+
+/** Returns the recent events of the workload with this uuid or full name. */
+export function pastOf({ events, workloads }: ClusterState, about: string): Past<ClusterEvent> {
+  return pastIn(events, about, workloads[kindOf(about)].get(shortName(about))?.view.uuid);
 }

@@ -13,8 +13,7 @@ import { messageRows } from "../timeline/message-rows.ts";
 import { mostRows } from "../timeline/step-context.ts";
 import { storyOf } from "../timeline/story.ts";
 import type { CheckState } from "./check-state.ts";
-import { type ClusterState, datesElections, mayTrace, projectsOf } from "./cluster-state.ts";
-import { pastOf } from "./workload-past.ts";
+import { type ClusterState, datesElections, mayTrace, projectsOf, pastOf } from "./cluster-state.ts";
 
 /** What the server has read of the traces. */
 export interface Reading<Item> {

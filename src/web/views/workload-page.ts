@@ -15,9 +15,8 @@ import { disksOf } from "../../machine/model/disks/volume-layout.ts";
 import type { State, Timeline, WorkloadPage } from "../page-data.ts";
 import { asSentence, commandText } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
-import { type ClusterState, namesIn } from "./cluster-state.ts";
+import { type ClusterState, namesIn, pastOf } from "./cluster-state.ts";
 import { formValues } from "./vm-form.ts";
-import { pastOf } from "./workload-past.ts";
 import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
 import { inOwnWords } from "../../machine/texts/phrase-match.ts";
 

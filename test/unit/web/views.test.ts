@@ -13,12 +13,11 @@ import { eventSentence } from "../../../src/web/timeline/event-rows.ts";
 import { Landmarks } from "../../../src/web/timeline/landmarks.ts";
 import { messageRows } from "../../../src/web/timeline/message-rows.ts";
 import { checkState } from "../../../src/web/views/check-state.ts";
-import type { ClusterState } from "../../../src/web/views/cluster-state.ts";
+import { type ClusterState, pastOf } from "../../../src/web/views/cluster-state.ts";
 import { frameOf } from "../../../src/web/views/frame.ts";
 import { listPage } from "../../../src/web/views/lists.ts";
 import { overviewPage } from "../../../src/web/views/overview.ts";
 import { decisionsPage, eventsPage } from "../../../src/web/views/timeline-page.ts";
-import { pastOf } from "../../../src/web/views/workload-past.ts";
 import { Workloads } from "../../../src/web/views/workloads.ts";
 import { eventOf, nodes, settings, stateOf, vmOf } from "./sample-state.ts";
 

@@ -7,6 +7,7 @@ import { refuse, type Refused } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { pastIn } from "../../model/vms/life-index.ts";
 import { eventsAfter } from "../../state/events.ts";
 import { getVmByUuid, isAlive, listCopies, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -58,8 +59,7 @@ export function passedOverAt(state: MachineState, uuid: string, node: NodeId): n
   if (own.keptIndex !== undefined || own.syncedIndex !== undefined) return own.keptIndex ?? 0;
   // The row of the former volume stays until an operator forgets it, and the event until newer ones displace it.
   const rows = listCopies(state, uuid).filter(({ isOnly }) => isOnly === true);
-  const events = eventsAfter(state, vm.createdIndex, Infinity).events.filter(
-    ({ what, subject }) => what === "disk-given-up" && subject === vm.spec.name,
-  );
+  const past = pastIn(eventsAfter(state, vm.createdIndex, Infinity).events, vm.spec.name, uuid);
+  const events = past.events.filter(({ what }) => what === "disk-given-up");
   return Math.max(0, ...rows.map(({ sinceIndex }) => sinceIndex), ...events.map(({ index }) => index));
 }

@@ -88,3 +88,36 @@ export class LifeIndex<Event extends LifeEvent, Life extends Lifetime<Event> = L
     this.#names.set(life, name);
   }
 }
+
+export interface Past<Event> {
+  /** Null if the workload was deleted before level 7. */
+  readonly uuid: string | null;
+  /** Its latest full name. */
+  readonly name: string;
+  readonly events: readonly Event[];
+}
+
+/**
+ * Returns the events of one workload, through its renames and without others that had its name. `about` is a uuid or a
+ * full name. A name means its present holder, whose uuid is `holder`, or else its last one.
+ */
+export function pastIn<Event extends LifeEvent & { readonly vmUuid?: string }>(
+  events: readonly Event[],
+  about: string,
+  holder: string | undefined,
+): Past<Event> {
+  const index = new LifeIndex<Event, { uuid: string | null; name: string; readonly events: Event[] }>();
+  let last: Past<Event> | undefined;
+  for (const event of events) {
+    if (!isWorkloadKind(event.kind)) continue;
+    const uuid = event.vmUuid || null;
+    const life = index.about(event, uuid) ?? { uuid, name: "", events: [] };
+    life.uuid ??= uuid;
+    life.name = nameIn(event);
+    life.events.push(event);
+    index.follow(life, event);
+    if (life.name === about || life.uuid === about) last = life;
+  }
+  if (holder === undefined) return last ?? { uuid: null, name: about, events: [] };
+  return { uuid: holder, name: about, events: index.find(holder, about)?.events ?? [] };
+}

@@ -68,7 +68,7 @@ export const vmRules: Rules<"vm"> = {
   },
   async inspect(request, { pass, scope }) {
     const answer = await pass(request);
-    // A former VM of another project may have had the name.
+    // The VM may have been in another project before.
     const events = JSON.parse(answer.history ?? "[]") as readonly ShownEvent[];
     return { ...answer, history: JSON.stringify(events.filter((event) => scope.hasEvent(event))) };
   },

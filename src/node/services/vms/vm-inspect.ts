@@ -4,6 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { eventsAfter, withPhrase } from "../../../machine/state/events.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
+import { pastIn } from "../../../machine/model/vms/life-index.ts";
 import { vmInWords } from "../../../machine/model/vms/vm-text.ts";
 import type { VmInspectResponse, VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -29,9 +30,7 @@ export async function inspectVm(
   const silenceOf = await silences(parts, timeoutOf(context));
   const vm = vmNamed(parts, name);
   const { machine } = parts.replica;
-  const events = eventsAfter(machine, 0, Infinity).events.filter(
-    ({ kind, subject }) => kind === "vm" && subject === name,
-  );
+  const { events } = pastIn(eventsAfter(machine, 0, Infinity).events, vm.spec.name, vm.uuid);
   const answer = {
     freshness: freshness(parts.replica, false),
     vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", knownHere(parts, vm, silenceOf)),

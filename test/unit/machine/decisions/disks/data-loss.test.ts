@@ -6,7 +6,7 @@ import { placeSecondCopy } from "../../../../../src/machine/decisions/placement/
 import { copyOrderLevel } from "../../../../../src/machine/model/level.ts";
 import { applyRecovery } from "../../../../../src/machine/state/group-events.ts";
 import { listCopies } from "../../../../../src/machine/state/query.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { MachineLog, name } from "../../machine-log.ts";
 import { CopyStory, db, uuid } from "../copy-story.ts";
 
 let story: CopyStory;
@@ -113,4 +113,18 @@ test("at level 6 the order is unknown, and the worker of a copy learns that a st
   expect([story.copies, passedOverAt(story.log.state, uuid, "n2")]).toEqual([["n1 only", "n2 kept"], started]);
   story.log.accept({ kind: "worker-remove", node: "n1" });
   expect(passedOverAt(story.log.state, uuid, "n2")).toBe(started - 1);
+  story.log.accept({ kind: "vm-stop", name: db, force: false });
+  const { owner: node, generation } = story.vm;
+  story.log.accept({
+    kind: "vm-report",
+    name: db,
+    uuid,
+    node,
+    generation,
+    observed: "stopped",
+    failure: null,
+    exit: null,
+  });
+  story.log.accept({ kind: "vm-rename", name: db, newName: name("other") });
+  expect(passedOverAt(story.log.state, uuid, "n2"), "after a rename").toBe(started - 1);
 });
