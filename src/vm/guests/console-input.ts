@@ -17,7 +17,8 @@ export class ConsoleInput {
   readonly #name: string;
   readonly #dir: RunDir;
   readonly #socketName: string | undefined;
-  #line: Promise<Socket> | null = null;
+  /** QEMU serves one client at a time, so there must never be a second connection. */
+  #line: Socket | undefined;
   #idle: NodeJS.Timeout | undefined;
 
   /** `socketName` is undefined if the guests of the driver accept no input. */
@@ -29,38 +30,30 @@ export class ConsoleInput {
 
   /** Sends input to the guest. Resolves when its serial line has accepted the bytes. */
   async write(data: Buffer): Promise<void> {
-    const line = await (this.#line ??= this.#open());
+    if (this.#line?.destroyed !== false) this.#line = this.#open();
+    const line = this.#line;
     clearTimeout(this.#idle);
     this.#idle = setTimeout(() => this.close(), idleMs).unref();
+    if (line.pending) await new Promise((resolve) => line.once("connect", resolve).once("close", resolve));
     await new Promise<void>((resolve, reject) => {
-      line.write(data, (error) => (error ? reject(this.#refusal(error.message)) : resolve()));
+      line.write(data, (error) => (error ? reject(this.#refusal(line.errored ?? error)) : resolve()));
     });
   }
 
   close(): void {
     clearTimeout(this.#idle);
-    void this.#line?.then((line) => line.destroy(), reportedElsewhere);
-    this.#line = null;
+    this.#line?.destroy();
   }
 
-  #open(): Promise<Socket> {
-    return new Promise((resolve, reject) => {
-      if (this.#socketName === undefined) {
-        this.#line = null;
-        return reject(
-          new UserError("WRONG_STATE", `the driver of VM ${this.#name} has no console that can be typed at`),
-        );
-      }
-      const line = connectIn(this.#dir, this.#socketName);
-      line.once("connect", () => resolve(line));
-      line.once("error", (error) => reject(this.#refusal(error.message)));
-      line.on("close", () => (this.#line = null));
-      line.resume(); // the output is in the console file
-    });
+  #open(): Socket {
+    if (this.#socketName === undefined)
+      throw new UserError("WRONG_STATE", `the driver of VM ${this.#name} has no console that can be typed at`);
+    const line = connectIn(this.#dir, this.#socketName);
+    line.on("error", reportedElsewhere);
+    return line.resume(); // the output is in the console file
   }
 
-  #refusal(why: string): UserError {
-    this.#line = null;
-    return new UserError("WRONG_STATE", `nothing can be typed at the console of VM ${this.#name}: ${why}`);
+  #refusal({ message }: Error): UserError {
+    return new UserError("WRONG_STATE", `nothing can be typed at the console of VM ${this.#name}: ${message}`);
   }
 }
