@@ -32,14 +32,14 @@ describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (
     expect(restored - byBitmap).toBeGreaterThan(1);
   });
 
-  test("a deleted disk costs one more whole read when the VM moves to its copy", { timeout: 10 * waitMs }, async () => {
+  test("a deleted disk costs one whole read, also if the VM moves to its copy", { timeout: 10 * waitMs }, async () => {
     // With two workers, each move leads to the copy.
     const pair = await run.cluster(2, withTestMonitor(run.directory));
     await pair.work();
     await importLoader(pair.any, run.directory);
     const runs = await BackupRuns.create(pair, run.directory, "less", "--replicas", "2");
     const read = await runs.run(seed, ["change disks", "live move", "live move", "live move"]);
-    expect(read.map((bytes) => bytes >= diskMib * mib)).toEqual([true, true, false, false]);
+    expect(read.map((bytes) => bytes >= diskMib * mib)).toEqual([true, false, false, false]);
     await runs.end();
   });
 

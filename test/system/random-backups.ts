@@ -313,9 +313,16 @@ export class BackupRuns {
     expect(await this.#knowsChanges()).toBe(true);
     await this.#give("volume", "delete", name, "extra", "--yes");
     this.#deletedAtMib.push(offsetMib);
-    const path = await this.#vm.diskPath();
-    await eventually(() => fs.readFileSync(path)[offsetMib * mib] === 0, waitMs, "the room of the disk is freed");
+    for (const path of await this.#copyPaths())
+      await eventually(() => fs.readFileSync(path)[offsetMib * mib] === 0, waitMs, `the disk is freed in ${path}`);
     expect(await this.#knowsChanges()).toBe(false);
+  }
+
+  /** Returns the file of the VM, and that of its replica if it has one. */
+  async #copyPaths(): Promise<string[]> {
+    const { uuid, ownerName, secondCopy } = await this.#cluster.vm(this.#vm.name);
+    const workers = secondCopy == null ? [ownerName] : [ownerName, secondCopy.worker];
+    return workers.map((worker) => join(this.#cluster.node(worker).dataDir, "vms", uuid, "disk.raw"));
   }
 
   async #knowsChanges(): Promise<boolean> {
