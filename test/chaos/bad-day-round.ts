@@ -4,11 +4,12 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { findCommand } from "../../src/program/program.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
+import { recover, tryOr } from "../../src/system/expected-errors.ts";
 import { type Cell, cells, titleOf } from "../proofs/simulation/bad-days/bad-cell.ts";
 import { type Row, rows } from "../proofs/simulation/bad-days/bad-commands.ts";
 import { type Part, parts, type Role, roles } from "../proofs/simulation/bad-days/bad-day.ts";
@@ -188,8 +189,9 @@ export class BadDayRound {
 
   /** The watchdog and the guests of a frozen daemon go on, so that its lease ends them. */
   #signal(node: TestNode, signal: NodeJS.Signals): void {
-    const isMeant = (pid: number): boolean =>
-      signal === "SIGKILL" || (existsSync(`/proc/${pid}`) && /nbd/.test(readFileSync(`/proc/${pid}/comm`, "utf8")));
+    const programOf = (pid: number): string =>
+      tryOr(() => readFileSync(`/proc/${pid}/comm`, "utf8"), recover("", "process-ended"));
+    const isMeant = (pid: number): boolean => signal === "SIGKILL" || programOf(pid).includes("nbd");
     const others = processesIn(node.dataDir).filter(({ pid }) => isMeant(pid));
     for (const { pid } of [node, ...others]) killIfThere(pid, signal);
   }
@@ -277,7 +279,7 @@ export class BadDayRound {
     const files = volumes
       .filter(({ state }) => !["deleting", "empty"].includes(state))
       .map(({ node }) => this.#diskOn(node));
-    return files.filter((file) => existsSync(file)).map((file) => journalOn(readFileSync(file)));
+    return files.flatMap((file) => tryOr(() => [journalOn(readFileSync(file))], recover([], "absent")));
   }
 
   /** Gives the commands that a text quotes, as far as the table has them. */

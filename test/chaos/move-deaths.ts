@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 import type { Chance } from "../../src/sim/world/chance.ts";
+import { recover, tryOr } from "../../src/system/expected-errors.ts";
 import type { Cluster } from "../system/cluster.ts";
 import { atThisPace, eventually } from "../system/eventually.ts";
 import { guestsIn } from "../system/evidence.ts";
@@ -37,8 +38,9 @@ function traced({ traces }: TestNode, event: string): () => boolean {
     );
   const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   const seen = new Map(files().map((path) => [path, sizeOf(path)]));
-  const [path = ""] = [...seen.keys()].sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
-  return () => existsSync(path) && readFileSync(path).includes(`"${event}"`, seen.get(path));
+  const changedMs = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const [path = ""] = [...seen.keys()].sort((a, b) => changedMs(b) - changedMs(a));
+  return () => tryOr(() => readFileSync(path).includes(`"${event}"`, seen.get(path)), recover(false, "absent"));
 }
 
 const steps: Readonly<Record<string, (scene: MoveScene) => () => boolean>> = {

@@ -4,10 +4,11 @@
  */
 
 import { createHash } from "node:crypto";
-import { closeSync, existsSync, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 
 import { Chance } from "../../src/sim/world/chance.ts";
+import { recover, tryOr } from "../../src/system/expected-errors.ts";
 import type { Cluster } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { guestsIn } from "../system/evidence.ts";
@@ -277,9 +278,10 @@ export class VolumeRun {
     const expected = blocks.copy();
     const missingBlocks = (): (string | null)[] =>
       this.#options.cluster.nodes
-        .map((node) => diskOf(node, uuid))
-        .filter((path) => existsSync(path))
-        .map((path) => expected.missingIn(headOf(path, bytesBefore(expected.areas))));
+        .flatMap((node) =>
+          tryOr(() => [headOf(diskOf(node, uuid), bytesBefore(expected.areas))], recover([], "absent")),
+        )
+        .map((head) => expected.missingIn(head));
     // A disk may be renamed while the hosts are checked one after another, so a second look may be needed.
     const isWhole = [missingBlocks, missingBlocks].some((again) => again().includes(null));
     if (!isWhole) this.#report(`no host has all of the disk of VM ${name}: ${missingBlocks().join("; ")}`);
