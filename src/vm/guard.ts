@@ -91,8 +91,17 @@ export async function startGuarded(command: VmCommand, name: string, dir: RunDir
   const pid = Number.parseInt(line, 10);
   const startTime = parseStat(line)?.startTime;
   if (pid > 1 && startTime !== undefined) return { pid, startTime, child };
-  const reason = line || (await readText(dir, "watchdog.log")).trim().split("\n").at(-1) || "its guard was killed";
-  throw new UserError("DRIVER_UNAVAILABLE", `${titleOf(name)}: ${command.file} cannot be run: ${reason}`);
+  const reason =
+    line === ""
+      ? `its process ended before it ran ${command.file}: ${await causeInLog(dir)}`
+      : `${command.file} cannot be run: ${line}`;
+  throw new UserError("DRIVER_UNAVAILABLE", `${titleOf(name)}: ${reason}`);
+}
+
+/** Returns the last error of a guard. That its `kill` has found no process is only a consequence. */
+async function causeInLog(dir: RunDir): Promise<string> {
+  const lines = (await readText(dir, "watchdog.log")).split("\n");
+  return lines.findLast((line) => line !== "" && !line.endsWith("No such process")) ?? "it was killed";
 }
 
 function spawnGuard(

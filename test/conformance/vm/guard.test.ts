@@ -299,3 +299,15 @@ test("a guard never empties the record of the watchdog, which the daemon may be 
   await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
   expect(await reading.readFile("utf8").finally(() => reading.close())).toBe("of the watchdog");
 }, 90_000);
+
+test("a VM that is killed before it reports its process is not said to lack its program", async () => {
+  const vm = fixture.vm();
+  mkdirSync(vm.dir.path, { recursive: true });
+  const untilMs = Math.floor(sinceBootMs()) + patienceMs;
+  writeFileSync(join(vm.dir.path, "lease"), `${untilMs} ${untilMs}\n`);
+  const killer = join(vm.dir.path, "killer.sh");
+  writeFileSync(killer, '[ "$3" != vm ] || kill -KILL $$; exec "$@"');
+  const failure = await startGuarded({ file: "true", argv: [] }, "web", vm.dir, `sh ${killer}`).catch((error) => error);
+  expect(failure.message).toMatch(/^VM web: its process ended before it ran true/);
+  expect(failure.message).not.toContain("No such process");
+}, 90_000);
