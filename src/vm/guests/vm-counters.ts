@@ -61,7 +61,7 @@ class Question {
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, answerMs).unref();
         void this.#ask()
-          .catch(fallBack([], "DRIVER_FAILED"))
+          .catch(fallBack([], "DRIVER_FAILED", "WRONG_STATE", "TIMEOUT"))
           .then((answer) => {
             this.#isOpen = false;
             this.#answers.push(answer);
