@@ -10,7 +10,7 @@ test.for(["has ended", "has no agent"])("reading the traffic of a VM that %s cau
   if (state === "has ended") agent.close();
   const traffic = vi.spyOn(agent, "traffic");
   const identity = { name: "web", uuid: "", pid: process.pid, startTime: "0", generation: 1 };
-  expect(await new VmCounters(identity, {}, agent).read(["52:54:00:00:00:01"])).toBeNull();
-  await expect(traffic.mock.results[0].value).rejects.toThrow("VM web");
+  expect(await new VmCounters(identity, {} as never, agent).read(["52:54:00:00:00:01"])).toBeNull();
+  await expect(traffic.mock.results[0]!.value).rejects.toThrow("VM web");
   expect(logged).toEqual([]);
 });
