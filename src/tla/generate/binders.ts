@@ -3,6 +3,7 @@
  * `Tally` first.
  */
 
+import { isLongInterval } from "../compile/stretches.ts";
 import type { Bound, Expression } from "../parse/syntax.ts";
 import { argumentsOf, nameOf } from "../parse/walk.ts";
 import { equal } from "../values/equality.ts";
@@ -10,6 +11,7 @@ import { LargeFunction } from "../values/mapping.ts";
 import { difference, isSubset, isVast } from "../values/set-algebra.ts";
 import type { SetValue, Value } from "../values/value-kinds.ts";
 import { type Context, namesIn } from "./context.ts";
+import { FieldIndex } from "./field-index.ts";
 import { inputsOf } from "./inputs.ts";
 import { interpreted } from "./interpreted.ts";
 import { asSet, chosen, every, filtered, isFew, mapped, tabulated } from "./runtime.ts";
@@ -227,9 +229,9 @@ function orFormer(made: Value | undefined, former: Value): Value | undefined {
 function filter({ bound, body: node }: Kind<"filter">, binder: Binder, context: Context): string {
   const { source } = context;
   const { set, body } = binder;
+  const selection = selectionOf(node, bound.names[0]!);
   const large = (): string => {
     const tallied = binder.total(totals.kept, node);
-    const selection = selectionOf(node, bound.names[0]!);
     if (selection === undefined) return tallied;
     const group = source.variable();
     const few = selection.otherwise
@@ -237,12 +239,28 @@ function filter({ bound, body: node }: Kind<"filter">, binder: Binder, context: 
       : source.call(filtered, group, body);
     return `((${group}=${binder.selected(selection)})===undefined?${tallied}:${few})`;
   };
+  const candidates = selection?.otherwise === false ? indexed(set, bound, selection, context) : set;
   return binder.code(
     binder.function((inner) => inner.test(node)),
-    source.call(filtered, set, body),
+    source.call(filtered, candidates, body),
     large,
   );
 }
+
+/** Returns code for the elements of `set` that `selection` may keep. They are few if its key is `s[n].field`. */
+function indexed(set: string, bound: Bound, { key, wanted }: Selection, context: Context): string {
+  const element = bound.names[0]!;
+  if (context.argumentsOfBuiltin(bound.set, "..").length === 0) return set;
+  if (key.kind !== "field" || key.record.kind !== "call") return set;
+  const { fn: records, args } = key.record;
+  if (args.length !== 1 || nameOf(args[0]) !== element || namesIn(records).has(element)) return set;
+  const { source } = context;
+  const found = `${source.constant(new FieldIndex(key.name))}.find(${set},${context.value(records)},${context.value(wanted)})`;
+  return `(${source.call(isWorthIndexing, set)}?${found}??${set}:${set})`;
+}
+
+/** The interpreter has a faster way for a long interval. */
+const isWorthIndexing = (set: SetValue): boolean => !isFew(set, fewestTallied) && !isLongInterval(set);
 
 function withoutRefused(set: SetValue, group: SetValue, keep: (element: Value) => boolean): SetValue {
   return difference(

@@ -5,6 +5,7 @@ import { expect } from "vitest";
 import type { Specification, State } from "../../../../src/tla/specification.ts";
 import { printValue, sequenceOf, type Value } from "../../../../src/tla/values/values.ts";
 import { language, mistakes } from "../../../conformance/tla/language.ts";
+import { workOf } from "../evaluation-work.ts";
 import { printed, specify } from "../specify.ts";
 
 const stateOf = (specification: Specification, ...values: Value[]): State =>
@@ -41,6 +42,44 @@ test("an expression without a value has none in generated code", () => {
 test("a string of the specification is never code", () => {
   const texts = ['"\\");throw 1;(\\""', '[a |-> "`${x}`\\\\"].a', '"*/" \\in DOMAIN [a |-> 1]'];
   for (const [generated, wanted] of valuesByBoth(texts)) expect(generated).toBe(wanted);
+});
+
+test("a search for each record of a long sequence takes a linear time", () => {
+  const specification = specify(`VARIABLE size
+At(changes, k) == {n \\in 1..Len(changes) : changes[n].index = k}
+Found == LET changes == [n \\in 1..size |-> [index |-> 2 * n]] IN \\A k \\in 1..size : At(changes, 2 * k) = {k}`);
+  const holds = specification.generated().invariant("Found");
+  const [few, many] = workOf([200, 2_000], (size) => expect(holds(stateOf(specification, size))).toBe(true));
+  expect(many! / few!).toBeLessThan(12);
+});
+
+test.each([
+  ["1..Len(Long)", "Long[n].index = 3", true],
+  ["1..Len(Long)", "3 = Long[n].index", true],
+  ["1..Len(Long)", "Long[n].index = 9", true],
+  ["1..Len(Long)", "Long[n].place = 3", true],
+  ["1..Len(Long)", "Long[n].index # 3", true],
+  ["1..Len(Long)", "Long[n].index = 3 /\\ n > 50", true],
+  ["1..Len(Long)", "Long[n].index = 3 \\/ n > 50", true],
+  ["1..Len(Long)", "Long[n].index = 3 => n > 50", true],
+  ["1..Len(Long)", "Long[n].index = n", true],
+  ["1..Len(Long)", "Long[101 - n].index = 3", true],
+  ["1..Len(Long)", "Long[given[1]].index = 2", true],
+  ["1..Len(Long)", "Append(Tail(Long), [index |-> n])[n].index = 100", true],
+  ["1..Len(Long)", 'Long[n].kind = "vm"', true],
+  ["11..90", "Long[n].index = 3", true],
+  ["1..100", "[m \\in 0..100 |-> [index |-> m]][n].index = 3", true],
+  ["0..Len(Long)", "Long[n].index = 3", false],
+  ["1..101", "Long[n].index = 3", false],
+  ["1..Len(Long)", "Long[n].other = 3", false],
+  ["1..Len(Long)", "Long[n].kind = 3", false],
+  ["1..Len(Long)", 'Long[n].index = "3"', false],
+  ["1..Len(Long)", "[Long EXCEPT ![70] = 1][n].index = 3", false],
+])("both find the same n in %s with %s", (set, test, hasValue) => {
+  const long = 'Long == [n \\in 1..100 |-> [index |-> n % 7, place |-> n, kind |-> "vm"]]';
+  const [generated, wanted] = valuesByBoth([`{m : m \\in {n \\in ${set} : ${test}}}`], long)[0]!;
+  expect(wanted.startsWith("error: ")).toBe(!hasValue);
+  expect(generated).toBe(hasValue ? wanted : undefined);
 });
 
 const units = `
