@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { eventually } from "../eventually.ts";
 import { SlowDisk } from "../slow-disk.ts";
 import type { TestNode } from "../test-node.ts";
-import { catchesUp, command, keysAt, killBeforeRows, leads, storedAt, writeRows } from "./node-steps.ts";
+import { catchesUp, command, keysAt, killBeforeRows, leads, statusWhen, storedAt, writeRows } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { earlyElections, waitMs } from "./planted-cluster.ts";
 
@@ -35,6 +35,9 @@ plantedBug("a follower acknowledges entries before they are durable", {
     await hasMadeHistory(n2);
     disk.hangExcept(n1.pid);
     await command(n1, "kv", "put", "/acknowledged", "1");
+    // If the trace of n2 ended before the commit, verify would report that its last lines may be missing.
+    const { commitIndex: committed } = await n1.groupStatus();
+    await statusWhen(n2, "knows of the commit", ({ commitIndex }) => commitIndex >= committed);
     await n2.kill9();
   },
 });

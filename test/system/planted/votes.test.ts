@@ -133,7 +133,10 @@ plantedBug("a leader answers a consistent read without a quorum", {
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true }, {});
     await command(n1, "kv", "put", "/key", "1");
-    await n2.kill9();
+    n2.pause();
     await command(n1, "kv", "get", "/key", "--consistent");
+    // If the trace of n2 ended before the read, verify would report that its last lines may be missing.
+    n2.resume();
+    await command(n1, "kv", "put", "/key", "2");
   },
 });
