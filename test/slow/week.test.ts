@@ -53,12 +53,21 @@ step("the machines are cabled", () => {
 
 for (const one of [...founding, ...teamWork, ...vmWork, ...cephWork, ...clusterWork, ...failures])
   step.skipIf(lacksCeph && cephWork.includes(one))(one.name, async () => {
+    site.conditions.beginStep();
     await one.run(site, inspection);
     await inspection.after(one);
   });
 
-step("everything is deleted, and leaves nothing behind", () => deleteEverything(site));
-step("the traces of the whole week are accepted", () => audit(site));
+step("everything is deleted, and leaves nothing behind", () => {
+  site.conditions.beginStep();
+  return deleteEverything(site);
+});
+step("the traces of the whole week are accepted", () => {
+  site.conditions.beginStep();
+  return audit(site);
+});
+
+step("BLIXARD_BUSY_STEPS has named a step", () => expect(site.conditions.hasApplied).toBe(true));
 
 step.skipIf(lacksCeph)("every command has succeeded", () => {
   expect(

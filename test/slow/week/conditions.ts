@@ -16,6 +16,16 @@ function chosenKind(): Kind {
 
 export const weekKind = chosenKind();
 
+function chosenBusySteps(): { first: number; last: number } {
+  const chosen = process.env["BLIXARD_BUSY_STEPS"] || "1-";
+  const [, first, last] = /^(\d+)-(\d*)$/.exec(chosen) ?? [];
+  if (first === undefined) throw new Error(`BLIXARD_BUSY_STEPS is ${chosen}; set it to a range such as 7-12 or 33-`);
+  return { first: Number(first), last: last ? Number(last) : Infinity };
+}
+
+/** The numbers of the steps that have busy loops beside them, if the week is busy. */
+const busySteps = chosenBusySteps();
+
 /** Time limits are at least this many times as long as on an idle machine. */
 export const leastStretch = weekKind === "usual" ? 1 : 4;
 
@@ -30,19 +40,33 @@ export function unexplainedIn(warnings: readonly string[]): readonly string[] {
 export class Conditions {
   /** The environment of every daemon. */
   readonly environment: Readonly<Record<string, string>> = {};
-  readonly #loops: ChildProcess[] = [];
+  readonly #directory: string;
+  #loops: ChildProcess[] = [];
+  #step = 0;
 
   /** `directory` is that of the run. Its guard ends the busy loops if the test is killed. */
   constructor(directory: string) {
+    this.#directory = directory;
     if (weekKind === "slow-disks") {
       const disk = new SlowDisk(directory);
       disk.setDelay(400, { every: 25, longestMs: 2_000 });
       this.environment = disk.environment;
     }
+  }
+
+  /** Whether the busy loops have been started, if the week is busy. */
+  get hasApplied(): boolean {
+    return weekKind !== "busy" || this.#loops.length > 0;
+  }
+
+  /** Starts or ends the busy loops for the next step. */
+  beginStep(): void {
+    this.#step += 1;
+    if (this.#step > busySteps.last) return this.end();
+    if (weekKind !== "busy" || this.#step !== busySteps.first) return;
     // Each loop has its own session, because Linux may divide the processors between sessions first.
-    const options = { cwd: directory, detached: true, stdio: "ignore" } as const;
-    if (weekKind === "busy")
-      this.#loops = Array.from({ length: 8 }, () => spawn("sh", ["-c", "while :; do :; done"], options));
+    const options = { cwd: this.#directory, detached: true, stdio: "ignore" } as const;
+    this.#loops = Array.from({ length: 8 }, () => spawn("sh", ["-c", "while :; do :; done"], options));
   }
 
   end(): void {

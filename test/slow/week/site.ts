@@ -36,7 +36,7 @@ export class Site {
   absent: SmallMachine | null = null;
   /** It runs on the workstation, which never fails. */
   ceph: TestCeph | null = null;
-  readonly #conditions: Conditions;
+  readonly conditions: Conditions;
   readonly #prefix = `blixard-week-${process.pid}`;
   readonly #removeNetwork: () => void;
 
@@ -53,7 +53,7 @@ export class Site {
     this.workstation = new Workstation(desk, directory);
     this.desk = { network: desk, host: deskHost };
     this.living = new LivingDaemons(directory);
-    this.#conditions = new Conditions(directory);
+    this.conditions = new Conditions(directory);
   }
 
   /** From now on, the present members must answer and keep their VMs, until a step stops one or cuts it off. */
@@ -141,7 +141,7 @@ export class Site {
     machine.do("nft flush ruleset");
     this.setCable(machine, "up");
     machine.checkAfter = "3s";
-    machine.environment = this.#conditions.environment;
+    machine.environment = this.conditions.environment;
     // This flag limits the wait of the command, and is no setting of the daemon.
     await machine.startDaemon(["--timeout", "200s"]);
     this.given.add("node:start");
@@ -160,7 +160,7 @@ export class Site {
   }
 
   async end(): Promise<void> {
-    this.#conditions.end();
+    this.conditions.end();
     this.workstation.end();
     await Promise.all(this.machines.map((machine) => machine.switchOff()));
     await this.ceph?.end();

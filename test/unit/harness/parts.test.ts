@@ -54,6 +54,14 @@ test("the pieces of the table of bad days make up the whole", () => {
   expect(pieces).toEqual(pieces.map((_, index) => `--every ${pieces.length} --from ${index}`));
 });
 
+test("the pieces of the busy week make up the whole", () => {
+  const ranges = commands.flatMap((command) => /BLIXARD_BUSY_STEPS=(\S+)/.exec(command)?.[1] ?? []);
+  const lasts = ranges.map((range) => range.split("-")[1]);
+  expect(ranges).toEqual(lasts.map((last, index) => `${Number(lasts[index - 1] ?? 0) + 1}-${last}`));
+  expect(lasts.indexOf("")).toBe(ranges.length - 1);
+  expect(ranges).not.toEqual([]);
+});
+
 test("the core has the static checks, the commands of the README, and the check of the sample traces", () => {
   expect(Object.keys(core.setUp).join()).toMatch(/npm run types.*npm run lint.*oxfmt --check/);
   expect(Object.keys(core.commands).join()).toMatch(/^npm test,npm start,bin\/blixard.js verify traces\/ --require /);
