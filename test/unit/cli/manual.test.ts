@@ -106,6 +106,11 @@ test("the handwritten pages in docs have at most 70,000 words", () => {
   expect(words.length).toBeLessThanOrEqual(70_000);
 });
 
+test("the changelog of the newest release has at most 600 words", () => {
+  const [, newest = ""] = textOf("CHANGELOG.md").split(/^## /m);
+  expect(newest.match(/\S+/g)?.length).toBeLessThanOrEqual(600);
+});
+
 test("the README links to the index of the manual, and the index to every page", () => {
   expect(textOf("README.md")).toContain("](docs/README.md)");
   const index = textOf("docs/README.md");
