@@ -6,7 +6,7 @@
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { formerBuild, level6Commit, level7Commit } from "../upgrade/former-build.ts";
+import { formerBuild, level6Commit, level7Commit, level8Commit } from "../upgrade/former-build.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -16,7 +16,11 @@ import { useRun } from "./run.ts";
 import { missingForTofu, TofuUser } from "./tofu.ts";
 
 const run = useRun();
-const builds = { [level6Commit]: await formerBuild(level6Commit), [level7Commit]: await formerBuild(level7Commit) };
+const builds = {
+  [level6Commit]: await formerBuild(level6Commit),
+  [level7Commit]: await formerBuild(level7Commit),
+  [level8Commit]: await formerBuild(level8Commit),
+};
 const [withoutBuild = null] = Object.values(builds).flatMap(({ missing }) => missing ?? []);
 const reason = missingForTofu() ?? missingForQemu("qemu-img") ?? withoutBuild;
 const cutKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoq";
@@ -56,7 +60,7 @@ resource "blixard_key" "limit" {
   value = "7"
 }`;
 
-test.skipIf(reason !== null).for([level6Commit, level7Commit] as const)(
+test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit] as const)(
   "the state of %s plans no change, with and without a refresh, and its VM stays valid",
   async (commit) => {
     const program = builds[commit].directory!;

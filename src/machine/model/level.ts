@@ -348,6 +348,13 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: [],
     entryKinds: [],
   },
+  9: {
+    summary: "traces show what is done to guests and disks",
+    commands: [],
+    fields: [...settingsAddedBy(9)],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
@@ -417,7 +424,7 @@ export const overlayLevel = 5;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 8;
+export const newestLevel: number = 9;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly scalars: { peek(scalar: "level"): number | undefined } }): number {

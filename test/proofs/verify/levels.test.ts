@@ -8,14 +8,15 @@ import { filesOf } from "../../unit/verify/run-files.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { invariantBrokenBy } from "./changed-run.ts";
 
-/** The stories as `8652f09e` has recorded them. Never record them again. */
-const formerStories = join(import.meta.dirname, "../../samples/stories-of-level-7");
+/** The stories as `8652f09e` and `31489f4a` have recorded them. Never record them again. */
+const storiesOf = (level: number): string => join(import.meta.dirname, `../../samples/stories-of-level-${level}`);
+const formerStories = [7, 8].flatMap((level) => readdirSync(storiesOf(level)).map((name) => [name, level] as const));
 
 const raised = play(stories["long-lease"]);
 const linesOf = (files: Files): Line[] => [...files.values()].flat();
 
-test.each(readdirSync(formerStories))("the story %s of level 7 is accepted", async (name) => {
-  const lines = filesOf(join(formerStories, name)).flatMap((file) => file.lines) as Line[];
+test.each(formerStories)("the story %s of level %i is accepted", async (name, level) => {
+  const lines = filesOf(join(storiesOf(level), name)).flatMap((file) => file.lines) as Line[];
   const nodes = new Set(lines.map(({ node }) => node));
   const files = new Map([...nodes].map((id) => [id, lines.filter(({ node }) => node === id)]));
   expect(await invariantBrokenBy(files)).toBe("accepted");

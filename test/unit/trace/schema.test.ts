@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { newestLevel } from "../../../src/machine/model/level.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import { sampleLines, stamp } from "./sample-lines.ts";
 
@@ -25,6 +26,13 @@ test("the error is one sentence that names the field", () => {
   expect(lineProblem({ ...line, seq: "7" })).toBe('"seq" must be integer');
   expect(lineProblem([])).toBe("the line must be object");
   expect(lineProblem(null)).toBe("the line must be object");
+});
+
+test("the schema accepts the levels from 8 to the newest one, and no later one", () => {
+  const line = sampleLines.find(({ event }) => event === "RestoreRows");
+  const advice = "the maximum of `level` in src/trace/trace.schema.json must be `newestLevel`";
+  for (const level of [8, newestLevel]) expect(lineProblem({ ...line, level }), advice).toBeNull();
+  for (const level of [7, newestLevel + 1]) expect(lineProblem({ ...line, level }), advice).not.toBeNull();
 });
 
 test("names from a trace are checked like names from a user", () => {
