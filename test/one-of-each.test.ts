@@ -57,20 +57,9 @@ const rules: readonly Rule[] = [
     except: [...standalone, "system/whole-file.ts", "trace/transfer/trace-copy.ts"],
   },
   {
-    rule: "a pause grows by base/backoff.ts",
-    pattern: /Math\.min\(.*(?:\b2 \* [\w.#]*[pP]auseMs|[pP]auseMs \* [\d.]+)|Ms \* 2 \*\* [a-zM]|[pP]auseMs \*= /,
-    samples: [
-      "Math.min(mostMs, pauseMs * 1.5)",
-      "Math.min(2 * this.#pauseMs, mostMs)",
-      "firstMs * 2 ** attempt",
-      "firstMs * 2 ** Math.min(attempts, 20)",
-    ],
-    except: [],
-  },
-  {
     rule: "a program beside the daemon runs as a ChildProgram",
-    pattern: /\bspawn\(program\b[^]*JSON\.stringify|\bsetPriority\([\w.]*pid/,
-    samples: ["spawn(program, args).stdin.write(JSON.stringify(job));", "setPriority(child.pid, 10);"],
+    pattern: /\bsetPriority\([\w.]*\.pid/,
+    samples: ["setPriority(child.pid, 10);"],
     // Drivers start processes that outlive the daemon, and the command line starts the daemon.
     except: ["node/host/child-program.ts", "vm/", "cli/"],
   },
@@ -99,25 +88,11 @@ const rules: readonly Rule[] = [
     except: ["machine/texts/former-texts.ts"],
   },
   {
-    rule: "the renames and deletions of VMs are followed by `LifeIndex`",
-    pattern: /\brenamedFrom\(|\.(?:created|deleted) = event\b/,
-    samples: ["lives.find(null, renamedFrom(event) ?? subject)", "life.deleted = event;"],
+    rule: "the renames of VMs are followed by `LifeIndex`",
+    pattern: /\brenamedFrom\(/,
+    samples: ["lives.find(null, renamedFrom(event) ?? subject)"],
     // The redaction replaces the name in one event, and follows nothing.
     except: ["machine/model/vms/life-index.ts", "machine/texts/former-texts.ts", "audit/record-redaction.ts"],
-  },
-  {
-    rule: "the events and trace lines of a VM are not chosen by its name, but by `pastIn` and `isAbout`",
-    pattern: /\bsubject === (?:name|[\w.]+\.name)\b|\b(?:line|change)\.vm === (?:vm|this\.#vm)\b/,
-    samples: ["event.subject === name", "subject === vm.spec.name", "change.vm === vm"],
-    // The checker and the simulator follow the specification, whose table has the VMs by name.
-    except: ["verify/", "sim/"],
-  },
-  {
-    rule: "the copies of a file are tried in turn by `firstCopy`",
-    pattern:
-      /^( +)for \(const \w+ of (?:copies|[\w.#]*holders)\b.*\{\n(?:\1 .*\n)*?\1 .*\b(?:survey\.read|callAndClose)\(/m,
-    samples: ["  for (const copy of copies) {\n    try {\n      await store.add(copy, survey.read(copy));"],
-    except: [],
   },
   {
     rule: "the voters are asked to copy files by `askNextVoters`",

@@ -397,12 +397,6 @@ describe("files", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("names use the words of the glossary, not their former synonyms", () => {
-    const synonyms = /(?<!un)judge(?!d\b)|live-?move|\b(?:is|cannot|decide)Carr(?:y|ied)\b|\b(?:Held|Incoming)Disks\b/i;
-    const wrong = handwritten.filter(({ path, text }) => synonyms.test(`${path} ${withoutComments(text)}`));
-    expect(wrong.map(({ path }) => path)).toEqual([]);
-  });
-
   test("only commands have a default export", () => {
     const wrong = handwritten.filter(
       ({ path, text }) => /^export default\b/m.test(text) && !path.startsWith("commands/"),

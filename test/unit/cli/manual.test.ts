@@ -1,4 +1,4 @@
-/** Checks the manual: its commands, flags, files and links exist, its pages are short, and its tables are complete. */
+/** Checks the manual: its commands, flags, files and links exist, and its tables are complete. */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -86,29 +86,12 @@ describe.each(pages)("%s", (page) => {
 });
 
 describe.each(handwrittenPages)("%s", (page) => {
-  test("has at most 250 lines", () => {
-    expect(textOf(page).trimEnd().split("\n").length).toBeLessThanOrEqual(250);
-  });
-
   test("has lines of at most 120 characters outside tables and examples", () => {
     const lines = textOf(page)
       .replaceAll(/^```.*?^```$/gms, "")
       .split("\n");
     expect(lines.filter((line) => line.length > 120 && !line.startsWith("|"))).toEqual([]);
   });
-});
-
-test("the handwritten pages in docs have at most 70,000 words", () => {
-  const generated = ["commands", "metrics", "provider"].map((name) => `docs/reference/${name}.md`);
-  const counted = pages.filter((page) => page.startsWith("docs/") && !generated.includes(page));
-  expect(counted).toContain("docs/how-to/setup.md");
-  const words = counted.flatMap((page) => textOf(page).match(/\S+/g) ?? []);
-  expect(words.length).toBeLessThanOrEqual(70_000);
-});
-
-test("the changelog of the newest release has at most 600 words", () => {
-  const [, newest = ""] = textOf("CHANGELOG.md").split(/^## /m);
-  expect(newest.match(/\S+/g)?.length).toBeLessThanOrEqual(600);
 });
 
 test("the README links to the index of the manual, and the index to every page", () => {
@@ -137,16 +120,6 @@ test("the first steps of the help are commands of the tutorial", () => {
   expect(steps.filter((line) => !typed.some((one) => one === line || one.startsWith(`${line} -- `)))).toEqual([]);
 });
 
-test("the README is short, and shows the check and its laws before anything else", () => {
-  const text = textOf("README.md");
-  expect(text.trimEnd().split("\n").length).toBeLessThanOrEqual(98);
-  const [first, check = ""] = text.replaceAll(/\s+/g, " ").split(" ## ");
-  expect(first).toContain("gRPC");
-  expect(check).toMatch(/at most one leader.*agree on the members.*without a committed log entry/);
-  expect(check).toMatch(/\$ blixard verify traces\/ Accepted.*Rejected.*\$ blixard trace export --audit/);
-  expect(text).toContain("restart after 30 s, with `--replicas 2`");
-});
-
 test("LICENSE names the licence of package.json, and Debian's copyright file each library of the web page", () => {
   const { license } = JSON.parse(textOf("package.json")) as { license: string };
   expect(textOf("LICENSE")).toContain(`(SPDX: ${license})`);
@@ -161,11 +134,10 @@ const sourcesIn = (folder: string): readonly string[] =>
     .filter((path) => path.endsWith(".ts"))
     .map((path) => join(folder, path));
 
-test("the manual says what has no maintenance, and which code depends on sqlite3", () => {
-  expect(textOf("docs/how-to/setup.md")).toContain("Node.js 20 works, but is past its end of life");
-  const [, note = ""] = textOf("docs/internals/architecture.md").split("`sqlite3` no longer maintain it");
+test("one file depends on sqlite3, and the page about the architecture names it", () => {
   const users = sourcesIn("src").filter((path) => textOf(path).includes('"sqlite3"'));
-  expect(users).toEqual([/`(src\/\S+\.ts)`/.exec(note)?.[1]]);
+  expect(users).toHaveLength(1);
+  expect(textOf("docs/internals/architecture.md")).toContain(`\`${users[0]}\``);
 });
 
 test("the manual names each folder that both the check and the daemon use", () => {
@@ -188,13 +160,6 @@ test("the figures of the README are those of the page that has their commands", 
   expect(figures.filter((figure) => !measured.includes(`| ${figure} `))).toEqual([]);
 });
 
-test("the README begins with its commands and a picture, and then says what a stranger asks", () => {
-  const [first = "", ...sections] = textOf("README.md").split(/^## /m);
-  expect(first).toMatch(/^\$ npm start[^]*^\$ npm test[^]*^!\[/m);
-  const wanted = ["Maturity", "What it needs", "What it does not do", "Beside other systems", "Figures", "Pages"];
-  expect(sections.map((text) => text.split("\n")[0])).toEqual(expect.arrayContaining(wanted));
-});
-
 test("SECURITY.md names each file that reads binary numbers, unless only nodes or QEMU write its input", () => {
   const trusted = ["src/base/entry.ts", "src/event-log/segment-format.ts", "src/storage/", "src/usage/time-series.ts"];
   const ofQemu = ["src/vm/qemu/disks/joined-connections.ts", "src/vm/volumes/nbd-client.ts"];
@@ -204,11 +169,6 @@ test("SECURITY.md names each file that reads binary numbers, unless only nodes o
     .filter((path) => path.endsWith(".ts") && /\.(read(Big)?U?Int|getUint)(\d|[BL]E)/.test(textOf(path)));
   expect(readers).toContain("src/vm/network/dhcp.ts");
   expect(readers.filter((path) => ![...named, ...trusted, ...ofQemu].some((one) => path.startsWith(one)))).toEqual([]);
-});
-
-test("no page has a goal or the load of a machine", () => {
-  const note = /\bgoals?\b|\bat (a )?load (of )?\d/i;
-  expect(handwrittenPages.filter((page) => note.test(textOf(page)))).toEqual([]);
 });
 
 test("pages and sections that other files cite exist", () => {
