@@ -5,6 +5,7 @@ import { defineConfig } from "vitest/config";
 import { builtModule, builtModules } from "./test/built-modules.ts";
 import { FileLog } from "./test/ci/file-log.ts";
 import { readParts, tablePath } from "./test/ci/parts.js";
+import { seed } from "./test/seeds.ts";
 import { SkipLog } from "./test/skips/skip-log.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 
@@ -81,6 +82,10 @@ process.env["BLIXARD_ISOLATE_GUESTS"] = "1";
 // A command without --addr must not find the daemon of another test.
 process.env["BLIXARD_FIND_DAEMON"] = "no";
 
+// All processes of a run use the same seed.
+if (process.env["BLIXARD_SEED"] === "new") process.stderr.write(`To repeat this run, set BLIXARD_SEED=${seed}\n`);
+process.env["BLIXARD_SEED"] = String(seed);
+
 /** `.ci/run` collects the skipped tests in one file, and the counts and times of the test files in another. */
 const skipLogPath = process.env["BLIXARD_SKIP_LOG"];
 const fileLogPath = process.env["BLIXARD_FILE_LOG"];
@@ -140,7 +145,7 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     environment: "node",
-    setupFiles: fileLogPath === undefined ? [] : ["test/ci/processor-time.ts"],
+    setupFiles: ["test/seed-setup.ts", ...(fileLogPath === undefined ? [] : ["test/ci/processor-time.ts"])],
     // Tests that pass print nothing. Failed tests print where their data is.
     reporters: ["default", earlyFailures, otherTiers, ...logs],
     teardownTimeout: 600_000,

@@ -1,7 +1,7 @@
 /** VMs with the process driver, from creation to deletion (rows P4 to P7, S5, V2, W2, W3). */
 
 import { spawnSync } from "node:child_process";
-import { createHash, randomBytes } from "node:crypto";
+import { createHash } from "node:crypto";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, beforeEach, expect, test } from "vitest";
@@ -13,6 +13,7 @@ import { isAlive, killIfThere } from "../system/own-processes.ts";
 import { type Json, expectRefusal, programFile, succeeded } from "../system/program.ts";
 import { useRun } from "../system/run.ts";
 import { guestsIn, traceLines } from "../system/evidence.ts";
+import { sampleBytes } from "../seeds.ts";
 
 const run = useRun();
 let cluster: Cluster;
@@ -193,7 +194,7 @@ test("`vm exec` returns stdout, stderr and the exit code at any node, and ends a
 
 test("`vm exec -i` sends all of stdin to the command at any node, also if the command does not read it", async () => {
   await create("reader", "--node", "n2", "--wait");
-  const bytes = randomBytes(1_500_000);
+  const bytes = sampleBytes(1_500_000);
   const sum = createHash("sha256").update(bytes).digest("hex");
   const exec = (node: string, input: Buffer, ...command: readonly string[]) =>
     spawnSync(process.execPath, [programFile, "vm", "exec", "-i", "reader", "--", ...command], {

@@ -6,9 +6,9 @@ import { missingForQemu } from "../system/qemu-here.ts";
 import { BackupRuns, diskMib } from "../system/random-backups.ts";
 import { useRun } from "../system/run.ts";
 import { importLoader, mib, waitMs, withTestMonitor } from "../system/written-vm.ts";
+import { seed } from "../seeds.ts";
 
 const run = useRun();
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const runsOfVm = 10;
 /** The last two VMs have a second copy. */
 const vms = Array.from({ length: 10 }, (_, at) => ({ at, replicas: at < 8 ? 1 : 2 }));

@@ -1,6 +1,7 @@
 /** A backup reads only what QEMU has marked, and still equals the disk (row D10). `test/slow` has 100 random runs. */
 
 import { beforeAll, describe, expect, test } from "vitest";
+import { seed } from "../seeds.ts";
 import type { Cluster } from "./cluster.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { BackupRuns, diskMib } from "./random-backups.ts";
@@ -8,7 +9,6 @@ import { useRun } from "./run.ts";
 import { importLoader, mib, waitMs, withTestMonitor } from "./written-vm.ts";
 
 const run = useRun();
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 
 describe.skipIf(missingForQemu() !== null)("with a real QEMU", { timeout: 4 * waitMs }, () => {
   let cluster: Cluster;

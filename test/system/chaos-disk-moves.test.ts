@@ -3,7 +3,8 @@
 import { expect, it } from "vitest";
 import type { VolumeReport } from "../chaos/volume-run.ts";
 import { optionalPart } from "../skips/optional-part.ts";
-import { chaos, seed } from "./chaos-program.ts";
+import { seed } from "../seeds.ts";
+import { chaos } from "./chaos-program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 
 const withQemu = optionalPart("the disk of a guest under QEMU moves while guests are killed", missingForQemu());

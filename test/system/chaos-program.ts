@@ -3,13 +3,13 @@
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
+import { seed } from "../seeds.ts";
 
-export const seed = process.env["BLIXARD_SEED"] ?? String(Math.floor(Math.random() * 1e6));
 const program = fileURLToPath(new URL("../chaos/chaos.ts", import.meta.url));
 
 /** Runs the chaos test with these arguments, and returns its report. */
 export async function chaos<Report>(args: readonly string[]): Promise<Report> {
-  const argv = ["--import", "tsx", program, "--seed", seed, "--json", ...args];
+  const argv = ["--import", "tsx", program, "--seed", String(seed), "--json", ...args];
   const child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "pipe"] });
   let stdout = "";
   let stderr = "";

@@ -2,7 +2,8 @@
 
 import { expect, it } from "vitest";
 import type { CopyReport } from "../chaos/copy-run.ts";
-import { chaos, seed } from "./chaos-program.ts";
+import { seed } from "../seeds.ts";
+import { chaos } from "./chaos-program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 
 it.skipIf(missingForQemu("qemu-nbd") !== null)(

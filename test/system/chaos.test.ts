@@ -9,7 +9,8 @@ import { canSkewClocks } from "../chaos/chaos-node.ts";
 import type { ChaosReport } from "../chaos/chaos-run.ts";
 import { whyNoHosts } from "../chaos/hosts.ts";
 import { optionalPart } from "../skips/optional-part.ts";
-import { chaos, seed } from "./chaos-program.ts";
+import { seed } from "../seeds.ts";
+import { chaos } from "./chaos-program.ts";
 
 const why = whyNoHosts();
 // Without the library, the program runs all other faults.

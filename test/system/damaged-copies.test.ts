@@ -6,6 +6,7 @@
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { Chance } from "../../src/sim/world/chance.ts";
+import { seed } from "../seeds.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { createMarkedVm, damages, diskOf, goodFiles, importMarkedImage, isGood, waits } from "./marked-disk.ts";
@@ -34,8 +35,6 @@ const table = (["primary", "second"] as const)
   .filter(
     (cell) => !(cell.copy === "second" && cell.damage === "changed" && cell.state === "stopped" && swapsCopies(cell)),
   );
-
-const seed = Number(process.env["BLIXARD_SEED"] ?? Date.now() % 2 ** 31);
 
 /** Has each action once, with each kind of damage at least once. */
 function chosenCells(): readonly Cell[] {

@@ -1,9 +1,9 @@
 /** kill -9 of followers and of a joining node at random moments of a stream of writes (rows R2, M8, P1). */
 
-import { randomInt } from "node:crypto";
 import { beforeAll, expect, test } from "vitest";
 import { seededRandom } from "../../src/raft/random.ts";
 import { openSession } from "../../src/transport/session.ts";
+import { seed } from "../seeds.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { traceLines } from "./evidence.ts";
 import { eventually } from "./eventually.ts";
@@ -11,7 +11,6 @@ import { succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 import { WriteStream } from "./write-stream.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? randomInt(2 ** 31));
 const run = useRun();
 let cluster: Cluster;
 

@@ -21,6 +21,7 @@ import {
   settingsFrame,
 } from "../../src/transport/http2/frames.ts";
 import { openSession } from "../../src/transport/session.ts";
+import { seed } from "../seeds.ts";
 import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { succeeded } from "./program.ts";
@@ -30,7 +31,6 @@ import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
 const durationMs = 1000 * Number(process.env["BLIXARD_FRAMES_SECONDS"] ?? 5);
-const seed = Number(process.env["BLIXARD_SEED"] ?? Date.now() % 1_000_000_000);
 /** A slow machine takes longer instead of testing less. */
 const fewestConnections = 300;
 const concurrentConnections = 8;

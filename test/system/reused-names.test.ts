@@ -10,13 +10,13 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
+import { seed } from "../seeds.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { eventually } from "./eventually.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { neverDue, OneDaemonSite } from "./team-site.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const steps = 80;
 const vmNames = ["a", "b", "c"];
 const scheduleNames = ["daily", "weekly"];

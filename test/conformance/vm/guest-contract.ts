@@ -1,10 +1,10 @@
 /** Tests of running guests: pause, resume, and commands. */
 
-import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 
 import { readConsole } from "../../../src/vm/guests/console-log.ts";
 import type { GuestInput, VmHandle } from "../../../src/vm/driver.ts";
+import { sampleBytes } from "../../seeds.ts";
 import { adopt, bootMs, type Fixture, forced, graceful, start, until } from "./fixture.ts";
 
 export function describePause(fixture: Fixture): void {
@@ -44,7 +44,7 @@ export function describeExec(fixture: Fixture): void {
     expect((await exec(handle, ["sh", "-c", "kill -9 $$"])).code).toBe(137);
     expect((await exec(handle, ["/no/such/program"])).code).toBe(127);
     expect((await exec(handle, ["sh", "-c", "head -c 60000 /dev/zero | tr '\\0' x"])).stdout).toBe("x".repeat(60_000));
-    const bytes = randomBytes(100_000);
+    const bytes = sampleBytes(100_000);
     const [through, unread, none] = await Promise.all([
       exec(handle, ["sh", "-c", "base64; exit 3"], undefined, inputOf(bytes)),
       exec(

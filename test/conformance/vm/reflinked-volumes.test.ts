@@ -4,7 +4,7 @@
  */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { randomBytes, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync, truncateSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -20,6 +20,7 @@ import { withoutDeletedDisks } from "../../../src/vm/snapshots/view-reading.ts";
 import { IncomingVolume } from "../../../src/vm/volumes/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { canReflink } from "../../../src/vm/snapshots/reflink.ts";
+import { sampleBytes } from "../../seeds.ts";
 
 const mib = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "blixard-shared-"));
@@ -70,7 +71,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   }
 
   test("snapshots and clones take no space, and keep their content when the disk changes", async () => {
-    const content = randomBytes(24 * mib);
+    const content = sampleBytes(24 * mib);
     writeFileSync(disk, content);
     const layout = { diskMib: 24 };
     let clone = "";
@@ -81,7 +82,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
       await view.release();
     });
     expect(space).toBeLessThan(2 * mib);
-    writeFileSync(disk, randomBytes(24 * mib));
+    writeFileSync(disk, sampleBytes(24 * mib));
     expect(readFileSync(clone).equals(content)).toBe(true);
     const revert = async () =>
       replaceVolume(dir, await copySnapshot(dir, "one", { onBytes: ignore }), "before-1", layout);

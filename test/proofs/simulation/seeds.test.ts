@@ -5,12 +5,10 @@ import type { StorageMode } from "../../../src/sim/scenario.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationOptions } from "../../../src/sim/simulation.ts";
 import { simulateWithSql } from "../../../src/sim/sql-disks.ts";
+import { searchSeed as seed } from "../../seeds.ts";
 import { randomOptions, withFewerRequests } from "./crowd.ts";
 import { expectValidRun } from "./valid-run.ts";
 
-const seed = Number(
-  process.env["BLIXARD_NEW_SEEDS"] ?? process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31),
-);
 const count = new RunsCount();
 /** With more requests, a few clusters would take most of the time. `npm run simulate:ci -- --crowds` runs them longer. */
 const mostRequests = 5_000;

@@ -4,9 +4,9 @@ import { describe, expect, test } from "vitest";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import { missingProgram } from "../../optional-programs.ts";
 import { bundled } from "../../proofs/simulation/planted-sources.ts";
+import { seed } from "../../seeds.ts";
 import { doubtfulEvents, harmlessEvents, type BitmapEvent, play } from "./tracked-volume.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const bitmaps = "vm/qemu/disks/backup-bitmaps.ts";
 const storedBitmaps = "vm/snapshots/dirty-bitmaps.ts";
 

@@ -9,8 +9,8 @@ import {
   type ClusterIdentity,
 } from "../../../src/backup/backup-choice.ts";
 import { UserError } from "../../../src/base/errors.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const writers = {
   north: { clusterId: "north", scheduleId: "n", epoch: 1 },
   south: { clusterId: "south", scheduleId: "s", epoch: 1 },

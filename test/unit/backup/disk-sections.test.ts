@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { sectionsOf } from "../../../src/backup/disk-sections.ts";
 import { spec } from "../machine/machine-log.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const pieces = 603;
 const bytes = 603 * 2 ** 20;
 const settings = spec("db", { diskMib: pieces });

@@ -1,6 +1,6 @@
 /** Encrypted files come back byte for byte, or are refused with the reason (row D10). */
 
-import { createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
+import { createDecipheriv, hkdfSync } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,8 +11,8 @@ import { encryptedStore, withKey } from "../../../src/backup/encrypted-store.ts"
 import { directoryStore, type FileStore } from "../../../src/backup/file-store.ts";
 import { headOf, newFileName } from "../../../src/backup/schedule-folder.ts";
 import { BackupKey } from "../../../src/system/backup-key.ts";
+import { sampleBytes, seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const root = fs.mkdtempSync(join(tmpdir(), "blixard-encrypted-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 const key = BackupKey.random();
@@ -47,7 +47,7 @@ test(`any ranges of any file are read as they were written (seed ${seed})`, asyn
   const size = fc.oneof(fc.nat(3 * chunkBytes), fc.constantFrom(0, 1, chunkBytes - 1, chunkBytes, 2 * chunkBytes));
   const ranges = fc.array(fc.tuple(size, size), { minLength: 1 });
   const property = fc.asyncProperty(fc.array(size, { maxLength: 4 }), ranges, async (sizes, wanted) => {
-    const parts = sizes.map((bytes) => randomBytes(bytes));
+    const parts = sizes.map((bytes) => sampleBytes(bytes));
     const content = Buffer.concat(parts);
     await written(parts);
     const file = await store.open(join(root, "file"));
@@ -60,7 +60,7 @@ test(`any ranges of any file are read as they were written (seed ${seed})`, asyn
 });
 
 test("node:crypto alone decrypts a chunk, as the reference describes it", async () => {
-  const content = randomBytes(chunkBytes + 5);
+  const content = sampleBytes(chunkBytes + 5);
   const stored = await written([content]);
   const { salt } = JSON.parse(stored.toString("latin1", 0, stored.indexOf(10)));
   const secret = Buffer.from(key.recoveryKey.split("-").slice(2, 10).join(""), "hex");
@@ -80,13 +80,13 @@ test("the label is readable without the key, and the content is not", async () =
 
 test("a wrong key is refused by name", async () => {
   const other = BackupKey.random();
-  expect(await read(await written([randomBytes(9)]), "file", (inner) => withKey(inner, other))).toBe(
+  expect(await read(await written([sampleBytes(9)]), "file", (inner) => withKey(inner, other))).toBe(
     `BACKUP_KEY_WRONG: the key is wrong: file is encrypted with the key ${key.id}, not with ${other.id}`,
   );
 });
 
 test("a change of any byte is refused by name", async () => {
-  const stored = await written([randomBytes(100)]);
+  const stored = await written([sampleBytes(100)]);
   for (let at = 0; at < stored.length; at += 1)
     for (const bit of [1, 0x80]) {
       const changed = Buffer.from(stored);
@@ -96,8 +96,8 @@ test("a change of any byte is refused by name", async () => {
 });
 
 test("a file that is cut anywhere is refused by name", async () => {
-  const small = await written([randomBytes(100)]);
-  const large = await written([randomBytes(2 * chunkBytes)]);
+  const small = await written([sampleBytes(100)]);
+  const large = await written([sampleBytes(2 * chunkBytes)]);
   const cuts = [
     ...Array.from(small, (_, length) => small.subarray(0, length)),
     ...[0, 1, 2].map((chunks) => large.subarray(0, startOf(large) + chunks * recordBytes)),
@@ -108,7 +108,7 @@ test("a file that is cut anywhere is refused by name", async () => {
 });
 
 test("exchanged chunks are refused by name, and so are those with new numbers or of another file", async () => {
-  const content = randomBytes(2 * chunkBytes);
+  const content = sampleBytes(2 * chunkBytes);
   const stored = await written([content]);
   const other = await written([content]);
   const start = startOf(stored);

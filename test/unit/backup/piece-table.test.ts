@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { type Entry, pieceBytes, sha256Of } from "../../../src/backup/archive-format.ts";
 import { PieceTable } from "../../../src/backup/piece-table.ts";
 import { Chance } from "../../../src/sim/world/chance.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const hole: Entry = { sha256: Buffer.alloc(32), offset: 0, length: 0, isCompressed: false };
 const layoutOf = (format: 1 | 2, pieces: number) =>
   ({ format, files: [{ part: "disk", bytes: pieces * pieceBytes }] }) as const;

@@ -1,13 +1,13 @@
 /** The rules and failures of S3 services (row D10). */
 
 import { execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { partBytesFor, S3Store } from "../../../src/backup/s3-store.ts";
 import { skipWithout } from "../../optional-programs.ts";
+import { sampleBytes } from "../../seeds.ts";
 import { refusal, type Step, StrictS3 } from "./strict-s3.ts";
 
 const mib = 2 ** 20;
@@ -36,7 +36,7 @@ const small = Buffer.from("content");
 
 test("parts have a checksum and one size, which suffices for the largest possible file", async () => {
   const { upload } = await start();
-  expect(await upload(...[5, 4, 3, 6].map((size) => randomBytes(size * mib + size)))).toBe(true);
+  expect(await upload(...[5, 4, 3, 6].map((size) => sampleBytes(size * mib + size)))).toBe(true);
   expect([0, 2 ** 40, 2 ** 46].map((bytes) => partBytesFor(bytes) / mib)).toEqual([8, 105, 512]);
 });
 

@@ -3,7 +3,7 @@
  * cluster is replaced by two functions; everything that handles the disk is the real code.
  */
 
-import { randomBytes, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import {
   existsSync,
   mkdirSync,
@@ -31,6 +31,7 @@ import type { VmRestoreRequest } from "../../../src/transport/messages.generated
 import { handlersOf, startServer } from "../transport/loopback.ts";
 import { blixard, type RunResult } from "../cli/captured.ts";
 import { startedWorker } from "../node/worker/job-worker.ts";
+import { sampleBytes } from "../../seeds.ts";
 
 const mib = 1024 * 1024;
 const diskMib = 5;
@@ -144,7 +145,7 @@ async function restored(file: string): Promise<Buffer> {
 const leftovers = (): readonly string[] => readdirSync(join(root, "vms")).filter((name) => name !== uuid);
 
 test("a disk is restored from a backup, with its holes", async () => {
-  const content = writeDisk(randomBytes(mib), null, Buffer.alloc(mib, "text"), null, randomBytes(mib));
+  const content = writeDisk(sampleBytes(mib), null, Buffer.alloc(mib, "text"), null, sampleBytes(mib));
   const { file, bytes } = await backUp();
   expect(bytes).toBeLessThan(2.1 * mib);
   expect((await restored(file)).equals(content)).toBe(true);
@@ -160,7 +161,7 @@ test.for([
 ] as const)("a clone has the content of the disk, and its holes: %s", async ([, goesElsewhere, isOfOlder, pieces]) => {
   isElsewhere = goesElsewhere;
   isOlder = isOfOlder;
-  const content = writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
+  const content = writeDisk(sampleBytes(mib), null, null, sampleBytes(mib), null);
   expect((await run("clone", "db", "copy")).exit).toBe(0);
   const clone = diskOf(created[0]?.uuid ?? "");
   expect(readFileSync(clone).equals(content)).toBe(true);
@@ -170,7 +171,7 @@ test.for([
 });
 
 test("if the worker of the original dies while another one fetches the disk, nothing is left of the clone", async () => {
-  writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
+  writeDisk(sampleBytes(mib), null, null, sampleBytes(mib), null);
   // The first request gets the size, the second the content, and the third confirms that the disk is still held.
   isElsewhere = true;
   breaksAt = 2;
@@ -181,19 +182,19 @@ test("if the worker of the original dies while another one fetches the disk, not
 });
 
 test("a clone of the copy that a former worker keeps has its content, although the VM runs elsewhere", async () => {
-  const content = writeDisk(randomBytes(mib), null, null, null, null);
+  const content = writeDisk(sampleBytes(mib), null, null, null, null);
   const { exit } = await run("clone", "db", "copy", "--from", "n1");
   expect(exit).toBe(0);
   expect(readFileSync(diskOf(created[0]?.uuid ?? "")).equals(content)).toBe(true);
 });
 
 test("an incremental backup contains what has changed, and needs the one before", async () => {
-  const first = randomBytes(mib);
-  const second = randomBytes(mib);
+  const first = sampleBytes(mib);
+  const second = sampleBytes(mib);
   writeDisk(first, second, null, null, null);
   const full = await backUp("--incremental");
   expect(full.base).toBeNull();
-  const content = writeDisk(first, null, null, randomBytes(mib), null);
+  const content = writeDisk(first, null, null, sampleBytes(mib), null);
   const { file, base, bytes } = await backUp("--incremental");
   expect(base).toBe(full.file);
   expect(bytes).toBeLessThan(1.1 * mib);
@@ -216,21 +217,21 @@ test("holes take no room in a backup, and the next one of the stopped VM reads n
 
 test("a worker of release 0.4.0 is asked for every chunk", async () => {
   isOlder = true;
-  writeDisk(randomBytes(mib), randomBytes(mib), null, null, null);
+  writeDisk(sampleBytes(mib), sampleBytes(mib), null, null, null);
   await backUp();
-  const content = writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
+  const content = writeDisk(sampleBytes(mib), null, null, sampleBytes(mib), null);
   expect((await restored((await backUp("--incremental")).file)).equals(content)).toBe(true);
 });
 
 test("below level 7 an archive has the format of former releases, and one of level 7 builds on it", async () => {
   const formatOf = (file: string): number => JSON.parse(readFileSync(file, "latin1").split("\n")[0]!).format;
-  const first = randomBytes(mib);
-  const former = writeDisk(first, null, randomBytes(mib), null, null);
+  const first = sampleBytes(mib);
+  const former = writeDisk(first, null, sampleBytes(mib), null, null);
   level = 6;
   const full = await backUp();
   expect(readdirSync(dirname(diskOf(uuid)))).toEqual(["disk.raw"]);
   level = 7;
-  const content = writeDisk(first, null, null, null, randomBytes(mib));
+  const content = writeDisk(first, null, null, null, sampleBytes(mib));
   const { file, base } = await backUp("--incremental");
   expect([formatOf(full.file), formatOf(file), base]).toEqual([1, 2, full.file]);
   expect((await restored(full.file)).equals(former)).toBe(true);
@@ -245,7 +246,7 @@ test("backups that follow each other at once get different names, and each build
 });
 
 test("a damaged or truncated archive is refused by name, and nothing is left of the VM", async () => {
-  writeDisk(randomBytes(mib), randomBytes(mib), null, null, null);
+  writeDisk(sampleBytes(mib), sampleBytes(mib), null, null, null);
   const { file } = await backUp();
   const whole = readFileSync(file);
   const flipped = [2, 300, 500_000, 1_500_000, whole.length - 200, whole.length - 5].map((at) => {
@@ -266,7 +267,7 @@ test("a damaged or truncated archive is refused by name, and nothing is left of 
 });
 
 test("if the cluster refuses the VM, its disk is deleted", async () => {
-  writeDisk(randomBytes(mib), null, null, null, null);
+  writeDisk(sampleBytes(mib), null, null, null, null);
   const { file } = await backUp();
   refusal = new UserError("ALREADY_EXISTS", "there is a VM copy already");
   expect((await run("restore", file, "--name", "copy")).exit).toBe(6);
@@ -275,7 +276,7 @@ test("if the cluster refuses the VM, its disk is deleted", async () => {
 });
 
 test("a backup during which the VM was started is refused, and leaves no file", async () => {
-  writeDisk(randomBytes(mib), null, null, null, null);
+  writeDisk(sampleBytes(mib), null, null, null, null);
   startsDuringRead = true;
   const { exit, stderr } = await run("backup", "db", archives);
   expect(exit).toBe(6);
@@ -284,21 +285,21 @@ test("a backup during which the VM was started is refused, and leaves no file", 
 });
 
 test("a backup never builds on the file that it replaces", async () => {
-  writeDisk(randomBytes(mib), null, null, null, null);
+  writeDisk(sampleBytes(mib), null, null, null, null);
   const file = join(archives, "db.vmbackup");
   expect((await run("backup", "db", file)).exit).toBe(0);
-  const content = writeDisk(randomBytes(mib), null, null, null, randomBytes(mib));
+  const content = writeDisk(sampleBytes(mib), null, null, null, sampleBytes(mib));
   const { exit, stdout } = await run("backup", "db", file, "--incremental", "--replace");
   expect([exit, JSON.parse(stdout).base]).toEqual([0, null]);
   expect((await restored(file)).equals(content)).toBe(true);
 });
 
 test("a backup that another one needs is not replaced", async () => {
-  writeDisk(randomBytes(mib), null, null, null, null);
+  writeDisk(sampleBytes(mib), null, null, null, null);
   const full = join(archives, "full.vmbackup");
   const changes = join(archives, "changes.vmbackup");
   expect((await run("backup", "db", full)).exit).toBe(0);
-  const content = writeDisk(randomBytes(mib), null, null, null, randomBytes(mib));
+  const content = writeDisk(sampleBytes(mib), null, null, null, sampleBytes(mib));
   expect((await run("backup", "db", changes, "--incremental")).exit).toBe(0);
   const { exit, stderr } = await run("backup", "db", full, "--replace");
   expect([exit, stderr]).toEqual([6, expect.stringContaining(`${changes} builds on ${full}`)]);
@@ -306,7 +307,7 @@ test("a backup that another one needs is not replaced", async () => {
 });
 
 test("two backups to the same file do not damage each other", async () => {
-  const content = writeDisk(randomBytes(mib), randomBytes(mib), null, null, randomBytes(mib));
+  const content = writeDisk(sampleBytes(mib), sampleBytes(mib), null, null, sampleBytes(mib));
   const file = join(archives, "db.vm");
   const results = await Promise.all([run("backup", "db", file), run("backup", "db", file)]);
   expect(results.map(({ exit }) => exit).sort(), JSON.stringify(results)).toEqual([0, 6]);

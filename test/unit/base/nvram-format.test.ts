@@ -3,8 +3,8 @@
 import { fc, test } from "@fast-check/vitest";
 import { expect } from "vitest";
 import { encodeTpmRecord, latestTpmRecord, tpmBytes, variablesSize } from "../../../src/base/nvram-format.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Date.now());
 const states = fc.array(fc.uint8Array({ minLength: 1, maxLength: 3_000, size: "max" }), { minLength: 1, maxLength: 5 });
 
 function partWith(all: readonly Uint8Array[]): Buffer {

@@ -15,8 +15,8 @@ import {
   parseDayTimes,
   parseKeep,
 } from "../../../src/client/backups/schedule-values.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const berlin = new TimeZone("Europe/Berlin");
 
 test(`what is printed is parsed to the same value (seed ${seed})`, () => {

@@ -12,8 +12,8 @@ import { proxmoxVm } from "../../../src/importers/proxmox-conf.ts";
 import { readXml } from "../../../src/importers/xml-file.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { bootDisk } from "../../system/boot-disk.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const mib = 2 ** 20;
 let scratch = "";
 beforeEach(() => {

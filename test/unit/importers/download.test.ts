@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,10 +8,11 @@ import { Progress } from "../../../src/cli/terminal/progress.ts";
 import { downloadFile, downloadText } from "../../../src/importers/download.ts";
 import { proxyFor } from "../../../src/system/proxy-choice.ts";
 import { ImageServer } from "../../system/image-server.ts";
+import { sampleBytes } from "../../seeds.ts";
 
 let directory: string;
 let server: ImageServer;
-const content = randomBytes(200_000);
+const content = sampleBytes(200_000);
 const never = new AbortController().signal;
 
 beforeEach(async () => {
@@ -63,7 +63,7 @@ test.each([
   ["its validator", undefined, undefined, "/a bytes=1000-"],
   ["its checksum", "old", "new", "/a"],
 ])("a file that has changed on the server is recognized by %s", async (_, before, after, request) => {
-  await interrupt(server.serve("/a", randomBytes(200_000)), before);
+  await interrupt(server.serve("/a", sampleBytes(200_000)), before);
   expect((await download(server.serve("/a", content), after)).equals(content)).toBe(true);
   expect(server.requests).toEqual(["/a", request]);
 });

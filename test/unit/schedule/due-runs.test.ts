@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { dueRun, nextRunMs } from "../../../src/schedule/due-runs.ts";
 import { dayMs, minuteMs, TimeZone } from "../../../src/schedule/time-zone.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const berlin = new TimeZone("Europe/Berlin");
 const at = Date.parse;
 

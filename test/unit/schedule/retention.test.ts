@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { expiredFiles, type KnownFile } from "../../../src/schedule/retention.ts";
 import { dayMs, TimeZone } from "../../../src/schedule/time-zone.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const zone = new TimeZone("Europe/Berlin");
 const file = (name: string, base: string | null = null): KnownFile => ({
   name,

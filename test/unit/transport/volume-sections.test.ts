@@ -1,11 +1,11 @@
 /** Sections of disks arrive whole and in order, from daemons of this version and of former ones. */
 
-import { randomBytes } from "node:crypto";
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { type VmDiskPiece, type VmDiskRequest, vmMethods } from "../../../src/transport/messages.generated.ts";
+import { sampleBytes } from "../../seeds.ts";
 import { handlersOf, startServer } from "./loopback.ts";
 
 const mib = 1024 * 1024;
@@ -14,8 +14,8 @@ const chunks = Array.from({ length: 20 }, (_, chunkIndex): VmDiskPiece => {
     kind: "chunk",
     bytes: 0,
     place: chunkIndex,
-    sha256: randomBytes(32),
-    data: chunkIndex === 3 ? Buffer.alloc(0) : randomBytes(mib),
+    sha256: sampleBytes(32),
+    data: chunkIndex === 3 ? Buffer.alloc(0) : sampleBytes(mib),
   };
 });
 const request = {
@@ -24,7 +24,7 @@ const request = {
   move: 2 ** 40,
   first: 256,
   forSecondCopy: false,
-  hashes: randomBytes(32 * 256),
+  hashes: sampleBytes(32 * 256),
   sparse: null,
 };
 

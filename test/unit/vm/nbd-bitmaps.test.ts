@@ -5,8 +5,8 @@ import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import { NbdClient } from "../../../src/vm/volumes/nbd-client.ts";
+import { seed } from "../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const blockBytes = 2 ** 28;
 
 const words = (...values: readonly number[]): Buffer =>

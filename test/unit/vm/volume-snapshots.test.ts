@@ -1,6 +1,6 @@
 /** Snapshots are complete copies, and going back to one loses nothing (row D6). */
 
-import { randomBytes, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import {
   linkSync,
   mkdirSync,
@@ -29,6 +29,7 @@ import {
 import { openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/snapshots/kept-volume.ts";
 import { installVolume } from "../../../src/vm/volumes/volume-integrity.ts";
+import { sampleBytes } from "../../seeds.ts";
 
 const mib = 1024 * 1024;
 let root: string;
@@ -56,8 +57,8 @@ async function snapshot(name: string, isInUse = false): Promise<void> {
 }
 
 test("a disk is reverted to a snapshot, and its previous content is kept as another snapshot", async () => {
-  const first = Buffer.concat([randomBytes(mib), Buffer.alloc(3 * mib)]);
-  const second = randomBytes(4 * mib);
+  const first = Buffer.concat([sampleBytes(mib), Buffer.alloc(3 * mib)]);
+  const second = sampleBytes(4 * mib);
   writeFileSync(disk, first);
   await snapshot("one");
   expect((await listSnapshots(dir))[0]).toMatchObject({ name: "one", bytes: 4 * mib });
@@ -116,9 +117,9 @@ async function elsewhere(content: Buffer, seconds: number): Promise<SnapshotSour
 const contentOf = (name: string): Buffer => readFileSync(join(dir.path, "snapshots", `${name}.raw`));
 
 test("a disk is reverted to a smaller snapshot of another worker, and its previous content is kept", async () => {
-  const common = randomBytes(mib);
+  const common = sampleBytes(mib);
   const first = Buffer.concat([common, Buffer.alloc(mib)]);
-  const second = Buffer.concat([common, randomBytes(2 * mib)]);
+  const second = Buffer.concat([common, sampleBytes(2 * mib)]);
   writeFileSync(disk, second);
   await revertFrom(await elsewhere(first, 1_000), "before-1");
   expect(readFileSync(disk).equals(first)).toBe(true);
@@ -127,8 +128,8 @@ test("a disk is reverted to a smaller snapshot of another worker, and its previo
 });
 
 test("a snapshot that arrives keeps its time, replaces no other, and is stored once", async () => {
-  const own = randomBytes(mib);
-  const foreign = randomBytes(mib);
+  const own = sampleBytes(mib);
+  const foreign = sampleBytes(mib);
   writeFileSync(disk, own);
   await snapshot("one");
   const source = await elsewhere(foreign, 1_700_000_000.1234);
@@ -140,7 +141,7 @@ test("a snapshot that arrives keeps its time, replaces no other, and is stored o
 
 test("an interrupted transfer of a snapshot changes nothing and leaves nothing", async () => {
   writeFileSync(disk, "present");
-  const whole = await elsewhere(randomBytes(2 * mib), 1_000);
+  const whole = await elsewhere(sampleBytes(2 * mib), 1_000);
   const source: SnapshotSource = {
     ...whole,
     async *ask(section) {
@@ -208,6 +209,6 @@ test("a snapshot takes the layout of its disks to another worker", async () => {
     layout: { diskMib: 1, disks: [{ name: "books", port: 1, offsetMib: 0, diskMib: 1 }] },
     bytes: mib,
   };
-  await receiveSnapshot(dir, "one", { ...(await elsewhere(randomBytes(mib), 1_000)), description });
+  await receiveSnapshot(dir, "one", { ...(await elsewhere(sampleBytes(mib), 1_000)), description });
   expect(await listSnapshots(dir)).toMatchObject([{ name: "one", description }]);
 });

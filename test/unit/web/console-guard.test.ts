@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { bearerOf, cookieOf, foreignRequest, sourceOf } from "../../../src/web/server/console-guard.ts";
+import { seed } from "../../seeds.ts";
 
 test("only a named proxy is believed, and only in what it has appended", () => {
   const proxies = ["192.0.2.9", "2001:db8::9"];
@@ -16,8 +17,6 @@ test("the origin must be the host of the request, or a further address", () => {
   for (const other of ["https://n1", "https://vms.example:444", "https://vms.example.org"])
     expect(refusal(other)).not.toBeNull();
 });
-
-const seed = Date.now() % 2 ** 31;
 
 test(`cookies and tokens are found among others, and are never more than a secret (seed ${seed})`, () => {
   let state = seed || 1;

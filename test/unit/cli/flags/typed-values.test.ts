@@ -7,8 +7,8 @@ import { parseDayTimes, parseKeep } from "../../../../src/client/backups/schedul
 import { formatPublishedPort, parsePublishedPort } from "../../../../src/client/values/published-port.ts";
 import { diskBounds, parseMebibytes, sizeNote } from "../../../../src/client/values/size.ts";
 import { zoneProblem } from "../../../../src/schedule/time-zone.ts";
+import { seed } from "../../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const size = (text: string): number => parseMebibytes(text, diskBounds);
 const gap = fc.constantFrom("", " ");
 

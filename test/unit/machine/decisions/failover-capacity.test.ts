@@ -9,9 +9,9 @@ import { takeoverProblem } from "../../../../src/machine/decisions/failover/take
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { digest, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { MachineLog, name, spec, uuidFor } from "../machine-log.ts";
+import { seed } from "../../../seeds.ts";
 import { FailoverCluster, finish, type Options, replicated } from "./failover-cluster.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const single: Options = { driver: "qemu", diskMib: 10 };
 
 /** Each story ends with a placement, which level 6 makes by free memory alone. */

@@ -10,6 +10,7 @@ import { getVm, listWorkers } from "../../../../src/machine/state/query.ts";
 import type { PlacementPolicy, PublishedPort, VmRecord } from "../../../../src/machine/model/records.ts";
 import { stateFromRows } from "../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, worker } from "../machine-log.ts";
+import { seed } from "../../../seeds.ts";
 
 const workers = 100;
 const vms = 10_000;
@@ -100,7 +101,6 @@ test("with 10,000 VMs on 100 workers a create is decided and applied in less tha
 });
 
 test("100 creates at once against room for k give exactly k, whatever the workers and the strategies", () => {
-  const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
   const room = fc.array(
     fc.record({ memoryMib: fc.integer({ min: 1, max: 3_000 }), cpus: fc.integer({ min: 1, max: 12 }) }),
     { minLength: 1, maxLength: 12 },

@@ -1,10 +1,10 @@
 /** Everything that `node:zlib` compresses can be read. Damaged data is detected. */
 
-import { randomBytes } from "node:crypto";
 import { constants, crc32, gunzipSync, gzipSync } from "node:zlib";
 import { fc, test } from "@fast-check/vitest";
 import { expect } from "vitest";
 import { CompressionFault, Gunzip } from "../../../../src/trace/reading/gunzip.ts";
+import { sampleBytes } from "../../../seeds.ts";
 
 /** Decompresses `file`, which is read in chunks of `chunk` bytes. */
 function gunzip(file: Buffer, chunk = 1000): Buffer {
@@ -47,7 +47,7 @@ test.prop([fc.integer({ min: 1, max: 400_000 }), fc.integer({ min: 1, max: 2 ** 
 );
 
 test("bytes that cannot be compressed, and the longest repetition", () => {
-  for (const bytes of [randomBytes(300_000), Buffer.alloc(1_000_000, "a"), Buffer.alloc(0)])
+  for (const bytes of [sampleBytes(300_000), Buffer.alloc(1_000_000, "a"), Buffer.alloc(0)])
     expect(gunzip(gzipSync(bytes)).equals(bytes)).toBe(true);
 });
 

@@ -1,8 +1,8 @@
 import { fc, test } from "@fast-check/vitest";
 import { expect } from "vitest";
 import { formatInvitation, invitationIn } from "../../../../src/transport/access/invitation.ts";
+import { seed } from "../../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Date.now());
 const host = fc.oneof(fc.ipV4(), fc.domain(), fc.constant("[2001:db8::1]"));
 const address = fc.tuple(host, fc.integer({ min: 1, max: 65_535 })).map((parts) => parts.join(":"));
 const invitation = fc.record({

@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import { type ClientHttp2Session, type SecureClientSessionOptions, connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { Client, Metadata, type ServiceError, compressionAlgorithms, credentials } from "@grpc/grpc-js";
@@ -19,6 +18,7 @@ import { type Field, headerBlock } from "../../../../src/transport/http2/header-
 import { kvMethods, peerMethods } from "../../../../src/transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../../src/transport/service.ts";
 import { handlersOf, startServer, until } from "../loopback.ts";
+import { sampleBytes } from "../../../seeds.ts";
 import { rawClient, requestFields } from "./raw-client.ts";
 
 type Kv = Partial<ServiceHandlers["kv"]>;
@@ -74,7 +74,7 @@ test("compressed requests are decompressed, also many at once", async () => {
     },
   );
   onTestFinished(() => client.close());
-  const text = randomBytes(150_000).toString("hex");
+  const text = sampleBytes(150_000).toString("hex");
   expect(await Promise.all(Array.from({ length: 20 }, () => put(client, { key: "k", value: text })))).toEqual(
     Array(20).fill(300_000),
   );

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { seededRandom } from "../../../../src/raft/random.ts";
 import { type Data, SyntaxFault, dataText } from "../../../../src/verify/objects/data.ts";
 import { readEdn } from "../../../../src/verify/objects/edn.ts";
+import { seed } from "../../../seeds.ts";
 
 const textsIn = (text: string): readonly string[] => [...readEdn(text)].map(({ value }) => dataText(value));
 
@@ -100,7 +101,6 @@ function written(data: Data, draw: Draw): string {
 }
 
 test("what is written in any form is read", () => {
-  const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 1e6));
   const random = seededRandom(seed);
   const draw: Draw = (below) => Math.floor(random.next() * below);
   for (let round = 0; round < 2_000; round++) {
@@ -111,7 +111,6 @@ test("what is written in any form is read", () => {
 });
 
 test("no damage of a text leads to any other error than a SyntaxFault with its line", () => {
-  const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 1e6));
   const random = seededRandom(seed);
   const draw: Draw = (below) => Math.floor(random.next() * below);
   let refused = 0;

@@ -6,6 +6,7 @@ import { objectHistory } from "../../../../src/verify/objects/object-history.ts"
 import { type ModelName, modelNames, modelOf, type ObjectModel } from "../../../../src/verify/objects/object-models.ts";
 import { done, type ObjectOperation } from "../../../../src/verify/objects/object-operation.ts";
 import { objectsJson, objectsText } from "../../../../src/verify/objects/object-report.ts";
+import { seed } from "../../../seeds.ts";
 
 type Draw = (below: number) => number;
 
@@ -71,7 +72,6 @@ function hasOrder(model: ObjectModel, state: string, left: readonly ObjectOperat
 }
 
 test.each(modelNames)("%s: the verdict is that of a search through all orders", async (name) => {
-  const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 1e6));
   const random = seededRandom(seed);
   const model = modelOf(name);
   const found = { linearizable: 0, violated: 0 };

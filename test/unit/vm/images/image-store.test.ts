@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from "node:crypto";
+import { createHash } from "node:crypto";
 import {
   existsSync,
   mkdtempSync,
@@ -17,6 +17,7 @@ import type { ImageBlob } from "../../../../src/machine/model/vms/image-record.t
 import { manifestDigest } from "../../../../src/vm/images/image-manifest.ts";
 import { copyDisk, ImageStore, pieceBytes } from "../../../../src/vm/images/image-store.ts";
 import { imageParts } from "../../../../src/machine/model/vms/image-record.ts";
+import { sampleBytes } from "../../../seeds.ts";
 
 let root: string;
 let store: ImageStore;
@@ -27,7 +28,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const content = randomBytes(3 * pieceBytes + 7);
+const content = sampleBytes(3 * pieceBytes + 7);
 const blobOf = (bytes: Buffer): ImageBlob => ({
   sha256: createHash("sha256").update(bytes).digest("hex"),
   bytes: bytes.length,
@@ -253,7 +254,7 @@ test("complete and incomplete files are listed with their age until they are rem
 });
 
 describe("the disk of a VM", () => {
-  const disk = Buffer.concat([randomBytes(10), Buffer.alloc(8 * pieceBytes), randomBytes(10)]);
+  const disk = Buffer.concat([sampleBytes(10), Buffer.alloc(8 * pieceBytes), sampleBytes(10)]);
 
   test("is a sparse copy of the image", async () => {
     const from = join(root, "disk");

@@ -30,9 +30,9 @@ import { inspectVolume, installVolume } from "../../../../src/vm/volumes/volume-
 import { replaceVolume, snapshotPath } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { readSection, type SectionRequest } from "../../../../src/vm/volumes/volume-transfer.ts";
 import { remainsDuring, writeRemains } from "../power-cuts.ts";
+import { seed } from "../../../seeds.ts";
 
 const mib = 2 ** 20;
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const layout = { diskMib: 3 };
 
 const contentOf = (...chunks: number[]): Buffer => Buffer.concat(chunks.map((value) => Buffer.alloc(mib, value)));

@@ -1,6 +1,6 @@
 /** A disk that a client sends becomes the disk of a VM as a whole, or not at all (row D5). */
 
-import { randomBytes, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { open, rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,8 +9,9 @@ import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { hashOf, sparedBytes } from "../../../../src/vm/volumes/volume-transfer.ts";
 import { IncomingVolume } from "../../../../src/vm/volumes/incoming-volume.ts";
+import { sampleBytes } from "../../../seeds.ts";
 
-const data = randomBytes(1024 * 1024);
+const data = sampleBytes(1024 * 1024);
 
 async function received() {
   const root = mkdtempSync(join(tmpdir(), "blixard-incoming-"));
@@ -40,7 +41,7 @@ test("a disk that is being completed when its client disconnects stays complete"
 test("a late chunk does not reach the disk of the VM", async () => {
   const { root, disk } = await received();
   const file = join(root, "restored.raw");
-  const other = randomBytes(data.length);
+  const other = sampleBytes(data.length);
   await disk.handOver(1, (draft) => rename(draft, file));
   await expect(disk.write({ place: 0, sha256: await hashOf(other), data: other })).rejects.toThrow("is complete");
   await disk.close();

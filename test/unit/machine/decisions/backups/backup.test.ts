@@ -7,8 +7,8 @@ import type { Command } from "../../../../../src/machine/model/commands.ts";
 import type { BackupRecord, ScheduleSettings } from "../../../../../src/machine/model/disks/schedule-record.ts";
 import { digest } from "../../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, worker } from "../../machine-log.ts";
+import { seed } from "../../../../seeds.ts";
 
-const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const nodes = ["n1", "n2", "n3"];
 const vms = ["a", "b", "c", "d", "e"];
 const plain = { all: true, cluster: true, minutes: [120], zone: "UTC", to: "/mnt/b", local: false, keep: {} };

@@ -1,6 +1,6 @@
 /** Snapshots of one VM are taken one after the other (row D6). */
 
-import { randomBytes, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ import { openRunDirectories } from "../../../../../src/node/host/run-directories
 import { PointInTimeViews } from "../../../../../src/node/worker/backups/point-in-time-views.ts";
 import { Snapshots } from "../../../../../src/node/worker/backups/snapshots.ts";
 import { startedWorker } from "../job-worker.ts";
+import { sampleBytes } from "../../../../seeds.ts";
 
 test("of two snapshots at the same time, one is refused and the other is complete", async () => {
   const root = mkdtempSync(join(tmpdir(), "blixard-snapshots-"));
@@ -20,7 +21,7 @@ test("of two snapshots at the same time, one is refused and the other is complet
   const snapshots = new Snapshots({ self: "n1", runs } as never, vms, new PointInTimeViews({ self: "n1", runs }, vms));
   const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   const { path } = runs.of(vm.uuid);
-  const content = randomBytes(3 * 1024 * 1024);
+  const content = sampleBytes(3 * 1024 * 1024);
   mkdirSync(path, { recursive: true });
   writeFileSync(join(path, "disk.raw"), content);
   const create = (): Promise<unknown> => snapshots.create(vm, "one", () => undefined, { user: "alice" });
@@ -36,7 +37,7 @@ test("the snapshot of a running VM ends when its machine shuts down, and leaves 
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
   let opened = 0;
-  const read = async (): Promise<Buffer> => (executor.handle({ kind: "leaving" }), randomBytes(2 ** 20));
+  const read = async (): Promise<Buffer> => (executor.handle({ kind: "leaving" }), sampleBytes(2 ** 20));
   const openView = async () => (opened++, { bytes: 3 * 2 ** 20, read, release: async () => void opened-- });
   const uuid = randomUUID();
   const { vms, executor } = await startedWorker({ runs }, { uuid, handle: { openView } });
