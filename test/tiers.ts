@@ -32,7 +32,7 @@ export const tiers = {
   },
 } as const satisfies Record<string, Tier>;
 
-/** Tests that run alone, in the parts of CI that are started by hand. */
+/** Tests that run alone, for a release or in the soak. */
 export const slowTests: Tier = {
   command: "npm run test:slow",
   content: "a week of VMs, whole systems, moves under KVM, large states, a long partition",

@@ -1,4 +1,4 @@
-# Runs the core and all parts of test/parts.json side by side.
+# Runs the core for a pull request, and otherwise the core and all parts of test/parts.json side by side.
 name: CI
 
 on:
@@ -18,7 +18,13 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - id: table
-        run: echo "parts=$(node -p 'JSON.stringify(Object.keys(require("./test/parts.json")))')" >>"$GITHUB_OUTPUT"
+        run: |
+          if [ "$GITHUB_EVENT_NAME" = pull_request ]; then
+            parts='["core"]'
+          else
+            parts=$(node -p 'JSON.stringify(Object.keys(require("./test/parts.json")))')
+          fi
+          echo "parts=$parts" >>"$GITHUB_OUTPUT"
 
   part:
     needs: list

@@ -1,5 +1,6 @@
 /**
- * The table of what CI runs, `test/parts.json`. It has the core and each part by name:
+ * The table of what CI runs, `test/parts.json`. All of it is the gate of a release; further long runs are in
+ * `test/soak.json`. It has the core and each part by name:
  *
  *     topic     one line for `.ci/run --list`
  *     setUp     commands that run first; a failure ends the part. Their costs are set by hand, for cold caches
@@ -16,8 +17,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 
 export const tablePath = "test/parts.json";
 
-/** A run of CI is the installation, the core and one part: 42 minutes of the 50 that it may take. */
-export const budgets = { installation: 500, core: 2_000, ci: 2_500, manual: 3_600 };
+export const costOfMinute = 120;
+
+/**
+ * A run of CI is the installation, the core and one part: 42 minutes of the 50 that it may take. All parts together,
+ * the gate of a release, may take six hours.
+ */
+export const budgets = { installation: 500, core: 2_000, ci: 2_500, release: 3_600, gate: 360 * costOfMinute };
 
 /** Returns the core and the parts, in the order of the file. */
 export function parseParts(text) {
@@ -29,10 +35,10 @@ export function parseParts(text) {
 
 export const readParts = (path = tablePath) => parseParts(readFileSync(path, "utf8"));
 
-/** CI takes the parts with system tests or proofs in turn. The others are run by hand. */
+/** CI takes the parts with system tests or proofs in turn. The others run for a release. */
 function kindOf(name, tests) {
   if (name === "core") return "core";
-  return Object.keys(tests).some((file) => /^test\/(?:system|proofs)\//.test(file)) ? "ci" : "manual";
+  return Object.keys(tests).some((file) => /^test\/(?:system|proofs)\//.test(file)) ? "ci" : "release";
 }
 
 export const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);

@@ -2,7 +2,6 @@
 
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
-import { tablePath } from "./parts.js";
 
 const passesPath = ".ci/passed";
 
@@ -40,14 +39,7 @@ export function oldestPart(parts) {
   return parts.find(({ name }) => name === oldest);
 }
 
-/** Returns the changes of tracked files, apart from the two in which parts are recorded. */
-export const trackedChanges = () => git("diff", "HEAD", "--", ".", `:!${passesPath}`, `:!${tablePath}`);
+export const trackedChanges = () => git("diff", "HEAD");
 
-/** Returns the commit if the tree differs from it only by the records of other parts, and otherwise undefined. */
-export function cleanCommit() {
-  const withoutCosts = (text) => text?.replace(/: \d+(,?)$/gm, "$1").trim();
-  const isClean =
-    git("status", "--porcelain", "--", ".", `:!${passesPath}`, `:!${tablePath}`) === "" &&
-    withoutCosts(git("show", `HEAD:${tablePath}`)) === withoutCosts(readFileSync(tablePath, "utf8"));
-  return isClean ? git("rev-parse", "HEAD") : undefined;
-}
+/** Returns the commit, or undefined if the tree differs from it. */
+export const cleanCommit = () => (git("status", "--porcelain") === "" ? git("rev-parse", "HEAD") : undefined);

@@ -1,9 +1,10 @@
 /** The list of parts, and the summary of a run. */
 
-import { costOf, sum } from "./parts.js";
+import { unrecordedPasses } from "./local-results.js";
+import { costOf, costOfMinute, sum } from "./parts.js";
 import { ageOf, oldestPart } from "./passes.js";
 
-const runBy = { core: "always", ci: "CI", manual: "by hand" };
+const runBy = { core: "always", ci: "CI", release: "release" };
 
 function ageText(age) {
   if (age === Infinity) return "never";
@@ -16,11 +17,18 @@ export function partList(parts) {
     [name.padEnd(width), by.padEnd(7), cost.padStart(5), minutes.padStart(7), age.padEnd(15), topic].join("  ");
   const rows = parts.map((part) => {
     const cost = costOf(part);
-    const minutes = Math.round(cost / 120);
+    const minutes = Math.round(cost / costOfMinute);
     return row(part.name, runBy[part.kind], `${cost}`, `${minutes}`, ageText(ageOf(part.name)), part.topic);
   });
   const header = row("part", "run", "cost", "minutes", "passed", "topic");
-  return [header, ...rows, `CI takes ${oldestPart(parts).name} next.`].join("\n");
+  const unrecorded = unrecordedPasses(parts).map(({ name }) => name);
+  return [
+    header,
+    ...rows,
+    `The gate of a release takes ${(sum(parts.map(costOf)) / costOfMinute / 60).toFixed(1)} hours.`,
+    ...(unrecorded.length === 0 ? [] : [`Passed here, and not yet recorded: ${unrecorded.join(", ")}.`]),
+    `CI takes ${oldestPart(parts).name} next.`,
+  ].join("\n");
 }
 
 const seconds = (number) => `${Math.round(number)} s`.padStart(9);

@@ -1,28 +1,28 @@
-/** Runs parts of CI, and records those that pass. */
+/** Runs parts of CI, and notes their results. */
 
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync } from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { enterNewGroup, removeGroup } from "./control-group.js";
 import { costsOfFiles, measureSpeed, startMeter } from "./costs.js";
-import { writeCosts } from "./parts.js";
-import { cleanCommit, git, trackedChanges, writePass } from "./passes.js";
+import { noteResult } from "./local-results.js";
+import { cleanCommit, git, trackedChanges } from "./passes.js";
 import { Steps } from "./steps.js";
 
 export class Run {
   #scratch = mkdtempSync("/var/tmp/blixard-ci-");
   #group = enterNewGroup();
-  #records;
+  #notes;
   /** Undefined if costs are not measured. */
   #speed;
   steps = new Steps(this.#scratch);
 
-  /** With `records`, a part that passes on a clean tree is recorded. */
-  constructor(records) {
-    this.#records = records;
-    if (records && this.#group !== undefined) this.#speed = measureSpeed();
+  /** With `notes`, the result of a part on a clean tree is noted in `local-results.js`. */
+  constructor(notes) {
+    this.#notes = notes;
+    if (notes && this.#group !== undefined) this.#speed = measureSpeed();
     const { env } = process;
-    // Tests that draw lots print their seed; here it is always the same.
+    // The long runs get the fixed seed of `test/seeds.ts`, too.
     env.BLIXARD_SEED ??= "20261120";
     // The batch of simulated clusters has new seeds for every new tree, and the same ones for the same tree.
     env.BLIXARD_NEW_SEEDS ??= String(parseInt(git("rev-parse", "HEAD^{tree}")?.slice(0, 7) ?? "1", 16));
@@ -43,14 +43,19 @@ export class Run {
     const failedBefore = this.steps.failed;
     const commit = cleanCommit();
     const changes = trackedChanges();
-    for (const command of Object.keys(part.setUp)) if ((await this.steps.run(command)).failed > 0) return false;
-    const costs = await this.#runTests(part);
-    this.steps.check(`${part.name} has changed no tracked file`, trackedChanges() === changes);
-    if (this.#records && this.steps.failed === failedBefore) this.#record(part, commit, costs);
+    const isSetUp = await this.#setUp(part);
+    const costs = isSetUp ? await this.#runTests(part) : [];
+    if (isSetUp) this.steps.check(`${part.name} has changed no tracked file`, trackedChanges() === changes);
+    if (this.#notes) this.#note({ name: part.name, commit, hasPassed: this.steps.failed === failedBefore, costs });
+    return isSetUp;
+  }
+
+  async #setUp({ setUp }) {
+    for (const command of Object.keys(setUp)) if ((await this.steps.run(command)).failed > 0) return false;
     return true;
   }
 
-  /** Returns the costs by command and file, if they are measured. */
+  /** Returns the commands and files with their costs, if they are measured. */
   async #runTests({ name, commands, tests }) {
     const skips = join(this.#scratch, `skips-${name}.jsonl`);
     const variables = { BLIXARD_SKIP_LOG: skips };
@@ -67,7 +72,8 @@ export class Run {
     }
     const title = `each skipped test of ${name} has a reason`;
     if (existsSync(skips)) await this.steps.run(`npx --no-install tsx test/skips/skip-log.ts ${skips}`, { title });
-    return new Map(costs);
+    rmSync(skips, { force: true });
+    return costs;
   }
 
   async #measure(command, options) {
@@ -76,13 +82,14 @@ export class Run {
     return { files, cost: readMeter?.() };
   }
 
-  #record({ name }, commit, costs) {
-    if (commit === undefined || commit !== cleanCommit())
-      return console.log(`== ${name} has passed, but is not recorded: the tree differs from its commit`);
-    writePass(name, commit);
-    writeCosts(name, costs);
-    const note = costs.size === 0 ? " Its costs stay, because no control group could be made to measure them." : "";
-    console.log(`== ${name} has passed. Commit .ci/passed and test/parts.json.${note}`);
+  #note(result) {
+    const { name, commit, hasPassed, costs } = result;
+    const isClean = commit !== undefined && commit === cleanCommit();
+    if (isClean) noteResult(result);
+    if (!hasPassed) return;
+    if (!isClean) return console.log(`== ${name} has passed, but is not noted: the tree differs from its commit`);
+    const remark = costs.length === 0 ? " Its costs stay, because no control group could be made to measure them." : "";
+    console.log(`== ${name} has passed, and is noted for .ci/run --record.${remark}`);
   }
 
   cleanUp() {

@@ -1,11 +1,15 @@
-/** Runs `.ci/run` in a small repository with a table of its own (row X1). Installation and Vitest are stand-ins. */
+/**
+ * Runs `.ci/run` and the soak in a small repository with tables of its own (row X1). Installation and Vitest are
+ * stand-ins.
+ */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { costsOfFiles } from "../../ci/costs.js";
+import { playRounds } from "../../ci/soak.js";
 import { skipWithout } from "../../optional-programs.ts";
 
 /** Logs its command line, and fails if that contains FAILING. As Vitest, it reports two passed tests for each file. */
@@ -65,11 +69,12 @@ beforeEach((context) => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 /** Returns the result, and the calls that test something. */
-function run(args: readonly string[], variables: Record<string, string> = {}) {
+function run(args: readonly string[], variables: Record<string, string> = {}, program = ["bash", ".ci/run"]) {
   const path = [join(root, "path"), dirname(process.execPath), process.env["PATH"]].join(":");
   const env = { PATH: path, CALLS: join(root, "calls"), FAILING: "no command", ...variables };
   writeFileSync(env.CALLS, "");
-  const { status, stdout, stderr } = spawnSync("bash", [inCheckout(".ci/run"), ...args], { env, encoding: "utf8" });
+  const [file = "", ...words] = [...program, ...args];
+  const { status, stdout, stderr } = spawnSync(file, words, { cwd: inCheckout("."), env, encoding: "utf8" });
   const calls = readFileSync(env.CALLS, "utf8");
   const steps = calls.match(/(?<=^step |vitest run ).*/gm) ?? [];
   return { status, stdout, stderr, calls, steps, lastLine: stdout.trimEnd().split("\n").at(-1) };
@@ -86,7 +91,7 @@ test("a run has the core and one part, names the others as skipped, and records 
   expect(git("status", "--porcelain")).toBe("");
 });
 
-test("CI takes the part that passed longest ago, and never one that is run by hand", () => {
+test("CI takes the part that passed longest ago, and never one that runs only for a release", () => {
   const first = commit();
   const second = commit();
   const next = (passes: string) => {
@@ -107,23 +112,59 @@ test("--list has the topic, the cost and the age of each part, and runs nothing"
   const { status, stdout, calls } = run(["--list"]);
   expect([status, calls]).toEqual([0, ""]);
   expect(stdout).toMatch(/^disks +CI +1200 +10 +2 commits ago +of disks$/m);
-  expect(stdout).toMatch(/^chaos +by hand +3030 +25 +never +of chaos$/m);
+  expect(stdout).toMatch(/^chaos +release +3030 +25 +never +of chaos$/m);
 });
 
-test("--part runs only that part, and records its commit", () => {
+/** Returns the names of the parts that `--record` leaves in `.ci/passed`. */
+function recorded(): readonly string[] {
+  expect(run(["--record"])).toMatchObject({ status: 0, calls: "" });
+  return textOf(".ci/passed").match(/^\w+/gm) ?? [];
+}
+
+test("--part runs only that part and changes no file, and --record writes its commit and costs later", () => {
   const { status, stdout, steps } = run(["--part", "chaos"]);
   expect([status, steps]).toEqual([0, ["hosts", "chaos"]]);
-  expect(textOf(".ci/passed")).toBe(`chaos ${git("rev-parse", "HEAD")}\n`);
+  expect(git("status", "--porcelain")).toBe("");
+  const tested = git("rev-parse", "HEAD");
+  commit();
+  expect(run(["--list"]).stdout).toContain("not yet recorded: chaos.");
+  recorded();
+  expect(textOf(".ci/passed")).toBe(`chaos ${tested}\n`);
+  commit();
+  expect(run(["--record"]).stdout).toBe("No new pass is noted.\n");
   const { chaos, ...others } = JSON.parse(textOf("test/parts.json"));
   expect(chaos.commands["step chaos"] === 3_000).toBe(stdout.includes("no control group could be made"));
   expect({ ...others, chaos: { ...chaos, commands: table.chaos.commands } }).toEqual(table);
 });
 
-test("--all runs every part, and records those that pass", () => {
-  const { status, steps, lastLine } = run(["--all"], { FAILING: "hosts" });
+test("--record takes the newest pass in the history, also of another worktree, but none that a failure followed", () => {
+  const first = git("rev-parse", "HEAD");
+  const second = commit();
+  git("worktree", "add", "--quiet", "../other");
+  run(["--part", "disks", "--part", "models"], {}, ["bash", "../other/.ci/run"]);
+  run(["--part", "models"], { FAILING: "vitest" });
+  commit();
+  run(["--part", "chaos"]);
+  git("checkout", "--quiet", first);
+  run(["--part", "disks"]);
+  git("checkout", "--quiet", second);
+  recorded();
+  expect(textOf(".ci/passed")).toBe(`disks ${second}\n`);
+});
+
+test("--release runs every part, and after a failure only those that have not passed on this commit", () => {
+  const { status, steps, lastLine } = run(["--release"], { FAILING: "hosts" });
   expect(steps).toEqual(["types", "quick", disks, "hosts", models]);
   expect([status, lastLine]).toEqual([1, expect.stringMatching(/ passed, 1 failed, 1 skipped$/)]);
-  expect(textOf(".ci/passed").match(/^\w+/gm)).toEqual(["core", "disks", "models"]);
+  expect(run(["--release"])).toMatchObject({ status: 0, steps: ["hosts", "chaos"] });
+  commit();
+  expect(run(["--release"]).steps).toEqual(["types", "quick", disks, "hosts", "chaos", models]);
+  expect(recorded()).toEqual(["chaos", "core", "disks", "models"]);
+});
+
+test("--release refuses a tree with changes", () => {
+  write("bin/setup.js", "");
+  expect(run(["--release"])).toMatchObject({ status: 2, calls: "", stderr: expect.stringContaining("one commit") });
 });
 
 test.for([
@@ -132,8 +173,8 @@ test.for([
   ["a test less in the table", "test/parts.json", JSON.stringify({ ...table, chaos: undefined }, null, 2)],
 ])("a part that passes with %s is not recorded", ([, path, text]) => {
   write(path!, text!);
-  expect(run(["--part", "models"])).toMatchObject({ status: 0, stdout: expect.stringContaining("is not recorded") });
-  expect(textOf(".ci/passed")).toBe("");
+  expect(run(["--part", "models"])).toMatchObject({ status: 0, stdout: expect.stringContaining("is not noted") });
+  expect(recorded()).toEqual([]);
 });
 
 test.for(["setup", "install", "types"])("a failure of %s ends the run before any test", (failing) => {
@@ -152,7 +193,7 @@ test.for([
   [{ FAILING: "skip-log.ts" }, "FAILED  each skipped test of disks has a reason"],
 ] as const)("a part fails with %j, although Vitest succeeds", ([variables, line]) => {
   expect(run(["--part", "disks"], variables)).toMatchObject({ status: 1, stdout: expect.stringContaining(line) });
-  expect(textOf(".ci/passed")).toBe("");
+  expect(recorded()).toEqual([]);
 });
 
 test("a part that changes a tracked file fails", () => {
@@ -160,7 +201,7 @@ test("a part that changes a tracked file fails", () => {
   expect(run(["--part", "chaos"]).stdout).toContain("FAILED  chaos has changed no tracked file");
 });
 
-test.for([["--quick"], ["--all", "--list"], ["--part"], ["--part", "disk"], ["disks"]])("%s is refused", (args) => {
+test.for([["--quick"], ["--release", "--list"], ["--part"], ["--part", "disk"], ["disks"]])("%s is refused", (args) => {
   expect(run(args)).toMatchObject({ status: 2, calls: "", stderr: expect.stringContaining("usage: .ci/run") });
 });
 
@@ -170,4 +211,55 @@ test("files share busy time by their processor times, and idle time by their dur
     { file: "waits", processorMs: 1, elapsedMs: 30 },
   ];
   expect(Object.fromEntries(costsOfFiles({ busy: 100, idle: 40 }, files))).toEqual({ computes: 100, waits: 40 });
+});
+
+describe("the soak", () => {
+  const runs = {
+    search: { cost: 1, command: "step search $BLIXARD_SEED $BLIXARD_NEW_SEEDS" },
+    week: { cost: 12_000, command: "step week" },
+  };
+  const soak = (args: string, variables = {}) => run(args.split(" "), variables, ["node", "test/ci/soak-program.js"]);
+  beforeEach(() => write("test/soak.json", JSON.stringify(runs)));
+
+  test("prints a command that repeats a failure with its seed, and starts no run that is too long", () => {
+    const { status, stdout, steps, lastLine } = soak("--minutes 60", { FAILING: "search" });
+    expect([status, lastLine]).toEqual([1, "0 passed, 1 failed, 1 skipped"]);
+    expect(steps).toEqual([expect.stringMatching(/^search (\d+) \1$/)]);
+    const [, repetition = ""] = /^Repeat it: npm run soak -- (.*)$/m.exec(stdout) ?? [];
+    expect(soak(repetition)).toMatchObject({ status: 0, steps, lastLine: "1 passed, 0 failed, 0 skipped" });
+  });
+
+  test("gives each run a new seed", () => {
+    // The third run fails, which ends the soak.
+    write("../path/step", '#!/bin/sh\necho "step $2" >>"$CALLS"\n[ "$(wc -l <"$CALLS")" -lt 3 ]');
+    const { steps, lastLine } = soak("--minutes 600 --only search", { BLIXARD_SEED: "1" });
+    expect(lastLine).toBe("2 passed, 1 failed, 0 skipped");
+    expect(new Set(steps).size).toBeGreaterThan(1);
+  });
+
+  test("plays each run once in a round, in changing order, until the time is used up", async () => {
+    const played: string[] = [];
+    const three = ["a", "b", "c"].map((name) => ({ name, cost: 120 }));
+    const play = ({ name }: { name: string }) => played.push(name) > 0;
+    await playRounds(three, () => 300.5 - played.length, play);
+    const rounds = played.join("").match(/.{1,3}/g)!;
+    expect(rounds.map((round) => round.split("").sort().join(""))).toEqual(Array(100).fill("abc"));
+    expect(new Set(rounds).size).toBeGreaterThan(1);
+  });
+
+  test("--list has the minutes and the command of each run", () => {
+    expect(soak("--list")).toMatchObject({ calls: "", stdout: expect.stringMatching(/^week +100 +step week$/m) });
+  });
+
+  test.for([
+    "--only week",
+    "--minutes soon",
+    "--minutes 5 --only week",
+    "--minutes 5 --only day",
+    "--minutes 5 --seed 1",
+    "--seed 1",
+    "--seed x --only week",
+  ])("refuses %s", (args) => {
+    expect(soak(args)).toMatchObject({ status: 2, calls: "", stderr: expect.stringContaining("usage: npm run soak") });
+  });
 });
