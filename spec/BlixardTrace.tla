@@ -223,7 +223,7 @@ ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "
                   "FindOverdueVm", "CloseTrace",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
-DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
+DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"}
 
 ImageEvents == {"MakeImage", "FenceWriters", "WritersFenced", "OpenImage", "AdmitWriter", "WriterEnded", "DeleteImage"}
 
@@ -355,6 +355,7 @@ DiskAction(i, e) ==
          [] e.event = "UnlinkCopy"  -> UnlinkCopy(i, e.uuid)
          [] e.event = "ReplaceDisk" -> ReplaceDisk(i, e.uuid, e.since)
          [] e.event = "DeleteDisk"  -> DeleteDisk(i, e.vm, e.uuid)
+         [] e.event = "DestroyData" -> DestroyData(i, e.vm, e.uuid, e.step, e.ground)
     /\ HeedsStamps(i, e)
 
 -----------------------------------------------------------------------------

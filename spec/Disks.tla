@@ -485,6 +485,32 @@ DeleteDisk(i, vm, uuid) ==
     /\ Knows(i, uuid) => MayDelete(i, vm, uuid)
     /\ SetFilled(Without(filled, MoveKey(uuid, i)))
 
+(* From level 9 on, the gate of a worker names each step that destroys     *)
+(* data, and the ground for it.  The trace cannot show what the gate has   *)
+(* found in the files, but it shows what the log has allowed.              *)
+GroundsOf(step) ==
+    CASE step = "fill"                 -> {"superseded", "kept"}
+      [] step = "replace"              -> {"kept"}
+      [] step = "delete"               -> {"discarded", "superseded"}
+      [] step = "give-up"              -> {"discarded"}
+      [] step = "delete-snapshot"      -> {"discarded", "kept"}
+      [] step = "leave-pool"           -> {"superseded"}
+      [] step \in {"relocate", "free"} -> {"layout"}
+      [] step = "store-tpm"            -> {"tpm"}
+      [] OTHER                         -> {}
+
+(* Only the move to a copy in sync may fill it again.                      *)
+MayBeFilled(i, disk) ==
+    /\ disk.home # i /\ CopyAt(disk, i).state # "only"
+    /\ i \in InSync(disk) => disk.target = i
+
+DestroyData(i, vm, uuid, step, ground) ==
+    /\ ground \in GroundsOf(step)
+    /\ Knows(i, uuid) /\ step = "delete"  => MayDelete(i, vm, uuid)
+    /\ Knows(i, uuid) /\ step = "fill"    => MayBeFilled(i, View(i, uuid))
+    /\ Knows(i, uuid) /\ step = "give-up" => CopyAt(View(i, uuid), i).state = "behind"
+    /\ UNCHANGED fileVars
+
 -----------------------------------------------------------------------------
 (* The history begins after index k.  `Keep(changes)` are those that stay. *)
 DisksAfter(k, Keep(_), First(_)) ==

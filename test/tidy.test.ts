@@ -113,7 +113,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   storage: ["disk", "log", "rows", ""],
   tla: ["values", "parse", "compile", "builtins", "generate", "search", ""],
   verify: ["history", "objects", "", "report", "follow", "model"],
-  vm: ["images", "", "pools", "network", "qemu", "ceph"],
+  vm: ["permits", "images", "", "pools", "network", "qemu", "ceph"],
   web: ["", "timeline", "views", "api", "server", "page"],
 };
 

@@ -8,6 +8,7 @@ import { listWorkloads } from "../client/vms/workload-list.ts";
 import { disksOf, nvramMib, type Volume } from "../machine/model/disks/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
+import { savedVolume } from "./saved-volume.ts";
 
 /** An older worker answers only when it has synced the last pieces, and has written up to three entries. */
 const replaceMs = 60_000;
@@ -19,7 +20,7 @@ export async function presentName(daemon: DaemonSession, { uuid, spec }: Archive
 }
 
 export interface ReplacedDisks {
-  /** The snapshot that has the former content. */
+  /** The snapshot that has the former content; "" if the file was missing. */
   readonly former: string;
   readonly notes: readonly string[];
 }
@@ -33,8 +34,8 @@ export async function restoreInPlace(
   progress = daemon.newProgress(),
   isForTeam = false,
 ): Promise<ReplacedDisks> {
-  const { spec, uuid: savedUuid } = archive.head;
-  const savedBytes = archive.fileOf("disk")?.bytes ?? 0;
+  const { uuid: savedUuid } = archive.head;
+  const { spec, bytes: savedBytes } = savedVolume(archive);
   if (savedBytes === 0)
     throw new UserError("INVALID_ARGUMENT", `${archive.path} has no disk: its VM had none, or had never started`, {
       next: "Use another backup.",

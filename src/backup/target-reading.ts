@@ -17,6 +17,7 @@ import { ownText } from "../client/session/own-advice.ts";
 import { failureText } from "./program-output.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import { withOwners } from "./file-owners.ts";
+import { formerContentNote } from "../client/snapshots/former-content.ts";
 
 const folderOf = ({ schedule, settings }: TargetOfSchedule): string => `${settings.to}/${schedule}`;
 
@@ -85,7 +86,7 @@ async function replaceDisks(archive: VmArchive, order: RestoreOrder, parts: Rest
   const { name, start, team } = order;
   const confirm = (): Promise<void> => permit(archive.head);
   const { former, notes } = await restoreInPlace(daemon, archive, name, confirm, progress, team !== undefined);
-  const all = [...notes, `the former content of its disks is in snapshot ${former}`];
+  const all = [...notes, formerContentNote(former)];
   if (!start) return { notes: all, former };
   return daemon
     .write((asked, request, options) => asked.vm.start({ request, name }, options))

@@ -16,6 +16,7 @@ import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "../client/vms/vm-wait.ts";
 import { poolOfCopy } from "./copy-pool.ts";
 import { copyInProject, type ProjectWishes } from "./copy-project.ts";
+import { savedVolume } from "./saved-volume.ts";
 
 interface RestoreOptions extends Wishes, ProjectWishes {
   readonly name: string;
@@ -66,9 +67,9 @@ export async function restoreVm(
   options: RestoreOptions,
   progress = daemon.newProgress(),
 ): Promise<CopiedVm> {
-  const { head } = archive;
+  const { spec: savedSpec, bytes } = savedVolume(archive);
+  const head = { ...archive.head, spec: savedSpec };
   const { name, node, storage, publish, address, adapt = (spec) => spec } = options;
-  const bytes = archive.fileOf("disk")?.bytes ?? 0;
   const saved = adapt({
     ...(bytes > 0 && (await hadSeed(daemon, head)) ? withIdentity(head.spec, head.uuid) : head.spec),
     name: name as VmSpec["name"],
@@ -91,7 +92,7 @@ export async function restoreVm(
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });
-  const chunkIndexes = [...archive.dataChunks("disk")];
+  const chunkIndexes = [...archive.dataChunks("disk")].filter((chunkIndex) => chunkIndex * pieceBytes < bytes);
   const dataBytes = chunkIndexes.length * pieceBytes;
   const wanted = {
     spec,

@@ -73,7 +73,7 @@ import { shutdownShapes } from "./model/cluster/shutdown-record.ts";
 import { areStoredVolumes, areWorkerPools } from "./model/disks/pool-record.ts";
 import { areProjects } from "./model/access/project-rights.ts";
 import { cephPoolShapes } from "./model/disks/ceph-pool-record.ts";
-import { cephVolumeShapes, writerShapes } from "./model/disks/ceph-volume-record.ts";
+import { cephVolumeShapes, writerShapes, isVolumeLayout } from "./model/disks/ceph-volume-record.ts";
 import { validationShapes } from "./model/cluster/validation-record.ts";
 import { textOf } from "./texts/wording.ts";
 
@@ -317,6 +317,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-in-sync", shape({ ...ownerFields, since: isCount(1) }, { stamps: isStampReport })],
   ["volume-exclude", shape({ ...ownerFields, reason: isMessage }, { stamps: isStampReport })],
   ["volume-stamp", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier, stamps: isStampReport })],
+  ["volume-layout", shape({ ...ownerFields, layout: isVolumeLayout, changedIndex: isCount(0) })],
   ["volume-replace", shape({ ...ownerFields, reason: isMessage })],
   ...damageShapes,
   ...formerShapes,

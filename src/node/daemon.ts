@@ -42,7 +42,7 @@ import { checkedListen } from "./membership/own-address.ts";
 import { WebDuty } from "./membership/web-duty.ts";
 import { TraceKeeping } from "./membership/trace-keeping.ts";
 import { openNetwork, type Network, type NetworkParts } from "./network.ts";
-import { askAboutShard, askLevelTask, askPeer, pingPeer } from "./peers.ts";
+import { askAboutShard, askLevelTask, askPeer, pingPeer, askVmHere } from "./peers.ts";
 import { Maintenance } from "./maintenance.ts";
 import { Notifier } from "./notifier.ts";
 import { Monitoring } from "./monitoring.ts";
@@ -176,12 +176,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     pools,
     poolOf: (uuid) => localPoolOf(node.machine(), uuid),
     cephVolume: (uuid) => cephVolumes.storeOf(uuid),
+    records: (uuid) => executor.diskRecordsOf(uuid),
   });
   const networking = networksOf(node, requests, confines, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
     ...node,
     drivers,
     runs,
+    askOwner: ({ owner, uuid }) => askVmHere(network.transport, node.trace, owner, uuid),
     pools,
     cephPools,
     cephVolumes,

@@ -23,6 +23,7 @@ import type { ShardQuestion, Shards } from "./shards/shards.ts";
 import type { ScrubProgress } from "../vm/replicas/scrub-progress.ts";
 import { cephVolumeShapes, writerShapes } from "../machine/model/disks/ceph-volume-record.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
+import type { OwnFile } from "../machine/model/disks/destruction.ts";
 
 /** Data about a VM that only its worker has. */
 export interface VmHere {
@@ -32,6 +33,10 @@ export interface VmHere {
   readonly doing: string;
   /** The worker has data that the VM has written. Absent: not known. */
   readonly hasData?: boolean;
+  /** What the worker has just found in the file of a VM that has other copies. Release 0.5.0 does not say. */
+  readonly ownFile?: OwnFile;
+  /** That check has not ended in time. */
+  readonly isChecking?: true;
   /** Why its disks have not moved to its pool. */
   readonly storageFailure?: string;
   /** Why its start waits for Ceph. */
@@ -181,6 +186,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-replace",
   "volume-damage",
   "volume-stamp",
+  "volume-layout",
   ...[...cephVolumeShapes, ...writerShapes].map(([kind]) => kind),
   "former-disks",
   "former-joined",

@@ -10,16 +10,24 @@ import {
   copyVerdict,
   stampIn,
   unsealed,
+  barsTakeover,
+  isWrittenAfterCrash,
 } from "../machine/model/disks/stamp-note.ts";
 import { hasLostRecord, mayBeOnlyCopied, provesLostEntries } from "../machine/model/disks/stamp-note.ts";
 import type { StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
 import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/disks/stamp-record.ts";
 import { copyInSync, getVmByUuid, isAlive, secondCopyOf } from "../machine/state/query.ts";
-import { aheadCopyDamage, mismatchDamage, unverifiedDamage } from "../machine/texts/stamp-wording.ts";
+import {
+  aheadCopyDamage,
+  mismatchDamage,
+  unverifiedDamage,
+  doubtfulReplicaDamage,
+} from "../machine/texts/stamp-wording.ts";
 import type { TracedResync } from "../trace/lines/traced-disk.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
 import type { TaskLocks } from "./task-locks.ts";
+import { reasonToKeep } from "../machine/model/disks/destruction.ts";
 
 /** What a resync has found in the file that it is about to overwrite. */
 export interface FoundCopy {
@@ -37,12 +45,6 @@ interface Examined {
   readonly file: StampedFile;
   readonly verdict: StampVerdict;
 }
-
-/**
- * Verdicts for a file that may have data which the owner lacks. An older file has none, unless the VM forked from an
- * even older one.
- */
-const mayBeNewer: ReadonlySet<StampVerdict> = new Set(["newer", "unstamped", "foreign", "replaced", "written"]);
 
 export class CopyStamps {
   readonly #ports: StampPorts;
@@ -122,25 +124,47 @@ export class CopyStamps {
     const ports = this.#ports;
     const vm = getVmByUuid(ports.machine(), uuid);
     const record = recordedStamp(vm, ports.self);
-    const examined = record === undefined ? null : yield* this.#examine(uuid, confirmed);
+    const examined = yield* this.#examine(uuid, confirmed);
     if (examined === null) return null;
+    if (record === undefined) return yield* this.#keepIfRecordIsLost(uuid, examined.file);
     const { file } = examined;
     const stamp = stampIn(uuid, file);
     // Only at this point is this node known to have applied the owner's entry, so lag cannot explain a newer file.
     const isAhead = provesLostEntries(uuid, file, record, latestRun(vm));
     const verdict = isAhead ? "newer" : examined.verdict;
-    // An operator may have replaced the VM's own file on purpose, before the VM went on without it.
-    const isUnknown = mayBeNewer.has(verdict) || (verdict === "copied" && file.note?.isCopy !== true);
-    const isKept = isUnknown || (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
-    if (verdict !== "matches") yield* wait(ports.forgetBase(uuid));
-    if (isKept) yield* wait(ports.keep(uuid, verdict === "newer" || !isUnknown ? "newer" : "damaged"));
+    const isBeforeFork = (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
+    const reason = reasonToKeep({ verdict, wasReplica: file.note?.isCopy === true, isBeforeFork });
+    const isKept = reason !== null;
+    if (verdict !== "matches" || isWrittenAfterCrash(file)) yield* wait(ports.forgetBase(uuid));
+    if (isKept) yield* wait(ports.keep(uuid, reason));
     if (isAhead) yield* wait(ports.report(uuid, aheadCopyDamage(ports.pathOf(uuid)), {}));
     else if (verdict === "copied") yield* this.#reportUnverified(uuid, isKept);
     else if (verdict !== "relocated") yield* this.#report(uuid, verdict);
-    const isCurrent = verdict === "matches" && file.note?.isSealed !== true;
+    const isCurrent = verdict === "matches" && file.note?.isSealed !== true && !isWrittenAfterCrash(file);
     if (file.note !== null && !isCurrent && !isMismatch(verdict))
       yield* wait(ports.write(uuid, unsealed(file.note, file.facts)));
     return { stamp, isKept };
+  }
+
+  /** A file that the log does not know is trusted, unless its note shows that the log went back in time. */
+  *#keepIfRecordIsLost(uuid: string, file: StampedFile): Task<null> {
+    const ports = this.#ports;
+    const vm = getVmByUuid(ports.machine(), uuid);
+    const run = stampIn(uuid, file)?.run ?? 0;
+    const hadRecord = run > 0 && file.note?.recordedRun !== undefined;
+    if (vm?.stamps !== undefined && (hadRecord || run > latestRun(vm) + 1)) yield* wait(ports.keep(uuid, "newer"));
+    return null;
+  }
+
+  /** Has the owner compare a replica in doubt with its own file. If the owner has failed, the replica is excluded. */
+  *resolveDoubt(uuid: string): Task<void> {
+    const ports = this.#ports;
+    const { verdict } = yield* this.show(uuid);
+    const vm = getVmByUuid(ports.machine(), uuid);
+    if (vm === undefined || verdict === "damaged" || !isDoubt(verdict)) return;
+    if (isAlive(ports.machine(), vm.owner)) yield* wait(ports.ask(vm.owner, uuid, { kind: "verify" }));
+    else if (barsTakeover(verdict))
+      yield* wait(ports.report(uuid, doubtfulReplicaDamage(ports.pathOf(uuid)), { excludes: true }));
   }
 
   /** A resync has given the file the content that the owner's had at this stamp. */

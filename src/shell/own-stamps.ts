@@ -16,6 +16,7 @@ import {
   stampVerdict,
   nextStamp,
   stampIn,
+  barsTakeover,
 } from "../machine/model/disks/stamp-note.ts";
 import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/disks/stamp-note.ts";
 import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/disks/stamp-note.ts";
@@ -29,6 +30,7 @@ import {
   mismatchDamage,
   overtakenDamage,
   unverifiedDamage,
+  doubtfulReplicaDamage,
 } from "../machine/texts/stamp-wording.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
@@ -77,6 +79,9 @@ export class OwnStamps {
   readonly #checks = new TaskLocks();
   /** By uuid: what the replica has confirmed since the note was written. */
   readonly #confirmed = new Map<string, PlacedStamp>();
+
+  /** By uuid: the time of a former replica that a comparison has found different. It need not be read again. */
+  readonly #differing = new Map<string, number>();
 
   constructor(ports: StampPorts, locks: TaskLocks) {
     this.#ports = ports;
@@ -143,7 +148,15 @@ export class OwnStamps {
     const isCopyInDoubt = shown !== undefined && shown.verdict !== "damaged" && isDoubt(shown.verdict);
     if (verdict === "matches" && !isCopyInDoubt) return null;
     const isComparable = copy !== undefined && (isCopyInDoubt || shown?.verdict === "matches");
-    const isEqual = isComparable ? yield* tried(wait(ports.isEqual(copy))) : undefined;
+    const isBarred = barsTakeover(verdict) && this.#hasTakenOver(uuid, file);
+    const isKnown = isBarred && this.#differing.get(uuid) === file.facts.modifiedMs;
+    const isEqual = isComparable && !isKnown ? yield* tried(wait(ports.isEqual(copy))) : undefined;
+    if (isBarred && isEqual !== true) {
+      if (isEqual === false) this.#differing.set(uuid, file.facts.modifiedMs);
+      const damage = doubtfulReplicaDamage(ports.pathOf(uuid));
+      yield* tried(wait(ports.report(uuid, damage, {})));
+      return damage;
+    }
     // After a crash, two intact copies differ in what the guest had not flushed.
     const isProven = isEqual === false && file.note?.isSealed === true && (copy?.state === "in-sync" || isAtSameRest);
     if (isEqual === true) yield* this.#tryRenew(uuid, "compared");
@@ -151,6 +164,36 @@ export class OwnStamps {
     else if (copy !== undefined && isEqual === false)
       yield* tried(wait(ports.ask(copy.node, uuid, { kind: "distrust" })));
     return null;
+  }
+
+  /** Whether the file is a replica that has become the volume, and no operator has given up the former one for it. */
+  #hasTakenOver(uuid: string, { note }: StampedFile): boolean {
+    const copies = listCopies(this.#ports.machine(), uuid);
+    const isAccepted = copies.some(({ isOnly }) => isOnly === true) && !copies.some(({ state }) => state === "behind");
+    return note?.isCopy === true && !isAccepted;
+  }
+
+  /**
+   * Compares a file in doubt with its replica in sync, ahead of the next use. A difference is only reported: an
+   * operator may still be changing the file, and each accepted change would make another snapshot of the replica.
+   */
+  resolveDoubt(uuid: string): Task<void> {
+    return this.#checks.run(uuid, this.#resolveDoubt(uuid));
+  }
+
+  *#resolveDoubt(uuid: string): Task<void> {
+    const ports = this.#ports;
+    const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
+    const copy = this.#reachableCopy(uuid, "in-sync");
+    if (examined === null || copy === undefined) return;
+    const { verdict, file } = examined;
+    if (!isDoubt(verdict) || file.note?.isSealed !== true) return;
+    const shown = yield* wait(ports.ask(copy.node, uuid, { kind: "show" }));
+    if (shown.verdict !== "matches" || !isSameStamp(file.note.stamp, shown.stamp)) return;
+    const isEqual = yield* wait(ports.isEqual(copy));
+    if ((yield* wait(ports.read(uuid)))?.facts.modifiedMs !== file.facts.modifiedMs) return;
+    if (isEqual) yield* this.renew(uuid, "compared");
+    else yield* wait(ports.report(uuid, changedDamage(verdict, ports.pathOf(uuid), true), {}));
   }
 
   /** Whether the copy was excluded after both files had come to rest, so that they should still be equal. */

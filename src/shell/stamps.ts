@@ -33,6 +33,11 @@ export class Stamps {
     return getVmByUuid(this.#ports.machine(), uuid)?.owner === this.#ports.self;
   }
 
+  /** Compares a file in doubt with the other copy. No guest may write them. */
+  resolveDoubt(uuid: string): Task<void> {
+    return (this.isOwner(uuid) ? this.own : this.copies).resolveDoubt(uuid);
+  }
+
   *answer(uuid: string, from: NodeId, question: StampQuestion): Task<StampAnswer> {
     if (question.kind === "take") return yield* this.copies.take(uuid, from, question);
     if (question.kind === "distrust" && !this.isOwner(uuid)) yield* this.copies.distrust(uuid);

@@ -226,7 +226,7 @@ const ofDisks: Readonly<Record<string, InvariantEntry>> = {
   NeverDeleteLast: {
     words: "the last copy of a disk is never deleted",
     steps: ["deletion", "deletions"],
-    events: ["DeleteDisk"],
+    events: ["DeleteDisk", "DestroyData"],
   },
   NoLostReplacement: {
     words: "a rollback or restore of a disk is never undone",

@@ -14,12 +14,32 @@ import type { FillPace } from "./replicas/fill-pace.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
+import type { Destruction, Ground, OwnFile, Standing } from "../machine/model/disks/destruction.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {
   readonly path: string;
   /** Absent: no pool is checked, and a new volume is made in the run directory. */
   readonly pools?: PoolAccess | undefined;
+  /** Absent: the log has no record of these files, and no trace follows them. */
+  readonly records?: (() => DiskRecords) | undefined;
+}
+
+/** What the gate (`volumes/disk-gate.ts`) and the layout note need from the cluster, for the files of one VM. */
+export interface DiskRecords {
+  standing(): Standing;
+  /** Returns the disks of the VM; undefined if the log has no such VM, or does not record its volume. */
+  layout(): Volume | undefined;
+  /** Returns whether the cluster can still go back to a release that ignores layout notes. */
+  mayRollBack(): boolean;
+  /** Asks the owner of the VM about its own file. Returns undefined if there is no answer. */
+  askOwner(): Promise<OwnFile | undefined>;
+  /** Makes the file a snapshot if it may have data that the source of a fill lacks. */
+  examineCopy(isUrgent: boolean): Promise<void>;
+  /** Makes the file a snapshot. */
+  keep(): Promise<void>;
+  /** Returns when the line is written. */
+  trace(step: Destruction["kind"], ground: Ground): void;
 }
 
 /** The pools of this machine, for one VM. A pool is named by its directory. Errors have the code `POOL_UNAVAILABLE`. */

@@ -18,6 +18,7 @@
  *     watchdog.log          errors of watchdog and guard, and when the process was last seen (`last-sighting.ts`)
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
+ *     disk.raw.layout.json  where the disks are in it (`layout-file.ts`); disk.raw.stamp.json: its stamp
  *     disk.raw.patch/       beside a replica: changes that its resync has received (`volume-patch.ts`)
  *     disk.json             the size that the volume must have; scrub.json: how far its scrub has come
  *     link/                 key and name of the link to the replica, on the owner
@@ -37,7 +38,7 @@
  */
 
 import { closeSync, constants, existsSync, openSync, readFileSync, unlinkSync } from "node:fs";
-import { chmod, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
@@ -60,6 +61,7 @@ import {
   volumeFile,
   volumeName,
 } from "./volumes/volume-directory.ts";
+import { removeTemporary, forTemporary, type Permit, removeFiles, renameOver } from "./permits/destructive-calls.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {
@@ -176,8 +178,8 @@ export async function clearRunDirectory(dir: RunDir): Promise<void> {
   await mkdir(dir.path, { recursive: true, mode: 0o700 });
   await releaseDirectory(dir);
   await chmod(dir.path, 0o700);
-  for (const file of staleFiles) await rm(join(dir.path, file), { force: true, recursive: true });
-  await rename(join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(
+  for (const file of staleFiles) await removeTemporary(join(dir.path, file));
+  await renameOver(forTemporary, join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(
     recover(undefined, "ENOENT"),
   );
 }
@@ -228,10 +230,10 @@ export async function makeRunDirectory(dir: RunDir): Promise<void> {
 }
 
 /** Deletes the directory with its content, also that in a pool. Does nothing if it does not exist. */
-export async function deleteRunDirectory(dir: RunDir): Promise<void> {
+export async function deleteRunDirectory(permit: Permit, dir: RunDir): Promise<void> {
   uuidOf(dir);
-  for (const name of [...Object.values(otherLinks), poolLink]) await deleteLinked(dir, name);
-  await rm(dir.path, { recursive: true, force: true });
+  for (const name of [...Object.values(otherLinks), poolLink]) await deleteLinked(permit, dir, name);
+  await removeFiles(permit, dir.path);
 }
 
 export async function runDirectoryExists(dir: RunDir): Promise<boolean> {

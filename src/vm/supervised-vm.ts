@@ -43,6 +43,7 @@ import { isActive, isRunning, signalKnown } from "./vm-process.ts";
 import { readDeadline, readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 import { unlessStalled } from "./volumes/volume-directory.ts";
+import { allowGrowth } from "./volumes/volume-arrangement.ts";
 
 /** Time limits of a forced stop: `quit`, SIGTERM unless it was sent, and SIGKILL. A kill budget must allow for all. */
 export const forcedEnd = { quitMs: 500, terminateMs: 500, killMs: 10_000 } as const;
@@ -270,6 +271,7 @@ export class SupervisedVm implements VmHandle {
     return async (volume) => {
       // Otherwise a truncated file would be mistaken for one that has not been enlarged yet.
       if (await hasSizeRecord(this.#dir)) await requireIntactVolume(this.#dir, true);
+      if (volume.diskMib > 0) await allowGrowth(this.#dir, volume);
       return fit(volume).finally(() => noteSize(this.#dir));
     };
   }

@@ -2,6 +2,7 @@ import { existingSnapshotArguments } from "../../cli/flags/snapshot-arguments.ts
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { changeSnapshot, effectsOfRollback } from "../../client/snapshots/snapshot-change.ts";
+import { formerContentNote } from "../../client/snapshots/former-content.ts";
 
 export default class SnapshotRestore extends DaemonCommand {
   static override summary = "Roll the disks of a stopped VM back to a snapshot.";
@@ -19,10 +20,11 @@ export default class SnapshotRestore extends DaemonCommand {
     for (const effect of effects) this.notify(effect);
     await confirmAtTerminal(flags, vm, `The disk of VM ${vm} gets the content of snapshot ${snapshot}.`);
     const { former, warning } = await changeSnapshot(daemon, { name: vm, snapshot, action: "restore" });
+    const kept = former === "" ? formerContentNote(former) : `its former content is in ${former}`;
     await this.print(flags, {
       json: { vm, snapshot, former },
       notes: warning === "" ? [] : [`VM ${vm}: ${warning}`],
-      text: () => `the disk of VM ${vm} has the content of snapshot ${snapshot}; its former content is in ${former}`,
+      text: () => `the disk of VM ${vm} has the content of snapshot ${snapshot}; ${kept}`,
     });
   }
 }

@@ -13,6 +13,7 @@ import { presentName, restoreInPlace } from "../../backup/in-place-restore.ts";
 import { VmArchive } from "../../backup/vm-archive.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { changeVm, startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
+import { formerContentNote } from "../../client/snapshots/former-content.ts";
 
 type RestoreFlags = CommonFlags & Interfaces.InferredFlags<typeof VmRestore.flags>;
 
@@ -87,7 +88,7 @@ export default class VmRestore extends DaemonCommand {
     const name = flags.name ?? (await presentName(daemon, archive.head));
     const confirm = () => confirmAtTerminal(flags, name, `The disks of VM ${name} get the content of ${archive.path}.`);
     const { former, notes } = await restoreInPlace(daemon, archive, name, confirm);
-    const all = [...notes, `the former content of its disks is in snapshot ${former}`];
+    const all = [...notes, formerContentNote(former)];
     await this.#afterReplacement(name, former, all, flags);
   }
 

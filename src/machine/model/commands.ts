@@ -44,6 +44,7 @@ import type { StoredVolume, WorkerPool } from "./disks/pool-record.ts";
 import type { CephPoolCommand } from "./disks/ceph-pool-record.ts";
 import type { CephVolumeCommand, WriterCommand } from "./disks/ceph-volume-record.ts";
 import type { ValidationCommand } from "./cluster/validation-record.ts";
+import type { Volume } from "./disks/volume-layout.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -260,6 +261,15 @@ export type VolumeCommand =
   | { readonly kind: "volume-delete"; readonly name: Name; readonly disk: string }
   /** Enlarges the disk of a VM. If it has several, `disk` names one. */
   | { readonly kind: "volume-grow"; readonly name: Name; readonly diskMib: number; readonly disk?: string }
+  /** Gives a VM the disks that the file of its owner has. It is refused if the VM has changed after `changedIndex`. */
+  | {
+      readonly kind: "volume-layout";
+      readonly name: Name;
+      readonly uuid: string;
+      readonly node: NodeId;
+      readonly layout: Volume;
+      readonly changedIndex: number;
+    }
   /** Reports a copy that the state does not contain. */
   | { readonly kind: "volume-found"; readonly name: Name; readonly uuid: string; readonly node: NodeId }
   /** The first command allows a worker to delete its copy. With the second, the worker reports the deletion. */

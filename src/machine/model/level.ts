@@ -349,8 +349,9 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   9: {
-    summary: "traces show what is done to guests and disks",
-    commands: [],
+    summary:
+      "traces show what is done to guests and disks, and a VM gets the disks of its file if the log has lost them",
+    commands: ["volume-layout"],
     fields: [...settingsAddedBy(9)],
     tables: [],
     entryKinds: [],
@@ -593,3 +594,9 @@ export function levelTooLow(level: number, needed: number, what: string, details
     next: "Upgrade all nodes; see `blixard cluster upgrade`.",
   });
 }
+
+/** From this level on, a VM gets the disks of its file, and no release that ignores layout notes can run. */
+export const layoutLevel = 9;
+
+/** From this level on, traces have each step that destroys data of a disk (`disks/destruction.ts`). */
+export const gateTraceLevel = 9;

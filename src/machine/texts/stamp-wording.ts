@@ -50,6 +50,14 @@ export function unverifiedDamage(path: string, fate: keyof typeof fates): Damage
   };
 }
 
+/** The damage for a replica that is in doubt when its VM needs it. */
+export function doubtfulReplicaDamage(path: string): Damage {
+  return {
+    kind: "unverified",
+    detail: `another program has changed or replaced the replica ${path}, and no comparison has shown that it still has the data of the VM`,
+  };
+}
+
 export function aheadDamage(path: string): Damage {
   return {
     kind: "diverged",

@@ -60,6 +60,8 @@ export const volumeWordings = {
 
   // Damaged and replaced disks, from level 7 on.
   "disk-damaged": (worker: string, detail: string) => `on ${worker}, ${detail}`,
+  "disks-of-file": (disks: string) => `it gets the disks that its file has, which the log had lost: ${disks}`,
+  "layout-outdated": (vm: string) => `${titleOf(vm)} has changed since its worker has compared its disks with its file`,
   "disk-not-replaced": (vm: string) =>
     `VM ${vm} moves, or was moved or deleted meanwhile, so its disk is not replaced. Run the command again when \`blixard vm status ${vm}\` shows no move`,
   "vm-protected": (vm: string) =>

@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { defaultPool } from "../../machine/model/disks/pool-record.ts";
 import type { Name } from "../../machine/model/records.ts";
 import { fallBack } from "../../system/expected-errors.ts";
-import type { RunDir } from "../../vm/driver.ts";
+import type { DiskRecords, RunDir } from "../../vm/driver.ts";
 import { removeIncomingVolumes } from "../../vm/volumes/incoming-volume.ts";
 import { MountOrder } from "../../vm/mount-order.ts";
 import { MachinePools } from "../../vm/pools/machine-pools.ts";
@@ -68,6 +68,7 @@ interface VolumeLocator {
   readonly poolOf: (uuid: string) => Name;
   /** Returns the volume of a VM if it is in Ceph. */
   readonly cephVolume?: (uuid: string) => VolumeStore | null;
+  readonly records?: (uuid: string) => DiskRecords;
 }
 
 /** Without `storage`, no pool is checked, and none gets new files. */
@@ -84,7 +85,9 @@ export function openRunDirectories(
         return pool === defaultPool ? null : pool;
       };
       const cephVolume = (): VolumeStore | null => storage?.cephVolume?.(uuid) ?? null;
-      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), cephVolume };
+      const recordsOf = storage?.records;
+      const records = recordsOf && ((): DiskRecords => recordsOf(uuid));
+      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), cephVolume, records };
     },
     linkedTo: async (pool) =>
       (await readdir(parent).catch(fallBack([], "absent"))).filter((name) =>

@@ -1,7 +1,7 @@
 /** The options of an executor. */
 
 import type { PortRange } from "../../machine/model/networks/port-ranges.ts";
-import type { DriverName } from "../../machine/model/records.ts";
+import type { DriverName, VmRecord } from "../../machine/model/records.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { VmDriver } from "../../vm/driver.ts";
 import type { MachinePools } from "../../vm/pools/machine-pools.ts";
@@ -13,6 +13,7 @@ import type { LocalNetworks } from "./networks/local-networks.ts";
 import type { CephVolumes } from "./ceph/ceph-volumes.ts";
 import type { TransferPacer } from "./transfers/transfer-pacer.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
+import type { VmHere } from "../peers.ts";
 
 export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" | "dialNode" | "log"> {
   readonly group: string;
@@ -26,6 +27,8 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   /** The last index of the log when this daemon started. For `lastingIndex`, see `raft/forgotten.ts`. */
   readonly restoredIndex: number;
   readonly lastingIndex: () => number;
+  /** Asks the worker of a VM what it knows about the VM. */
+  readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
   readonly trace: TraceWriter;
   readonly vmCount: VmCount;
   readonly pacer: TransferPacer;

@@ -6,13 +6,13 @@ import type { Guest } from "../../machine/decisions/migrations/planned-move.ts";
 import { disksOf } from "../../machine/model/disks/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import { hangMs, within } from "../../base/time-limits.ts";
+import { hangMs, within, briefMs } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
 import { isUuid } from "../../vm/vm-name.ts";
 import { unlessStalled } from "../../vm/volumes/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../worker/vms/event.ts";
-import type { WaitingDisks } from "../../vm/driver.ts";
+import type { DiskRecords, WaitingDisks } from "../../vm/driver.ts";
 import type { LiveMigrationLimits } from "../../worker/vms/worker.ts";
 import { leaseClock } from "../host/clocks.ts";
 import { timers } from "../host/timers.ts";
@@ -33,7 +33,8 @@ import { VmImages } from "./vm-images.ts";
 import { CopyKeeper } from "./replicas/copy-keeper.ts";
 import { VmShutdown } from "./vm-shutdown.ts";
 import { CopyLinks } from "./replicas/copy-links.ts";
-import { patrolStamps } from "./replicas/stamp-patrol.ts";
+import { DiskPatrol } from "./disks/disk-patrol.ts";
+import { diskRecordsOf } from "./disks/disk-records.ts";
 import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
 import { CephOutages } from "./ceph/ceph-outages.ts";
 import { CephRequests } from "./ceph/ceph-requests.ts";
@@ -143,9 +144,25 @@ export class LocalExecutor {
     await Promise.all([this.#options.runs.removeIncoming(), this.poolDuty.start()]);
     const directories = await this.#vms.directories();
     this.#executor.start(directories);
-    const { self, machine } = this.#options;
-    const patrol = { self, machine, stamps: this.#vms.disks.stamps, isCaughtUp: this.leased.known };
-    void patrolStamps(patrol, directories, this.#stopped.signal);
+    const isBusy = (uuid: string): boolean => this.#executor.jobsOf(uuid).length > 0;
+    const patrol = new DiskPatrol({ ...this.#options, disks: this.#vms.disks, isCaughtUp: this.leased.known, isBusy });
+    void patrol.run(directories, this.#stopped.signal);
+  }
+
+  /** Returns what the gate for disks needs to know about the files of a VM. */
+  diskRecordsOf(uuid: string): DiskRecords {
+    const { disks } = this.#vms;
+    return diskRecordsOf(this.#options, uuid, {
+      examineCopy: async (isUrgent) => {
+        if (!isUrgent) await this.#options.requests.linearize(briefMs);
+        await this.#keepPassedOver(uuid);
+        await disks.beforeFill(uuid);
+      },
+      keep: async () => {
+        const vm = getVmByUuid(this.#options.machine(), uuid);
+        if (vm !== undefined) await disks.keep(vm, "damaged");
+      },
+    });
   }
 
   /** Must be called when the applied state has changed. */
@@ -210,6 +227,7 @@ export class LocalExecutor {
       const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;
       if (handle === undefined || spec === undefined) return null;
       await this.#options.cephVolumes.storeOf(uuid)?.requireLayout?.(spec);
+      if (spec.disks !== undefined) await this.#vms.disks.requireLayout(uuid, () => false);
       if (handle.fitDisks !== undefined) return await handle.fitDisks(spec);
       return { names: disksOf(spec).map(({ name }) => name), reason: `the driver ${spec.driver} cannot do that now` };
     } finally {
@@ -257,6 +275,7 @@ export class LocalExecutor {
     const handle = this.#vms.handleOf(uuid);
     const doing =
       this.#images.doingFor(uuid) ||
+      this.#vms.disks.doingFor(uuid) ||
       this.#mover.doingFor(uuid) ||
       this.transfers.doingFor(uuid) ||
       this.links.doingFor(uuid);
@@ -335,8 +354,8 @@ export class LocalExecutor {
   }
 
   async #fetchWithVolume(request: Extract<Request, { kind: "fetch-memory" }>, signal: AbortSignal): Promise<Result> {
-    const { own, copies } = this.#vms.disks.stamps;
-    await promiseOf(copies.beforeFill(request.question.uuid));
+    const { own } = this.#vms.disks.stamps;
+    await this.#vms.disks.beforeFill(request.question.uuid);
     const fetched = await this.memory.fetch(request, signal);
     await promiseOf(own.afterArrival(request.question.uuid));
     return fetched;
@@ -348,7 +367,7 @@ export class LocalExecutor {
     const isInSync = (await promiseOf(disks.stamps.copies.beforeMove(uuid))) && request.isInSync;
     if (request.isInSync && !isInSync) await disks.find(uuid); // reports a damaged copy
     await this.#keepPassedOver(uuid);
-    if (!isInSync) await promiseOf(disks.stamps.copies.beforeFill(uuid));
+    if (!isInSync) await disks.beforeFill(uuid);
     const received = await this.transfers.fetch({ ...request, isInSync }, signal);
     if (received.kind !== "complete" || isInSync) return received;
     return { ...received, stamps: await disks.advanceStamp(uuid, "placed", signal) };

@@ -3,8 +3,8 @@
 import { assert } from "../../base/assert.ts";
 import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
-import type { DriverName } from "../../machine/model/records.ts";
+import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
+import type { DriverName, VmRecord } from "../../machine/model/records.ts";
 import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import { portNic } from "../../machine/model/networks/nic.ts";
 import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
@@ -19,7 +19,7 @@ import { takeEqualMarker } from "../../vm/replicas/equal-marker.ts";
 import { readScrubProgress } from "../../vm/replicas/scrub-progress.ts";
 import { isUp, readIsolation, readUnconfined, uuidOf } from "../../vm/run-directory.ts";
 import { startedMs } from "../../vm/vm-process.ts";
-import { confirmHome, poolOf } from "../../vm/volumes/volume-directory.ts";
+import { confirmHome, poolOf, unlessStalled } from "../../vm/volumes/volume-directory.ts";
 import { listSnapshots } from "../../vm/snapshots/volume-snapshots.ts";
 import { findData, hadVolume } from "../../vm/volumes/volume-file.ts";
 import type { JobKind } from "../../worker/vms/job-table.ts";
@@ -32,6 +32,7 @@ import { BridgeChecks } from "./networks/bridge-checks.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usesVolume } from "../../worker/vms/second-copy.ts";
+import { hasAnyData } from "../../vm/volumes/disk-gate.ts";
 
 /** Maximum number of characters of a task's output in its result. */
 const outputLimit = 4_000;
@@ -192,27 +193,47 @@ export class LocalVms {
   }
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
-  async filesOf(
-    uuid: string,
-  ): Promise<Pick<VmHere, "hasData" | "isUp" | "isolated" | "bridgeWarnings" | "unconfined" | "scrub">> {
+  async filesOf(uuid: string): Promise<Partial<VmHere>> {
     const { machine, runs } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     // Report an unreachable volume as absent, so that nobody relies on it and deletes the last other copy.
-    const hasData = await within(dataLookMs, findData(dir, vm.spec), false).catch(fallBack(false, "POOL_UNAVAILABLE"));
+    const [hasData, ownFile] = await Promise.all([
+      within(dataLookMs, findData(dir, vm.spec), false).catch(fallBack(false, "POOL_UNAVAILABLE")),
+      this.#checkOwnFile(vm),
+    ]);
     const isRunning = this.#handles.has(uuid);
     const isolated = isRunning ? (readIsolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
     const bridgeWarnings = isRunning ? await this.#bridges.warningsOf(vm.spec) : [];
     const unconfined = isRunning && vm.spec.driver !== "process" ? readUnconfined(dir) : null;
     return {
       hasData,
+      ...ownFile,
       isUp: isRunning && isUp(dir),
       ...(isolated === null ? {} : { isolated }),
       ...(bridgeWarnings.length === 0 ? {} : { bridgeWarnings }),
       ...(unconfined === null ? {} : { unconfined }),
       ...(wantsSecondCopy(vm.spec) && { scrub: readScrubProgress(dir) }),
     };
+  }
+
+  /** Other workers rely on this before they give up a copy. */
+  async #checkOwnFile(vm: VmRecord): Promise<Pick<VmHere, "ownFile" | "isChecking">> {
+    const { machine, self, runs } = this.#options;
+    if (vm.owner !== self || vm.disk !== "made" || listCopies(machine(), vm.uuid).length === 0) return {};
+    if (this.hasJob(vm.uuid, "adopt", "restore")) return { isChecking: true };
+    const check = unlessStalled(runs.of(vm.uuid), () => this.disks.ownFileOf(vm)).catch(fallBack(null, "UserError"));
+    const ownFile = await within(dataLookMs, check, null);
+    return ownFile === null ? { isChecking: true } : { ownFile };
+  }
+
+  /** Returns whether a copy here may be deleted as far as the file of its VM is concerned. */
+  async #confirmVolume(uuid: string): Promise<boolean> {
+    const dir = this.#options.runs.of(uuid);
+    const ownFile = (await hasAnyData(dir)) ? await dir.records?.().askOwner() : "sound";
+    if (ownFile === undefined) throw new UserError("UNREACHABLE", "the worker of the VM has not checked its disk yet");
+    return ownFile === "sound";
   }
 
   /** Detaches from a process that does not belong to this worker. */
@@ -257,6 +278,8 @@ export class LocalVms {
         return takeEqualMarker(runs.of(request.uuid), request.since);
       case "find-volume":
         return hadVolume(runs.of(request.uuid));
+      case "confirm-volume":
+        return this.#confirmVolume(request.uuid);
       case "delete-copy":
         // The driver that ran the VM here is unknown, so all of them are asked. Each refuses while its process runs.
         for (const driver of this.#options.drivers.values()) await driver.remove(runs.of(request.uuid));

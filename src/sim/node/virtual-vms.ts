@@ -19,6 +19,8 @@ import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
 import { beforeFill, requireMatch, runFor, virtualStamps } from "./virtual-stamps.ts";
 import { pending } from "./virtual-timers.ts";
+import { admitDeletion, askOwner } from "./virtual-gate.ts";
+import { hasVolume } from "../../machine/model/disks/volume-record.ts";
 
 const times = { bootDeadlineMs: 5_000, stopGraceMs: 2_000, moves: { advanceWithinMs: 4_000, handOverWithinMs: 1_500 } };
 const drivers: ReadonlySet<DriverName> = new Set<DriverName>(["process", "qemu"]);
@@ -155,6 +157,13 @@ export class VirtualVms implements MachineVms {
         return runFor(waiting, requireMatch(own.check(request.question.uuid)), () =>
           this.memory.send(request, waiting),
         );
+      case "confirm-volume":
+        return runFor(waiting, askOwner(this.#node, request.uuid), (ownFile) => done(ownFile === "sound"));
+      case "delete-copy":
+      case "remove-directory":
+        // A VM without a disk has an empty simulated one.
+        if (!this.#hasVolume(request)) return host.perform(request, waiting);
+        return runFor(waiting, admitDeletion(this.#node, request.uuid), () => host.perform(request, waiting));
       case "await-pool":
         return done();
       case "read-end-reason":
@@ -164,6 +173,10 @@ export class VirtualVms implements MachineVms {
       default:
         return host.perform(request, waiting);
     }
+  }
+
+  #hasVolume(request: Extract<MachineRequest, { kind: "delete-copy" | "remove-directory" }>): boolean {
+    return request.kind === "delete-copy" || hasVolume(request.spec);
   }
 
   *#stampStart({ kind, uuid }: Extract<MachineRequest, { kind: "check-volume" | "make-volume" }>): Task<Result> {

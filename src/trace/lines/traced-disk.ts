@@ -66,4 +66,6 @@ export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
       }
     /** The worker is about to let the guest write without the replica (`UnlinkCopy`), or to delete its own file. */
     | { readonly event: "UnlinkCopy" | "DeleteDisk" }
+    /** The gate permits a `step` that destroys data in a file or a snapshot, on this `ground`. From level 9 on. */
+    | { readonly event: "DestroyData"; readonly step: string; readonly ground: string }
   );

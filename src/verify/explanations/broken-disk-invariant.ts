@@ -11,7 +11,8 @@ export function brokenDiskInvariant(line: TraceLine, conjunct: string): BrokenIn
       ?.map((one) => lostByChange(one) ?? exposedByChange(one))
       .find((invariant) => invariant !== undefined);
   if (/Stamp|WentBack|WentOn|found\b|StandingAt/.test(conjunct)) return ignoredStamp(line);
-  if (!("vm" in line) || !/View\(|MayWrite|c\.state|c\.since/.test(conjunct)) return undefined;
+  if (!("vm" in line) || !/View\(|MayWrite|disk\.home # i|CopyAt\(disk|InSync\(disk|c\.state|c\.since/.test(conjunct))
+    return undefined;
   const { node } = line;
   const disk = `the disk of \`${line.vm}\``;
   switch (line.event) {
@@ -25,6 +26,10 @@ export function brokenDiskInvariant(line: TraceLine, conjunct: string): BrokenIn
     case "MakeDisk":
       return { law: "NoStaleStart", facts: `${node} creates ${disk}, which exists, or belongs elsewhere` };
     case "DeleteDisk":
+      return { law: "NeverDeleteLast", facts: `${node} deletes its copy of ${disk}, and no entry allows that` };
+    case "DestroyData":
+      if (line.step === "fill")
+        return { law: "NoFillOfNewer", facts: `${node} overwrites its file of ${disk}, which may be the newest` };
       return { law: "NeverDeleteLast", facts: `${node} deletes its copy of ${disk}, and no entry allows that` };
     default:
       return undefined;

@@ -94,6 +94,7 @@ const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>>
   InSyncMeansAll: { ReceiveDisk: "has received the disk of {vm}" },
   InSyncHasFlushed: {
     SyncCopy: "has resynced the copy of {vm} on {to}",
+    DestroyData: "destroys data in a file of {vm}",
     UnlinkCopy: "lets {vm} write without its replica",
   },
   NoLostReplacement: { ReplaceDisk: "replaces the disk of {vm}" },

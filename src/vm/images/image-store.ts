@@ -18,6 +18,7 @@ import type { ImageBlob } from "../../machine/model/vms/image-record.ts";
 import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeAll } from "../../system/write-all.ts";
+import { renameToFreeName } from "../permits/destructive-calls.ts";
 
 /** Size of the pieces in which files are read and sent. It limits the memory that a transfer needs. */
 export const pieceBytes = 256 * 1024;
@@ -251,7 +252,7 @@ export async function copyDisk(from: string, to: string, sha256: string, offset 
     await target.close();
   }
   const found = hash.digest("hex");
-  if (found === sha256) return rename(draft, to);
+  if (found === sha256) return renameToFreeName(draft, to);
   await rm(draft, { force: true });
   throw damaged(sha256, `its content is sha256:${found}`);
 }

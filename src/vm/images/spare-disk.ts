@@ -3,11 +3,12 @@
  * durable before it gets its name, which is that of the image in another directory.
  */
 
-import { mkdir, rename, rm, stat, statfs } from "node:fs/promises";
+import { mkdir, stat, statfs } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { copyDisk } from "./image-store.ts";
+import { removeTemporary, renameToFreeName } from "../permits/destructive-calls.ts";
 
 /** The copies that are being made, by the paths of their images. */
 const making = new Map<string, Promise<void>>();
@@ -23,7 +24,7 @@ function spareOf(image: string): string {
 export async function provideDisk(image: string, own: string, sha256: string, offset = 0): Promise<void> {
   if (offset > 0) return copyDisk(image, own, sha256, offset);
   await making.get(image);
-  const isThere = await rename(spareOf(image), own).then(() => true, fallBack(false, "absent", "EXDEV"));
+  const isThere = await renameToFreeName(spareOf(image), own).then(() => true, fallBack(false, "absent", "EXDEV"));
   if (!isThere) await copyDisk(image, own, sha256);
   prepareSpare(image, sha256);
 }
@@ -45,7 +46,7 @@ async function makeSpare(image: string, sha256: string): Promise<void> {
   await mkdir(dirname(spare), { recursive: true, mode: 0o700 });
   await copyDisk(image, spare, sha256);
   // The image may have been removed in the meantime.
-  if (!(await exists(image))) await rm(spare, { force: true });
+  if (!(await exists(image))) await removeTemporary(spare);
 }
 
 async function exists(path: string): Promise<boolean> {

@@ -7,7 +7,7 @@
  * The run directory appears last, because the worker removes one that has no data.
  */
 
-import { lstat, mkdir, rename, rm, symlink } from "node:fs/promises";
+import { lstat, mkdir, symlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 import { recover } from "../../system/expected-errors.ts";
@@ -15,6 +15,7 @@ import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { runDirectoryExists } from "../run-directory.ts";
 import { linkTarget, poolLink, unusedPath } from "../volumes/volume-directory.ts";
+import { removeTemporary, renameToFreeName } from "../permits/destructive-calls.ts";
 
 /**
  * `pool` is the directory of this node beside that of `from`. Returns false if the VM has a run directory already, or
@@ -28,7 +29,7 @@ export async function takeDisk(dir: RunDir, from: string, pool: string): Promise
   const target = linkTarget(draft);
   if (target === null || !(await exists(target))) return false;
   for (const directory of [pool, dirname(from)]) await syncDirectory(directory);
-  await rename(draft.path, dir.path);
+  await renameToFreeName(draft.path, dir.path);
   await syncDirectory(dirname(dir.path));
   return true;
 }
@@ -36,10 +37,10 @@ export async function takeDisk(dir: RunDir, from: string, pool: string): Promise
 async function moveBehindLink(draft: RunDir, from: string, pool: string, uuid: string): Promise<void> {
   const target = dirname(from) === pool ? from : await unusedPath(pool, uuid);
   await mkdir(draft.path, { recursive: true, mode: 0o700 });
-  await rm(join(draft.path, poolLink), { force: true });
+  await removeTemporary(join(draft.path, poolLink));
   await symlink(target, join(draft.path, poolLink));
   for (const directory of [draft.path, dirname(draft.path)]) await syncDirectory(directory);
-  await rename(from, target);
+  await renameToFreeName(from, target);
 }
 
 export async function exists(path: string): Promise<boolean> {

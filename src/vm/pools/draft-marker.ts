@@ -4,11 +4,12 @@
  */
 
 import { existsSync } from "node:fs";
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
+import { removeTemporary } from "../permits/destructive-calls.ts";
 
 const markerPath = (dir: RunDir): string => join(dir.path, "draft");
 
@@ -25,6 +26,6 @@ export async function setDraftMarker(dir: RunDir): Promise<void> {
 
 export async function removeDraftMarker(dir: RunDir): Promise<void> {
   if (!hasDraftMarker(dir)) return;
-  await rm(markerPath(dir), { force: true });
+  await removeTemporary(markerPath(dir));
   await syncDirectory(dir.path);
 }

@@ -8,15 +8,15 @@
  */
 
 import { constants } from "node:fs";
-import { chmod, mkdir, readdir, readFile, rm, rmdir, statfs } from "node:fs/promises";
+import { chmod, mkdir, readdir, readFile, rmdir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
-import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
+import { removeTemporary, changeFile, forTemporary } from "../permits/destructive-calls.ts";
 
 const markerFile = "pool.json";
 export const probeFile = "probe";
@@ -63,7 +63,7 @@ export async function makePoolDirectory(directory: string, marker: PoolMarker): 
 export async function removePoolDirectory(directory: string): Promise<void> {
   const own = [probeFile, markerFile];
   if (!(await readdir(directory)).every((name) => own.includes(name))) return;
-  for (const name of own) await rm(join(directory, name), { force: true });
+  for (const name of own) await removeTemporary(join(directory, name));
   await rmdir(directory);
 }
 
@@ -109,7 +109,7 @@ export async function readMarker(directory: string): Promise<PoolMarker | undefi
 
 /** The probe is a synced write, because the page cache would answer a read even if the disk hangs. */
 async function writeProbe(directory: string): Promise<void> {
-  await withFile(join(directory, probeFile), constants.O_WRONLY | constants.O_CREAT, async (file) => {
+  await changeFile(forTemporary, join(directory, probeFile), constants.O_WRONLY | constants.O_CREAT, async (file) => {
     await file.write("\n", 0);
     await file.datasync();
   });

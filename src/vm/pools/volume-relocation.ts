@@ -8,22 +8,25 @@
  */
 
 import { existsSync, renameSync } from "node:fs";
-import { copyFile, mkdir, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
-import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { dropRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import type { RunDir } from "../driver.ts";
 import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import { copyViewToFile, type OnBytes } from "../snapshots/view-copy.ts";
 import { openOfflineView } from "../snapshots/point-in-time-view.ts";
-import { stampFile } from "../replicas/stamp-file.ts";
+import { stampFile, readStampIn } from "../replicas/stamp-file.ts";
 import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volumes/volume-directory.ts";
 import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
+import { changeFile, forDraft, type Permit, removeFiles, removeTemporary } from "../permits/destructive-calls.ts";
+import { admit } from "../volumes/disk-gate.ts";
+import { layoutFile } from "../volumes/layout-file.ts";
+import { isBefore, type Stamp } from "../../machine/model/disks/stamp-record.ts";
 
 const markerFile = "relocating";
 const { next: nextLink, former: formerLink } = otherLinks;
@@ -74,23 +77,46 @@ export async function endRelocation(dir: RunDir): Promise<void> {
   await syncDirectory(dir.path);
   const present = linkTarget(dir);
   for (const name of [nextLink, formerLink]) {
-    if (linkTarget(dir, name) === present) await rm(join(dir.path, name), { force: true });
-    else await deleteLinked(dir, name);
+    const target = linkTarget(dir, name);
+    if (target === present) await removeTemporary(join(dir.path, name));
+    else if (target !== null) {
+      await dir.pools?.confirm(dirname(target));
+      await deleteLinked(await admitLeaving(dir, target), dir, name);
+    }
   }
-  const own = present === null ? [] : await readdir(dir.path);
-  for (const name of own.filter((it) => it.startsWith(volumeFile) || it === snapshotFolderName))
-    await rm(join(dir.path, name), { recursive: true, force: true });
+  const names = present === null ? [] : await readdir(dir.path);
+  const own = names.filter((name) => name.startsWith(volumeFile) || name === snapshotFolderName);
+  if (own.length > 0) {
+    const permit = await admitLeaving(dir, dir.path);
+    for (const name of own) await removeFiles(permit, join(dir.path, name));
+  }
   await syncDirectory(dir.path);
-  await rm(join(dir.path, markerFile));
+  await removeTemporary(join(dir.path, markerFile));
 }
 
-/** Returns the volume with its stamp, and the snapshots with their descriptions. All other files are drafts. */
+/** The links may have gone back in time with the data directory, and an admin may have deleted the side that stays. */
+async function admitLeaving(dir: RunDir, unused: string): Promise<Permit> {
+  await confirmPool(dir);
+  const leaves = await versionIn(unused);
+  const stays = await versionIn(volumeDirectory(dir));
+  const isOlder = stays?.stamp !== undefined && leaves?.stamp !== undefined && isBefore(stays.stamp, leaves.stamp);
+  const isCovered = leaves === undefined || (stays !== undefined && stays.bytes > 0 && !isOlder);
+  return admit(dir, { kind: "leave-pool", isCovered }, { hasData: leaves !== undefined });
+}
+
+async function versionIn(directory: string): Promise<{ readonly bytes: number; readonly stamp?: Stamp } | undefined> {
+  const file = await stat(join(directory, volumeFile)).catch(recover(undefined, "absent"));
+  const stamp = await readStampIn(directory);
+  return file && { bytes: file.size, ...(stamp && { stamp }) };
+}
+
+/** Returns the volume with its notes, and the snapshots with their descriptions. All other files are drafts. */
 async function filesOf(dir: RunDir): Promise<readonly MovedFile[]> {
   const directory = volumeDirectory(dir);
   const snapshots = (await readdir(join(directory, snapshotFolderName)).catch(recover(undefined, "ENOENT"))) ?? [];
   const names = snapshots.filter((name) => /\.(raw|json)$/.test(name)).map((name) => join(snapshotFolderName, name));
   const files: MovedFile[] = [];
-  for (const name of [volumeFile, stampFile, ...names.sort()]) {
+  for (const name of [volumeFile, stampFile, layoutFile, ...names.sort()]) {
     const found = await stat(join(directory, name)).catch(recover(undefined, "ENOENT"));
     if (found === undefined) continue;
     files.push({ name, ino: found.ino, bytes: found.size, usedBytes: found.blocks * 512, mtimeMs: found.mtimeMs });
@@ -133,7 +159,7 @@ async function copyOne(from: string, to: string, { mtimeMs }: MovedFile, options
     const source = await openOfflineView(from, () => false);
     await copyViewToFile(source, to, { ...options, requireSpace }).finally(() => source.release());
   }
-  await withFile(to, "r+", async (file) => {
+  await changeFile(forDraft, to, "r+", async (file) => {
     // The middle of the millisecond, so that no rounding changes it.
     const seconds = (Math.floor(mtimeMs) + 0.5) / 1_000;
     await file.utimes(seconds, seconds);

@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { open, rm, stat, writeFile } from "node:fs/promises";
+import { open, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -63,6 +63,7 @@ import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confine
 import { volumeOf } from "../volumes/volume-choice.ts";
 import type { ImageDisk } from "../volumes/volume-store.ts";
 import { inheritedVolume } from "../volumes/volume-directory.ts";
+import { removeTemporary } from "../permits/destructive-calls.ts";
 
 export interface QemuDriverOptions {
   /** Directory for the built-in guest image. */
@@ -136,7 +137,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
       // A QEMU that has waited in vain for a live migration leaves these.
-      for (const socket of [memorySocket, mirrorSocket]) await rm(join(dir.path, socket), { force: true });
+      for (const socket of [memorySocket, mirrorSocket]) await removeTemporary(join(dir.path, socket));
     },
     isUp: (dir) => (bootsFromDisk(dir) && !existsSync(join(dir.path, "ready.line")) ? guestWatch(dir) : null),
     agent: (name, dir) => (bootsFromDisk(dir) ? new QemuGuestAgent(name, dir) : new GuestAgent(name, dir)),

@@ -4,7 +4,7 @@
  */
 
 import type { BigIntStats } from "node:fs";
-import { rm, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
@@ -12,6 +12,7 @@ import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
+import { removeTemporary } from "../permits/destructive-calls.ts";
 
 const file = "equal.json";
 
@@ -32,9 +33,11 @@ export async function takeEqualMarker(dir: RunDir, since: number): Promise<boole
   try {
     const marker = await readJson(dir, file);
     if (marker === null) return false;
-    await rm(join(dir.path, file));
+    await removeEqualMarker(dir);
     await syncDirectory(dir.path);
-    return marker["since"] === since && marker["stamp"] === (await stampOf(dir));
+    return (
+      marker["since"] === since && withoutChangeTime(String(marker["stamp"])) === withoutChangeTime(await stampOf(dir))
+    );
   } catch (error) {
     if (!isError(error, "absent")) logUnexpected(error);
     return false;
@@ -57,7 +60,7 @@ export async function isWrittenSinceMarker(dir: RunDir, since: number): Promise<
 }
 
 export async function removeEqualMarker(dir: RunDir): Promise<void> {
-  await rm(join(dir.path, file), { force: true });
+  await removeTemporary(join(dir.path, file));
 }
 
 async function stampOf(dir: RunDir): Promise<string> {
@@ -65,6 +68,11 @@ async function stampOf(dir: RunDir): Promise<string> {
     await volume.sync();
     return stampText(await volume.stat({ bigint: true }));
   });
+}
+
+/** `chmod` and `chown` change only this time. Release 0.5.0 compares it, so it is still written. */
+function withoutChangeTime(stamp: string): string {
+  return stamp.split(" ").slice(0, 3).join(" ");
 }
 
 function stampText({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {

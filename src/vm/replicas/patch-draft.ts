@@ -17,6 +17,7 @@ import { chunkBytes, ChunkReader } from "../volumes/chunk-reader.ts";
 import { chunkRecordBytes, clusterBytes, writeChunk, writeEmptyImage } from "./patch-files.ts";
 import { commitPatch, patchDirectory, patchFiles, removeDraft, requirePatchSpace } from "./volume-patch.ts";
 import { confirmSize, hashSection, type ReceiveOptions, SectionFetcher } from "../volumes/volume-transfer.ts";
+import type { Permit } from "../permits/destructive-calls.ts";
 
 /** Number of chunks after which the draft is synced, and the free space is checked. */
 const checkEveryChunks = 16;
@@ -133,12 +134,12 @@ export class PatchDraft {
    * Applies the patch to the replica. QEMU has sent `sentBytes` to the image, whose server must have ended. A killed
    * server loses qcow2 table entries, so the patch is refused unless the tables cover `sentBytes`.
    */
-  async commit(sentBytes: number): Promise<void> {
+  async commit(permit: Permit, sentBytes: number): Promise<void> {
     const { bytes } = this;
     const formerBytes = Number(this.#former.size);
     const marker = { formerBytes, bytes, chunks: this.#chunkCount, blocks: Math.ceil(sentBytes / clusterBytes) };
     await this.#sync();
-    await commitPatch(this.#volume, marker, () => this.#requireOwnFile());
+    await commitPatch(permit, this.#volume, marker, () => this.#requireOwnFile());
   }
 
   async #requireOwnFile(): Promise<void> {

@@ -5,8 +5,8 @@
  * atomic, needs no journal, and works on most file systems even when they are full.
  */
 
-import { constants } from "node:fs";
-import { open, readFile, stat } from "node:fs/promises";
+import { type BigIntStats, constants } from "node:fs";
+import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { assert } from "../../base/assert.ts";
@@ -17,6 +17,9 @@ import { writeWhole } from "../../system/whole-file.ts";
 import type { RunDir } from "../driver.ts";
 import { bootDateMs, presentBoot } from "../present-boot.ts";
 import { confirmPool, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
+import { forTemporary, openToChange } from "../permits/destructive-calls.ts";
+import { readText } from "../run-directory.ts";
+import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
 
 export const stampFile = `${volumeFile}.stamp.json`;
 const sectorBytes = 512;
@@ -31,9 +34,14 @@ const notePath = (dir: RunDir): string => join(volumeDirectory(dir), stampFile);
 export function readStamped(dir: RunDir): Promise<Omit<StampedFile, "isOpen"> | null> {
   return queues.run(dir.path, async () => {
     const note = await readNote(dir);
-    const facts = await factsOf(dir).catch((error: unknown) => ifLost(dir, error));
-    return facts === null ? null : { note, facts, bootedMs: bootDateMs() };
+    const found = await statOf(dir).catch((error: unknown) => ifLost(dir, error));
+    return found && { note, facts: factsIn(found), changedMs: Number(found.ctimeMs), bootedMs: bootDateMs() };
   });
+}
+
+/** Returns the stamp in a directory to which no link needs to lead; undefined if there is none. */
+export async function readStampIn(directory: string): Promise<Stamp | undefined> {
+  return parseNote(await readText({ path: directory }, stampFile))?.stamp;
 }
 
 export function writeStampNote(dir: RunDir, note: StampNote): Promise<void> {
@@ -55,9 +63,19 @@ export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise
   });
 }
 
-async function factsOf(dir: RunDir): Promise<FileFacts> {
-  const path = join(volumeDirectory(dir), volumeFile);
-  const { ino, size, birthtimeNs, ctimeNs, mtimeMs } = await stat(path, { bigint: true });
+/** Notes the time that the file has after this worker has completed a patch, so that its resync can continue. */
+export function noteOwnWrite(dir: RunDir): Promise<void> {
+  return queues.run(dir.path, async () => {
+    const note = await readNote(dir);
+    const file = await factsOf(dir);
+    if (note?.file?.inode === file.inode && note.isSealed !== true) await writeNote(dir, { ...note, file });
+  });
+}
+
+const statOf = (dir: RunDir): Promise<BigIntStats> => stat(join(volumeDirectory(dir), volumeFile), { bigint: true });
+const factsOf = (dir: RunDir): Promise<FileFacts> => statOf(dir).then(factsIn);
+
+function factsIn({ ino, size, birthtimeNs, ctimeNs, mtimeMs }: BigIntStats): FileFacts {
   // Where the time of creation is unknown, Node.js gives 0, or the time of the last change.
   const birth = birthtimeNs === 0n || birthtimeNs === ctimeNs ? "" : String(birthtimeNs);
   return { inode: String(ino), birth, modifiedMs: Number(mtimeMs), bytes: Number(size), boot: presentBoot() };
@@ -93,7 +111,7 @@ async function writeNote(dir: RunDir, note: StampNote): Promise<void> {
   assert(sector.length === sectorBytes, "a note fits into one sector");
   const path = notePath(dir);
   if ((await stat(path).catch(ignore("absent")))?.size !== sectorBytes) return writeWhole(path, sector, "durable");
-  const file = await open(path, constants.O_WRONLY);
+  const file = await openToChange(forTemporary, path, constants.O_WRONLY);
   try {
     await file.write(sector, 0, sectorBytes, 0);
     await file.datasync();

@@ -13,7 +13,7 @@
 
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { type FileHandle, open, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
@@ -27,10 +27,18 @@ import { writeAll } from "../../system/write-all.ts";
 import { chunkBytes, zeros } from "../volumes/chunk-reader.ts";
 import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } from "./patch-files.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
+import {
+  removeTemporary,
+  openToChange,
+  type Permit,
+  punchCommand,
+  removeFiles,
+  forMarkedPatch,
+} from "../permits/destructive-calls.ts";
 
 export const patchFiles = { chunks: "chunks", blocks: "blocks.qcow2" } as const;
 const markerFile = "complete.json";
-const permitPrefix = "permit-";
+const tokenPrefix = "permit-";
 /** Amount of data after which the copy is synced, so that the log of the daemon never waits long for the disk. */
 const syncEveryBytes = 64 * chunkBytes;
 
@@ -56,8 +64,8 @@ export function patchProgress(volume: string): number {
   return progress.get(volume) ?? 0;
 }
 
-/** Finishes a half-applied patch, if any. May throw `DISK_FULL`, `DISK_FAILED` or a file system error. */
-export function completePatch(volume: string): Promise<void> {
+/** Finishes a half-applied patch; false if there is none. May throw `DISK_FULL`, `DISK_FAILED` or a file error. */
+export function completePatch(volume: string): Promise<boolean> {
   return withLock(volume, () => complete(volume));
 }
 
@@ -67,17 +75,21 @@ export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T
 }
 
 /** Runs `replace`, which replaces or deletes the file. First deletes a half-patched file that cannot be completed. */
-export function replacingVolume<T>(volume: string, replace: () => Promise<T>): Promise<T> {
+export function replacingVolume<T>(permit: Permit, volume: string, replace: () => Promise<T>): Promise<T> {
   return withLock(volume, async () => {
     await complete(volume).catch(async (error: unknown) => {
       if (!(await hasMarker(volume))) throw error;
       // Order matters in a crash: a half-patched file must keep its marker, and the next file must not inherit it.
-      await rm(volume, { force: true });
+      await removeFiles(permit, volume);
       await syncDirectory(dirname(volume));
       await removePatch(volume);
     });
     return replace();
   });
+}
+
+export function hasMarkedPatch(volume: string): Promise<boolean> {
+  return withLock(volume, () => hasMarker(volume));
 }
 
 /** Deletes a patch that is not committed. */
@@ -91,7 +103,12 @@ export function removeDraft(volume: string): Promise<void> {
  * Commits and applies the patch, whose files must be durable. `requireOwnFile` runs under the lock, so that no hard
  * link to the file can be created after its check.
  */
-export function commitPatch(volume: string, marker: PatchMarker, requireOwnFile: () => Promise<void>): Promise<void> {
+export function commitPatch(
+  permit: Permit,
+  volume: string,
+  marker: PatchMarker,
+  requireOwnFile: () => Promise<void>,
+): Promise<void> {
   return withLock(volume, async () => {
     await requireOwnFile();
     const writtenBytes = await measure(volume, marker);
@@ -99,7 +116,7 @@ export function commitPatch(volume: string, marker: PatchMarker, requireOwnFile:
     // Each write may need a new block, in a hole or on a file system that never overwrites.
     await requirePatchSpace(volume, writtenBytes);
     await writeWhole(join(patchDirectory(volume), markerFile), JSON.stringify(marker), "durable");
-    await apply(volume, marker);
+    await apply(permit, volume, marker);
   });
 }
 
@@ -127,14 +144,15 @@ async function hasMarker(volume: string): Promise<boolean> {
   return names.includes(markerFile);
 }
 
-async function complete(volume: string): Promise<void> {
-  if (!(await hasMarker(volume))) return;
-  await revokePermits(volume);
+async function complete(volume: string): Promise<boolean> {
+  if (!(await hasMarker(volume))) return false;
+  await revokeTokens(volume);
   const marker = parseMarker(await readFile(join(patchDirectory(volume), markerFile), "utf8"));
   const { size } = await stat(volume);
   if (size !== marker.formerBytes && size !== marker.bytes) throw damagedPatch("they are for a file of another size");
   await measure(volume, marker);
-  await apply(volume, marker);
+  await apply(forMarkedPatch, volume, marker);
+  return true;
 }
 
 function parseMarker(text: string): PatchMarker {
@@ -198,11 +216,11 @@ async function measure(volume: string, marker: PatchMarker): Promise<number> {
   return bytes;
 }
 
-async function apply(volume: string, marker: PatchMarker): Promise<void> {
-  const copy = await open(volume, "r+");
+async function apply(permit: Permit, volume: string, marker: PatchMarker): Promise<void> {
+  const copy = await openToChange(permit, volume, "r+");
   try {
     if ((await copy.stat()).size < marker.bytes) await copy.truncate(marker.bytes);
-    await forEachLayer(volume, marker, (file, extents) => writeExtents(volume, copy, file, extents));
+    await forEachLayer(volume, marker, (file, extents) => writeExtents(permit, volume, copy, file, extents));
     await copy.sync();
   } catch (error) {
     if (!isDiskFull(error)) throw error;
@@ -215,12 +233,18 @@ async function apply(volume: string, marker: PatchMarker): Promise<void> {
   await removePatch(volume);
 }
 
-async function writeExtents(volume: string, copy: FileHandle, file: FileHandle, extents: AsyncIterable<Extent>) {
+async function writeExtents(
+  permit: Permit,
+  volume: string,
+  copy: FileHandle,
+  file: FileHandle,
+  extents: AsyncIterable<Extent>,
+) {
   const buffer = Buffer.allocUnsafe(chunkBytes);
-  const permit = join(patchDirectory(volume), `${permitPrefix}${randomUUID()}`);
+  const token = join(patchDirectory(volume), `${tokenPrefix}${randomUUID()}`);
   let unsyncedBytes = 0;
   for await (const extent of extents) {
-    if (becomesHole(extent) && (await punchHole(volume, permit, extent))) continue;
+    if (becomesHole(extent) && (await punchHole(permit, volume, token, extent))) continue;
     for (let done = 0; done < extent.length; done += chunkBytes) {
       const length = Math.min(chunkBytes, extent.length - done);
       const data = (extent.offset === null ? zeros : buffer).subarray(0, length);
@@ -237,13 +261,18 @@ async function writeExtents(volume: string, copy: FileHandle, file: FileHandle, 
 
 /**
  * Returns false if the file system cannot do that. The program may outlive a killed daemon. So it holds a lock on the
- * patch, and does nothing once its permit is revoked.
+ * patch, and does nothing once its token is revoked.
  */
-async function punchHole(volume: string, permit: string, { position, length }: Extent): Promise<boolean> {
-  const script = 'test -e "$1" && exec fallocate --punch-hole --offset "$2" --length "$3" -- "$4"';
+async function punchHole(
+  permit: Permit,
+  volume: string,
+  token: string,
+  { position, length }: Extent,
+): Promise<boolean> {
+  const script = 'test -e "$1" && shift && exec "$@"';
   try {
-    await writeFile(permit, "", { mode: 0o600 });
-    await whileLocked(volume, ["sh", "-c", script, "sh", permit, String(position), String(length), volume]);
+    await writeFile(token, "", { mode: 0o600 });
+    await whileLocked(volume, ["sh", "-c", script, "sh", token, ...punchCommand(permit, volume, position, length)]);
     return true;
   } catch (error) {
     // `fallocate` exits with 1 if the file system has no holes.
@@ -253,10 +282,10 @@ async function punchHole(volume: string, permit: string, { position, length }: E
 }
 
 /** Afterwards, no program of an earlier attempt changes the copy. */
-async function revokePermits(volume: string): Promise<void> {
+async function revokeTokens(volume: string): Promise<void> {
   const directory = patchDirectory(volume);
   for (const name of await readdir(directory))
-    if (name.startsWith(permitPrefix)) await whileLocked(volume, ["rm", "-f", "--", join(directory, name)]);
+    if (name.startsWith(tokenPrefix)) await whileLocked(volume, ["rm", "-f", "--", join(directory, name)]);
 }
 
 function whileLocked(volume: string, command: readonly string[]): Promise<unknown> {
@@ -266,7 +295,10 @@ function whileLocked(volume: string, command: readonly string[]): Promise<unknow
 /** Durably removes the marker first, because applying a partly deleted patch would corrupt the replica. */
 async function removePatch(volume: string): Promise<void> {
   const directory = patchDirectory(volume);
-  const hadMarker = await rm(join(directory, markerFile)).then(() => true, recover(false, "absent"));
-  if (hadMarker) await syncDirectory(directory);
-  await rm(directory, { recursive: true, force: true });
+  const marker = join(directory, markerFile);
+  if (await stat(marker).then(() => true, recover(false, "absent"))) {
+    await removeTemporary(marker);
+    await syncDirectory(directory);
+  }
+  await removeTemporary(directory);
 }

@@ -13,17 +13,20 @@ import type { RunDir } from "../driver.ts";
 import { openOfflineView } from "./point-in-time-view.ts";
 import { makeRunDirectory, readJson, volumeDirectory, volumePath, writeJson } from "../run-directory.ts";
 import { installVolume, removeVolume } from "../volumes/volume-integrity.ts";
-import { whileWhole } from "../replicas/volume-patch.ts";
+import { whileWhole, completePatch } from "../replicas/volume-patch.ts";
 import {
   copyForVolume,
   describeSnapshot,
   listSnapshots,
   otherNamesOfVolume,
-  removeSnapshot,
   snapshotFolder,
   snapshotPath,
+  deleteSnapshot,
 } from "./volume-snapshots.ts";
 import { freeAt, sparedBytes } from "../volumes/volume-transfer.ts";
+import { admit } from "../volumes/disk-gate.ts";
+import { readContent } from "../volumes/layout-file.ts";
+import { withinBytes } from "./view-reading.ts";
 
 const asideFile = "set-aside.json";
 
@@ -35,7 +38,8 @@ export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): P
   let name = kept ?? wanted;
   for (let number = 2; name !== kept && taken.has(name); number += 1) name = `${wanted}-${number}`;
   if (kept === undefined) {
-    await describeSnapshot(dir, name, { layout });
+    await completePatch(volumePath(dir));
+    await describeSnapshot(dir, name, await readContent(dir, layout));
     await whileWhole(volumePath(dir), () => link(volumePath(dir), snapshotPath(dir, name)));
   }
   for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
@@ -61,16 +65,20 @@ export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: numbe
   const names = await otherNamesOfVolume(dir);
   if (file === undefined || !names.every((name) => name.startsWith(prefix))) return null;
   if ((await freeAt(volumeDirectory(dir))) + file.blocks * 512 < usedBytes + sparedBytes) return null;
+  const permit = await admit(dir, { kind: "give-up" });
   // The copy goes last, so that another call completes the work of an interrupted one.
-  for (const name of names) await removeSnapshot(dir, name);
-  await removeVolume(dir);
+  for (const name of names) await deleteSnapshot(permit, dir, name);
+  await removeVolume(permit, dir);
   return names;
 }
 
-/** Gives the volume a file of its own before a guest writes it, because a snapshot must not change. */
-export async function separateVolume(dir: RunDir): Promise<void> {
+/**
+ * Gives the volume a file of its own before a guest writes it, because a snapshot must not change. That file gets only
+ * the first `mostBytes`.
+ */
+export async function separateVolume(dir: RunDir, mostBytes = Infinity): Promise<void> {
   if ((await otherNamesOfVolume(dir)).length === 0) return;
-  const source = await openOfflineView(volumePath(dir), () => false);
+  const source = withinBytes(await openOfflineView(volumePath(dir), () => false), mostBytes);
   const copy = await copyForVolume(dir, source, { onBytes: () => undefined }).finally(() => source.release());
-  await installVolume(dir, copy);
+  await installVolume(await admit(dir, { kind: "replace" }), dir, copy);
 }

@@ -4,7 +4,7 @@
  * is a reflink copy, or a view that the driver provides.
  */
 
-import { open, rm, stat } from "node:fs/promises";
+import { open, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
@@ -13,6 +13,7 @@ import { completePatch } from "../replicas/volume-patch.ts";
 import { type ChunkSource, syncVolume } from "../volumes/volume-transfer.ts";
 import type { SnapshotDescription } from "./snapshot-description.ts";
 import { canReflink, reflinkFile } from "./reflink.ts";
+import { removeTemporary } from "../permits/destructive-calls.ts";
 
 /** Asks the driver to track the guest's writes between the backups of a series. */
 export interface WriteTracking {
@@ -84,7 +85,7 @@ export function startedMeanwhile(): UserError {
 export async function openReflinkView(path: string, atPoint: AtPoint): Promise<PointInTimeView | null> {
   if (!(await canReflink(dirname(path)))) return null;
   const copy = join(dirname(path), "held.copy");
-  await rm(copy, { force: true }); // a former daemon may have left it
+  await removeTemporary(copy); // a former daemon may have left it
   // A reflink first writes back dirty pages while the guest waits. Sync now, so that few are left.
   await syncVolume(path);
   try {
@@ -108,6 +109,6 @@ export async function openReflinkView(path: string, atPoint: AtPoint): Promise<P
       },
     };
   } finally {
-    await rm(copy, { force: true });
+    await removeTemporary(copy);
   }
 }

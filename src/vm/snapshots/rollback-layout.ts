@@ -4,12 +4,13 @@ import { type FileHandle, open } from "node:fs/promises";
 
 import { type DiskTransfer, rangeIn, transfersOf } from "../../machine/model/disks/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
-import { withFile } from "../../system/open-file.ts";
 import { fileDevice } from "../volumes/block-device.ts";
 import type { RunDir } from "../driver.ts";
 import { volumePath } from "../run-directory.ts";
 import { copyRange, fitVolume } from "../volumes/volume-fitting.ts";
 import { inspectVolume } from "../volumes/volume-integrity.ts";
+import { changeFile, forTemporary } from "../permits/destructive-calls.ts";
+import { checkLayout } from "../volumes/layout-file.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -21,25 +22,37 @@ export async function arrangeDisks(dir: RunDir, path: string, saved: Volume, pre
   const transfers = transfersOf(present, saved);
   if (transfers.length === 0) return [];
   const incomplete: string[] = [];
-  await withFile(path, "r+", async (copy) => {
+  await changeFile(forTemporary, path, "r+", async (copy) => {
     const savedMib = (await copy.stat()).size / mebibyte;
     await fitVolume(fileDevice(copy), present);
     for (const transfer of transfers) {
       if (transfer.source === "snapshot") await transferDisk(copy, savedMib, copy, transfer);
-      else if (!(await takeFromVolume(dir, copy, transfer))) incomplete.push(transfer.disk.name);
+      else if (!(await takeFromVolume(dir, present, copy, transfer))) incomplete.push(transfer.disk.name);
     }
     await copy.sync();
   });
   return incomplete;
 }
 
+/** Removes from the copy of a snapshot what another program has appended to the snapshot. */
+export function cutCopy(path: string, bytes: number): Promise<void> {
+  return changeFile(forTemporary, path, "r+", (copy) => copy.truncate(bytes).then(() => copy.sync()));
+}
+
 /** Returns false if the disk may be incomplete. */
-async function takeFromVolume(dir: RunDir, copy: FileHandle, transfer: DiskTransfer): Promise<boolean> {
+async function takeFromVolume(
+  dir: RunDir,
+  present: Volume,
+  copy: FileHandle,
+  transfer: DiskTransfer,
+): Promise<boolean> {
   const damage = await inspectVolume(dir);
   if (damage !== null && damage.kind !== "truncated") return false;
   const volume = await open(volumePath(dir), "r");
   try {
-    await transferDisk(volume, (await volume.stat()).size / mebibyte, copy, transfer);
+    const { verdict, note, bytes } = await checkLayout(dir, present);
+    if (verdict === "other") return false;
+    await transferDisk(volume, Math.min(bytes, note.mostBytes) / mebibyte, copy, transfer);
     return damage === null;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall !== "read") throw error;

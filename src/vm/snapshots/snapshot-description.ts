@@ -2,11 +2,12 @@
 
 import { UserError } from "../../base/errors.ts";
 import { disksOf, rangesOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import { type VolumeContent, withTail } from "../../machine/model/disks/layout-note.ts";
 
 export interface SnapshotDescription {
   /** The disks of the VM at that time. */
   readonly layout: Volume;
-  /** Size of the file. Absent for a file that was set aside as it was. */
+  /** Size of the file, without what belongs to no disk. Release 0.5.0 has left it out for files that it set aside. */
   readonly bytes?: number;
 }
 
@@ -29,6 +30,16 @@ export function parseDescription(text: string): SnapshotDescription | undefined 
     // The text is no JSON, or has another shape.
     return undefined;
   }
+}
+
+/** Returns how a snapshot is read, also one that was enlarged, or is of an enlarged file. Undefined if not known. */
+export function contentOfSnapshot(snapshot: {
+  readonly bytes: number;
+  readonly description?: SnapshotDescription | undefined;
+}): VolumeContent | undefined {
+  const { description } = snapshot;
+  const bytes = Math.min(snapshot.bytes, description?.bytes ?? Infinity);
+  return description && { layout: withTail(description.layout, bytes), bytes };
 }
 
 /** Throws if the file of a snapshot has lost its end. */

@@ -5,11 +5,11 @@
 
 import { open } from "node:fs/promises";
 
-import { withFile } from "../../system/open-file.ts";
 import { writeAll } from "../../system/write-all.ts";
 import { chunkBytes, nextDataIn } from "../volumes/chunk-reader.ts";
 import { isZero, readChunk } from "../volumes/volume-transfer.ts";
 import type { PointInTimeView } from "./point-in-time-view.ts";
+import { changeFile, forDraft } from "../permits/destructive-calls.ts";
 
 /** Amount of data after which the file is synced and the free space is checked. */
 const sectionBytes = 64 * chunkBytes;
@@ -31,7 +31,7 @@ export interface ViewCopyOptions {
  */
 export async function copyViewToFile(volume: PointInTimeView, path: string, options: ViewCopyOptions): Promise<void> {
   const isReflinked = (await volume.reflinkTo?.(path)) === true;
-  await withFile(path, isReflinked ? "r+" : "wx", async (file) => {
+  await changeFile(forDraft, path, isReflinked ? "r+" : "wx", async (file) => {
     if (!isReflinked) await copyData(volume, file, options);
     await file.sync();
   });

@@ -1,12 +1,10 @@
 /** Limits what backups, snapshots and clones read of a point-in-time view. */
 
-import { rm } from "node:fs/promises";
-
 import { gapsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
 import type { PointInTimeView } from "./point-in-time-view.ts";
-import { punchGaps } from "../volumes/volume-fitting.ts";
 import { isZero } from "../volumes/volume-transfer.ts";
+import { forDraft, punchRanges, removeFiles } from "../permits/destructive-calls.ts";
 
 /** Reading this many chunks of zeros is faster than searching for holes. */
 const toleratedZeroChunks = 64;
@@ -28,11 +26,17 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
   };
   const reflinkTo = async (path: string): Promise<boolean> => {
     if ((await view.reflinkTo?.(path)) !== true) return false;
-    if (await punchGaps(path, gaps)) return true;
-    await rm(path);
+    if (await punchRanges(forDraft, path, gaps)) return true;
+    await removeFiles(forDraft, path);
     return false;
   };
   return { ...view, read, nextData, ...(view.reflinkTo && { reflinkTo }) };
+}
+
+/** Hides what another program has appended to a file. */
+export function withinBytes(view: PointInTimeView, bytes: number): PointInTimeView {
+  const { reflinkTo: _, ...copied } = view;
+  return bytes >= view.bytes ? view : { ...copied, bytes };
 }
 
 /**

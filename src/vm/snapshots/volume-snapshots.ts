@@ -8,7 +8,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { link, lstat, mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { link, lstat, mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { assert } from "../../base/assert.ts";
@@ -35,6 +35,16 @@ import type { RunDir } from "../driver.ts";
 import { copyViewToFile, type ViewCopyOptions, type OnBytes } from "./view-copy.ts";
 import { type PointInTimeView, openOfflineView } from "./point-in-time-view.ts";
 import { confirmPool, poolOf, snapshotFolderName, volumeDirectory } from "../volumes/volume-directory.ts";
+import {
+  removeTemporary,
+  forTemporary,
+  openToChange,
+  type Permit,
+  removeFiles,
+  renameToFreeName,
+} from "../permits/destructive-calls.ts";
+import { admit } from "../volumes/disk-gate.ts";
+import { readContent } from "../volumes/layout-file.ts";
 
 const ending = ".raw";
 /** Begins the names of the snapshots that have the content from before a replacement. */
@@ -89,7 +99,7 @@ export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapsho
 export async function describeSnapshot(dir: RunDir, name: string, description?: SnapshotDescription): Promise<void> {
   await makeFolder(dir);
   const path = descriptionPath(dir, name);
-  if (description === undefined) await rm(path, { force: true });
+  if (description === undefined) await removeTemporary(path);
   else await writeFile(path, JSON.stringify(description), { mode: 0o600, flush: true });
 }
 
@@ -104,7 +114,7 @@ export async function createSnapshot(
   const copy = await copyForVolume(dir, volume, options);
   await refuseExisting(dir, name);
   await describeSnapshot(dir, name, { layout, bytes: volume.bytes });
-  await rename(copy, snapshotPath(dir, name));
+  await renameToFreeName(copy, snapshotPath(dir, name));
   for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
 }
 
@@ -141,7 +151,7 @@ export async function receiveSnapshot(dir: RunDir, wanted: string, source: Snaps
 
 /** Makes the complete `copy` of a snapshot from elsewhere a snapshot here. The caller syncs the folder. */
 export async function installSnapshot(dir: RunDir, copy: string, snapshot: VolumeSnapshot): Promise<void> {
-  const file = await open(copy, "r+");
+  const file = await openToChange(forTemporary, copy, "r+");
   // The middle of the millisecond, so that no rounding changes it.
   const seconds = (snapshot.createdMs + 0.5) / 1_000;
   try {
@@ -151,7 +161,7 @@ export async function installSnapshot(dir: RunDir, copy: string, snapshot: Volum
     await file.close();
   }
   await describeSnapshot(dir, snapshot.name, snapshot.description);
-  await rename(copy, snapshotPath(dir, snapshot.name));
+  await renameToFreeName(copy, snapshotPath(dir, snapshot.name));
 }
 
 /** Returns the path of a complete and durable copy. If this fails, nothing of it remains. */
@@ -168,7 +178,7 @@ async function receiveCopy(
     await receiveVolume({ ...options, path, ask });
     return path;
   } catch (error) {
-    await rm(`${path}.part`, { force: true });
+    await removeTemporary(`${path}.part`);
     throw error;
   }
 }
@@ -195,12 +205,12 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   const present = await lstat(volumePath(dir)).catch(recover(null, "absent"));
   try {
     if (present?.isFile() === true) {
-      await describeSnapshot(dir, former, { layout, bytes: present.size });
+      await describeSnapshot(dir, former, await readContent(dir, layout));
       await syncDirectory(volumeDirectory(dir));
       await link(volumePath(dir), snapshotPath(dir, former));
       await syncDirectory(snapshotFolder(dir));
     }
-    await installVolume(dir, copy);
+    await installVolume(await admit(dir, { kind: "replace" }), dir, copy);
   } catch (error) {
     await undoReplacement(dir);
     throw error;
@@ -217,7 +227,8 @@ export async function undoReplacements(parent: string, pool: string | null = nul
 
 /** Removes `before-` snapshots that are still hard links to the volume, and would change with it. */
 async function undoReplacement(dir: RunDir): Promise<void> {
-  for (const name of await otherNamesOfVolume(dir)) if (name.startsWith(formerPrefix)) await removeSnapshot(dir, name);
+  for (const name of (await otherNamesOfVolume(dir)).filter((one) => one.startsWith(formerPrefix)))
+    await deleteSnapshot(await admit(dir, { kind: "delete-snapshot", isRequested: false }), dir, name);
 }
 
 /** Returns the snapshots that are the same file as the volume. */
@@ -232,8 +243,13 @@ export async function otherNamesOfVolume(dir: RunDir): Promise<readonly string[]
 
 /** With `createdMs`, a snapshot of another time is not deleted. */
 export async function removeSnapshot(dir: RunDir, name: string, createdMs?: number): Promise<void> {
-  await rm(await existing(dir, name, createdMs));
-  await rm(descriptionPath(dir, name), { force: true });
+  await existing(dir, name, createdMs);
+  await deleteSnapshot(await admit(dir, { kind: "delete-snapshot", isRequested: true }, { hasData: true }), dir, name);
+}
+
+export async function deleteSnapshot(permit: Permit, dir: RunDir, name: string): Promise<void> {
+  await removeFiles(permit, snapshotPath(dir, name));
+  await removeTemporary(descriptionPath(dir, name));
   await syncDirectory(snapshotFolder(dir));
 }
 
@@ -249,7 +265,7 @@ async function makeFolder(dir: RunDir): Promise<void> {
 /** Deletes incomplete copies that an earlier daemon has left. Each VM has one copy at a time. */
 async function removeRemains(dir: RunDir): Promise<void> {
   for (const file of (await readdir(snapshotFolder(dir))).filter((it) => !/\.(raw|json)$/.test(it)))
-    await rm(join(snapshotFolder(dir), file), { force: true });
+    await removeTemporary(join(snapshotFolder(dir), file));
 }
 
 async function existing(dir: RunDir, name: string, createdMs?: number): Promise<string> {
@@ -292,7 +308,7 @@ export async function completeCopy<T>(path: string, work: () => Promise<T>): Pro
   try {
     return await work();
   } catch (error) {
-    await rm(path, { force: true });
+    await removeTemporary(path);
     if (isDiskFull(error)) throw diskFull();
     throw isFileError(error) ? unwritable(dirname(path), error, "write a backup with `blixard vm backup`") : error;
   }

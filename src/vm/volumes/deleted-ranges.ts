@@ -7,8 +7,9 @@ import { dropRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import type { RunDir } from "../driver.ts";
 import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import { volumePath } from "../run-directory.ts";
-import { gapsWithData, punchGaps } from "./volume-fitting.ts";
+import { gapsWithData, rangesWithData } from "./volume-fitting.ts";
 import { whileWhole } from "../replicas/volume-patch.ts";
+import { freeUnusedRanges } from "./volume-arrangement.ts";
 
 /** `deferred`: the file is being read, or is also a snapshot. `impossible`: its file system cannot make holes. */
 export type Freeing = "freed" | "deferred" | "impossible";
@@ -22,11 +23,9 @@ export function freeDeletedRanges(dir: RunDir, layout: Volume, isRead: () => boo
   const path = volumePath(dir);
   return whileWhole(path, async () => {
     if (isRead() || (await stat(path)).nlink !== 1) return "deferred";
-    const gaps = await gapsWithData(path, layout);
-    if (gaps.length === 0) return "freed";
     // The marker and the bitmaps depend on the file's timestamp, which punching holes changes.
-    await removeEqualMarker(dir);
-    await dropRestingBitmaps(dir);
-    return (await punchGaps(path, gaps)) ? "freed" : "impossible";
+    const forgetTimestamp = (): Promise<void> => removeEqualMarker(dir).then(() => dropRestingBitmaps(dir));
+    const isFreed = await freeUnusedRanges(dir, layout, (gaps) => rangesWithData(path, gaps), forgetTimestamp);
+    return isFreed ? "freed" : "impossible";
   });
 }

@@ -1,15 +1,15 @@
 /** A volume and its snapshots as files of this worker (`volume-directory.ts`). */
 
-import { access, open, rm, stat } from "node:fs/promises";
+import { access, stat } from "node:fs/promises";
 
 import { assert } from "../../base/assert.ts";
 import { recover } from "../../system/expected-errors.ts";
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
-import { gapsOf, imageOffsetMib, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import { imageOffsetMib, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { dropRestingBitmaps, trackRestingVolume } from "../snapshots/dirty-bitmaps.ts";
-import { type BlockDevice, fileDevice } from "./block-device.ts";
+import { fileDevice } from "./block-device.ts";
 import { grant } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { removeEqualMarker } from "../replicas/equal-marker.ts";
@@ -22,11 +22,11 @@ import {
 } from "../snapshots/point-in-time-view.ts";
 import { provideDisk } from "../images/spare-disk.ts";
 import { IncomingVolume, type NewVolume } from "./incoming-volume.ts";
-import { arrangeDisks } from "../snapshots/rollback-layout.ts";
+import { arrangeDisks, cutCopy } from "../snapshots/rollback-layout.ts";
 import { makeRunDirectory, runDirectoryExists, volumeName, volumePath } from "../run-directory.ts";
 import { deleteLinked, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 import { ensureVolume, volumeExists } from "./volume-file.ts";
-import { freeGaps, punchGaps } from "./volume-fitting.ts";
+import { gapsWithData } from "./volume-fitting.ts";
 import { inspectVolume, installVolume, removeSizeRecord, removeVolume } from "./volume-integrity.ts";
 import { forEachVersion } from "../snapshots/volume-versions.ts";
 import {
@@ -45,6 +45,10 @@ import {
   type VolumeSnapshot,
 } from "../snapshots/volume-snapshots.ts";
 import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "./volume-store.ts";
+import { changeFile, enlargeFile, forTemporary, punchRanges, removeFiles } from "../permits/destructive-calls.ts";
+import { admit, admitDeletion } from "./disk-gate.ts";
+import { freeUnusedRanges } from "./volume-arrangement.ts";
+import { withFile } from "../../system/open-file.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -81,39 +85,39 @@ export class FileVolume implements VolumeStore {
 
   async read(position: number, length: number): Promise<Buffer> {
     const data = Buffer.alloc(length);
-    await this.#use("r", (device) => device.read(data, position));
+    await withFile(volumePath(this.#dir), "r", (file) => fileDevice(file).read(data, position));
     return data;
   }
 
-  write(position: number, data: Uint8Array): Promise<void> {
-    return this.#use("r+", (device) => device.write(data, position).then(() => device.flush()));
+  /** Only the state of a TPM is written in this way. */
+  async write(position: number, data: Uint8Array): Promise<void> {
+    const permit = await admit(this.#dir, { kind: "store-tpm" });
+    await changeFile(permit, volumePath(this.#dir), "r+", async (file) => {
+      await fileDevice(file).write(data, position);
+      await file.datasync();
+    });
   }
 
   grow(bytes: number): Promise<void> {
-    return this.#use("r+", (device) => device.grow(bytes));
+    return enlargeFile(volumePath(this.#dir), bytes);
   }
 
   /** It does not search for holes, because a guest writes the file. */
   async freeUnused(layout: Volume, beforeChange: () => Promise<void>): Promise<void> {
-    await beforeChange();
-    await punchGaps(volumePath(this.#dir), gapsOf(layout, (await this.size()) / mebibyte));
-  }
-
-  async #use<T>(flags: "r" | "r+", work: (device: BlockDevice) => Promise<T>): Promise<T> {
-    const file = await open(volumePath(this.#dir), flags);
-    return work(fileDevice(file)).finally(() => file.close());
+    await freeUnusedRanges(this.#dir, layout, async (gaps) => gaps, beforeChange);
   }
 
   async remove(): Promise<void> {
     const dir = this.#dir;
     if (!(await runDirectoryExists(dir))) return;
+    const permit = await admitDeletion(dir);
     // The marker and the bitmaps identify the volume by its inode number, which a later file may reuse.
     await removeEqualMarker(dir);
     await dropRestingBitmaps(dir);
     await removeSizeRecord(dir);
-    if (linkTarget(dir) !== null) return deleteLinked(dir);
-    await rm(snapshotFolder(dir), { recursive: true, force: true });
-    await removeVolume(dir);
+    if (linkTarget(dir) !== null) return deleteLinked(permit, dir);
+    await removeFiles(permit, snapshotFolder(dir));
+    await removeVolume(permit, dir);
   }
 
   grantAccess(): Promise<void> {
@@ -157,15 +161,16 @@ export class FileVolume implements VolumeStore {
   }
 
   async rollBack(rollback: Rollback): Promise<readonly string[]> {
-    const { snapshot, saved, onBytes, signal } = rollback;
+    const { snapshot, saved, savedBytes, onBytes, signal } = rollback;
     const dir = this.#dir;
     const path = await (typeof snapshot === "string"
       ? copySnapshot(dir, snapshot, { onBytes, signal })
       : snapshot((source) => fetchSnapshot(dir, source, onBytes)));
     return completeCopy(path, async () => {
       const present = rollback.present();
+      if (savedBytes !== undefined) await cutCopy(path, savedBytes);
       const incomplete = saved === undefined ? [] : await arrangeDisks(dir, path, saved, present);
-      await freeGaps(path, present);
+      await punchRanges(forTemporary, path, await gapsWithData(path, present));
       await this.replace({ kind: "file", path }, rollback);
       return incomplete;
     });
@@ -195,8 +200,10 @@ export class FileVolume implements VolumeStore {
     await makeRunDirectory(dir);
     await forEachVersion(source, options, async (view, snapshot, copying) => {
       const copy = await copyForVolume(dir, view, copying);
-      await completeCopy(copy, () =>
-        snapshot === null ? installVolume(dir, copy) : installSnapshot(dir, copy, snapshot),
+      await completeCopy(copy, async () =>
+        snapshot === null
+          ? installVolume(await admit(dir, { kind: "replace" }), dir, copy)
+          : installSnapshot(dir, copy, snapshot),
       );
     });
     for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);

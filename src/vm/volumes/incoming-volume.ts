@@ -8,7 +8,7 @@
  * In a pool, the file has its final path from the beginning. Only the directory with the link to it is renamed.
  */
 
-import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises";
+import { type FileHandle, mkdir, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
@@ -34,6 +34,8 @@ import type { PointInTimeView } from "../snapshots/point-in-time-view.ts";
 import { deleteRunDirectory, volumePath } from "../run-directory.ts";
 import { noteSize } from "./volume-integrity.ts";
 import { deleteLinked, makeVolumeDirectory, poolOf, volumeDirectory } from "./volume-directory.ts";
+import { forDraft, openToChange, removeFiles, renameToFreeName } from "../permits/destructive-calls.ts";
+import { admit } from "./disk-gate.ts";
 
 const ending = ".incoming";
 const otherWorker = "name another worker with --node";
@@ -96,7 +98,7 @@ export class IncomingVolume {
       const path = volumePath(draft);
       const isFilled = await fill(path, wanted, requireSpaceFor);
       if (!isFilled) await createSparse(path, bytes);
-      return new IncomingVolume(dir, await open(path, "r+"), wanted, isFilled);
+      return new IncomingVolume(dir, await openToChange(forDraft, path, "r+"), wanted, isFilled);
     } catch (error) {
       const explained = explain(error, draft);
       await removeDraft(draft);
@@ -153,14 +155,14 @@ export class IncomingVolume {
     await noteSize(this.#draft);
     await syncDirectory(volumeDirectory(this.#draft));
     // Fails if the directory exists and is not empty, so it never replaces the volume of another VM.
-    await rename(this.#draft.path, this.#dir.path);
+    await renameToFreeName(this.#draft.path, this.#dir.path);
     await syncDirectory(dirname(this.#dir.path));
   }
 
   /** Deletes the complete volume, because its VM was not created. */
   async withdraw(): Promise<void> {
     this.#completion = null;
-    await deleteRunDirectory(this.#dir);
+    await deleteRunDirectory(await admit(this.#dir, { kind: "withdraw" }), this.#dir);
   }
 
   /** Deletes what has arrived, unless it is complete. */
@@ -212,13 +214,13 @@ async function createSparse(path: string, bytes: number): Promise<void> {
 }
 
 function draftOf(dir: RunDir): RunDir {
-  return { ...dir, path: dir.path + ending };
+  return { path: dir.path + ending, pools: dir.pools };
 }
 
 /** If the pool is unavailable, the draft stays until the next start of the daemon. */
 async function removeDraft(draft: RunDir): Promise<void> {
-  await deleteLinked(draft).catch(ignore("POOL_UNAVAILABLE"));
-  if (poolOf(draft) === null) await rm(draft.path, { recursive: true, force: true });
+  await deleteLinked(forDraft, draft).catch(ignore("POOL_UNAVAILABLE"));
+  if (poolOf(draft) === null) await removeFiles(forDraft, draft.path);
 }
 
 /** Deletes the incomplete volumes that an earlier daemon left in `parent`: those in `pool`, or those in none. */

@@ -9,7 +9,7 @@
  */
 
 import { existsSync, lstatSync, readlinkSync } from "node:fs";
-import { mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
+import { mkdir, readdir, readlink, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { recover } from "../../system/expected-errors.ts";
@@ -17,6 +17,7 @@ import { syncDirectory } from "../../system/own-directory.ts";
 import { firstDescriptor, type Inherited, inheritedPath } from "../confinement/confined-command.ts";
 import { confinedUser } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
+import { removeTemporary, type Permit, removeFiles } from "../permits/destructive-calls.ts";
 
 export const poolLink = "pool";
 /** These exist while the volume moves to another pool (`pools/volume-relocation.ts`). */
@@ -123,12 +124,12 @@ export function linkedPools(dir: RunDir): readonly string[] {
 }
 
 /** Deletes the directory in a pool to which a link points, and then the link. Throws if the pool is unavailable. */
-export async function deleteLinked(dir: RunDir, name = poolLink): Promise<void> {
+export async function deleteLinked(permit: Permit, dir: RunDir, name = poolLink): Promise<void> {
   const target = linkTarget(dir, name);
   if (target === null) return;
   await dir.pools?.confirm(dirname(target));
-  await rm(target, { recursive: true, force: true });
+  await removeFiles(permit, target);
   // This fails if the pool was unmounted meanwhile. Then the link stays, for the next attempt.
   await syncDirectory(dirname(target));
-  await rm(join(dir.path, name), { force: true });
+  await removeTemporary(join(dir.path, name));
 }

@@ -3,24 +3,24 @@
  * later, the start fails, because a new empty volume would hide the loss.
  */
 
-import { constants, existsSync, readdirSync } from "node:fs";
-import { rm, stat, statfs } from "node:fs/promises";
+import { existsSync, readdirSync } from "node:fs";
+import { stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
-import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
-import { fileDevice } from "./block-device.ts";
 import type { RunDir } from "../driver.ts";
-import { prepareVariables } from "./uefi-variables.ts";
 import { isRunFile, readIdentity, volumeFile, volumePath } from "../run-directory.ts";
-import { fitVolume, freeGaps } from "./volume-fitting.ts";
+import { rangesWithData } from "./volume-fitting.ts";
 import { noteSize, installVolume, requireIntactVolume } from "./volume-integrity.ts";
 import { confirmPool, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
+import { removeTemporary, changeFile, forTemporary } from "../permits/destructive-calls.ts";
+import { admit } from "./disk-gate.ts";
+import { arrangeVolume, freeUnusedRanges } from "./volume-arrangement.ts";
 
 /** A copy that is not complete. No VM starts from it. */
 export const arrivingVolume = `${volumeFile}.part`;
@@ -71,23 +71,23 @@ export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promis
 /** Creates an empty file for the volume that arrives in a live migration. */
 export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<void> {
   if (diskMib === 0) return;
-  await withFile(arrivingPath(dir), "w", (file) => file.truncate(diskMib * 1024 * 1024));
+  await changeFile(forTemporary, arrivingPath(dir), "w", (file) => file.truncate(diskMib * 1024 * 1024));
 }
 
 /** Makes what has arrived so far durable. Returns the free space beside it. */
 export async function syncArrivingVolume(dir: RunDir): Promise<number> {
-  await withFile(arrivingPath(dir), "r+", (file) => file.sync());
+  await changeFile(forTemporary, arrivingPath(dir), "r+", (file) => file.sync());
   const { bavail, bsize } = await statfs(volumeDirectory(dir));
   return bavail * bsize;
 }
 
 /** Installs the received volume, and replaces any older copy. The process of the VM keeps the file open. */
 export async function installArrivedVolume(dir: RunDir): Promise<void> {
-  await installVolume(dir, arrivingPath(dir));
+  await installVolume(await admit(dir, { kind: "fill" }, { isUrgent: true }), dir, arrivingPath(dir));
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {
-  await rm(arrivingPath(dir), { force: true });
+  await removeTemporary(arrivingPath(dir));
 }
 
 /**
@@ -96,12 +96,8 @@ export async function removeArrivingVolume(dir: RunDir): Promise<void> {
  */
 export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
   if (volume.diskMib === 0) return;
-  await withFile(volumePath(dir), constants.O_RDWR | constants.O_CREAT, async (file) => {
-    await fitVolume(fileDevice(file), volume);
-    await prepareVariables(fileDevice(file), volume);
-    await file.sync();
-  });
+  await arrangeVolume(dir, volume);
   for (const directory of [volumeDirectory(dir), dirname(dir.path)]) await syncDirectory(directory);
   await noteSize(dir);
-  await freeGaps(volumePath(dir), volume);
+  await freeUnusedRanges(dir, volume, (gaps) => rangesWithData(volumePath(dir), gaps));
 }

@@ -1,9 +1,7 @@
 /** Changes a volume so that it has the disks of its VM (`volume-layout.ts`). */
 
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
+import { stat } from "node:fs/promises";
 
-import { isError, logUnexpected } from "../../system/expected-errors.ts";
 import { isHoleOfFile } from "../../system/holes.ts";
 import {
   gapsOf,
@@ -22,7 +20,7 @@ const syncEveryBytes = 64 * mebibyte;
 
 /**
  * Copies disks to their larger ranges, and enlarges the volume. No process may use it meanwhile. The size of the volume
- * shows which copies are complete, so this can be interrupted at any step and repeated.
+ * shows which copies are complete (`layout-note.ts`), so this can be interrupted at any step and repeated.
  */
 export async function fitVolume(device: BlockDevice, volume: Volume): Promise<void> {
   for (const relocation of relocationsOf(volume, (await device.size()) / mebibyte)) {
@@ -70,36 +68,20 @@ export async function copyRange(
 }
 
 /**
- * Frees the space of ranges that no disk uses any more. Skips ranges that are holes already, because the timestamp of
- * the file would change (`equal-marker.ts`, `dirty-bitmaps.ts`).
+ * Returns those of the ranges that are not holes already. Punching the others would change the timestamp of the file
+ * (`equal-marker.ts`, `dirty-bitmaps.ts`).
  */
-export async function freeGaps(path: string, volume: Volume): Promise<void> {
-  await punchGaps(path, await gapsWithData(path, volume));
-}
-
-export async function gapsWithData(path: string, volume: Volume): Promise<readonly Range[]> {
-  const found: Range[] = [];
-  if (gapsOf(volume).length === 0) return found;
+export function rangesWithData(path: string, ranges: readonly Range[]): Promise<readonly Range[]> {
   return withFile(path, "r", async (file) => {
-    for (const gap of gapsOf(volume, (await file.stat()).size / mebibyte))
-      if (!(await isHoleOfFile(file, gap.offsetMib * mebibyte, gap.diskMib * mebibyte))) found.push(gap);
+    const found: Range[] = [];
+    for (const range of ranges)
+      if (!(await isHoleOfFile(file, range.offsetMib * mebibyte, range.diskMib * mebibyte))) found.push(range);
     return found;
   });
 }
 
-/** Makes these ranges holes, durably. Returns false if the file system cannot do that. */
-export async function punchGaps(path: string, gaps: readonly Range[]): Promise<boolean> {
-  if (gaps.length === 0) return true;
-  try {
-    for (const { offsetMib, diskMib } of gaps) {
-      const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
-      // The program syncs the file.
-      await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]);
-    }
-    return true;
-  } catch (error) {
-    // `fallocate` exits with 1 if the file system has no holes.
-    if (!isError(error, 1)) logUnexpected(error);
-    return false;
-  }
+/** Returns the ranges of deleted and relocated disks that still have data. */
+export async function gapsWithData(path: string, volume: Volume): Promise<readonly Range[]> {
+  if (gapsOf(volume).length === 0) return [];
+  return rangesWithData(path, gapsOf(volume, (await stat(path)).size / mebibyte));
 }

@@ -7,7 +7,7 @@
  */
 
 import { constants } from "node:fs";
-import { open, rename, rm, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { assert } from "../../base/assert.ts";
@@ -19,9 +19,12 @@ import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { isKeptByFormerRelease, isSmallerSuccessor, type RecordedSize } from "./outdated-record.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "../run-directory.ts";
-import { keepingStamp } from "../replicas/stamp-file.ts";
+import { keepingStamp, noteOwnWrite } from "../replicas/stamp-file.ts";
 import { confirmPool, volumeDirectory } from "./volume-directory.ts";
-import { completePatch, replacingVolume } from "../replicas/volume-patch.ts";
+import { completePatch, replacingVolume, hasMarkedPatch } from "../replicas/volume-patch.ts";
+import { forTemporary, openToChange, type Permit, removeFiles, renameOver } from "../permits/destructive-calls.ts";
+import { admit } from "./disk-gate.ts";
+import { keepingLayout, removeLayoutNote } from "./layout-file.ts";
 
 const recordFile = "disk.json";
 const mebibyte = 1024 * 1024;
@@ -50,7 +53,7 @@ export async function hasSizeRecord(dir: RunDir): Promise<boolean> {
 export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Damage | null> {
   const path = volumePath(dir);
   try {
-    if (!isWritten) await completePatch(path);
+    if (!isWritten && (await completePatch(path))) await noteOwnWrite(dir).catch(ignore("disk-full"));
     // The record is read first, because the file may grow meanwhile.
     const record = await readRecord(dir);
     const { size, ino } = await (isWritten ? stat(path, { bigint: true }) : probe(path));
@@ -129,34 +132,37 @@ export async function noteSize(dir: RunDir): Promise<void> {
 export async function acceptVolume(dir: RunDir): Promise<void> {
   await makeRunDirectory(dir);
   const path = volumePath(dir);
-  const file = await replacingVolume(path, () => open(path, "a", 0o600));
+  const permit = await admit(dir, { kind: "replace" }, { hasData: await hasMarkedPatch(path) });
+  const file = await replacingVolume(permit, path, () => openToChange(permit, path, "a"));
   const { size } = await file.stat().finally(() => file.close());
   await writeJson(dir, recordFile, { bytes: size }, "durable");
 }
 
 /** Deletes the record first, so that the file never counts as missing. */
-export async function removeVolume(dir: RunDir): Promise<void> {
+export async function removeVolume(permit: Permit, dir: RunDir): Promise<void> {
   await removeSizeRecord(dir);
-  await replacingVolume(volumePath(dir), () => removeDurably(volumePath(dir)));
+  await replacingVolume(permit, volumePath(dir), () => removeDurably(permit, volumePath(dir)));
+  await removeLayoutNote(dir);
 }
 
 export function removeSizeRecord(dir: RunDir): Promise<void> {
-  return removeDurably(join(dir.path, recordFile));
+  return removeDurably(forTemporary, join(dir.path, recordFile));
 }
 
-async function removeDurably(path: string): Promise<void> {
-  await rm(path, { force: true });
+async function removeDurably(permit: Permit, path: string): Promise<void> {
+  await removeFiles(permit, path);
   await syncDirectory(dirname(path));
 }
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
-export async function installVolume(dir: RunDir, file: string): Promise<void> {
+export async function installVolume(permit: Permit, dir: RunDir, file: string): Promise<void> {
   assert(file !== volumePath(dir), "the new content of a volume is in another file until it is complete");
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
-  await keepingStamp(dir, async () => {
-    await replacingVolume(volumePath(dir), () => rename(file, volumePath(dir)));
+  const replace = async (): Promise<void> => {
+    await replacingVolume(permit, volumePath(dir), () => renameOver(permit, file, volumePath(dir)));
     await syncDirectory(volumeDirectory(dir));
-  });
+  };
+  await keepingLayout(dir, file, () => keepingStamp(dir, replace));
   await writeJson(dir, recordFile, { bytes: size }).catch(ignore("disk-full"));
 }

@@ -37,6 +37,8 @@ export interface Rollback extends Replacement, CopyOptions {
   readonly snapshot: string | (<T>(use: (source: SnapshotSource) => Promise<T>) => Promise<T>);
   /** The disks of the snapshot, if they are known. */
   readonly saved: Volume | undefined;
+  /** The size of the snapshot, if its file is longer. */
+  readonly savedBytes?: number | undefined;
 }
 
 /** The complete content of an incoming volume, for `replace` of a store in the same pool. */

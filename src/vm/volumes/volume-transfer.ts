@@ -8,7 +8,7 @@
 
 import { webcrypto } from "node:crypto";
 import { constants } from "node:fs";
-import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
+import { type FileHandle, open, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 
 import { assert } from "../../base/assert.ts";
@@ -47,6 +47,7 @@ import {
   nextDataIn,
   zeros,
 } from "./chunk-reader.ts";
+import { removeTemporary, forTemporary, openToChange, renameToFreeName } from "../permits/destructive-calls.ts";
 
 export type { ChunkSource, SectionRequest, VolumePiece };
 
@@ -151,11 +152,11 @@ function copyOf(chunk: Buffer): Buffer {
 }
 
 export interface ReceiveOptions {
-  /** Path of the complete copy. An older copy at this path is replaced when the new one is complete. */
+  /** Path of the complete copy. */
   readonly path: string;
   /** Path of an older copy that stays. Default: `path`. */
   readonly older?: string;
-  /** Puts the complete and durable copy at `path`. Default: a rename. */
+  /** Puts the complete and durable copy at `path`. Default: a rename, which replaces no file. */
   readonly install?: (file: string) => Promise<void>;
   readonly ask: AskSection;
   readonly onProgress?: ((progress: VolumeProgress) => void) | undefined;
@@ -183,7 +184,7 @@ export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProg
     const directory = dirname(dirname(path));
     const isFull = isDiskFull(error) || (error instanceof UserError && error.code === "DISK_FULL");
     if (!isFull && !isFileError(error)) throw error;
-    await rm(part, { force: true });
+    await removeTemporary(part);
     if (!isFull) throw unwritable(directory, error as Error, other);
     throw new UserError("DISK_FULL", `its disk does not fit into ${directory}`, {
       next: `Free up space there, or ${other}.`,
@@ -191,7 +192,7 @@ export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProg
   } finally {
     await copy.close();
   }
-  await (options.install?.(part) ?? rename(part, path));
+  await (options.install?.(part) ?? renameToFreeName(part, path));
   await syncDirectory(dirname(path));
   return progress;
 }
@@ -220,7 +221,7 @@ class IncompleteCopy {
   static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
     // The older copy only saves traffic. If it is missing or unreadable, the source sends everything.
     const older = await ChunkReader.open(options.older ?? options.path).catch(fallBack(null, "absent"));
-    const file = await open(part, constants.O_RDWR | constants.O_CREAT, 0o600);
+    const file = await openToChange(forTemporary, part, constants.O_RDWR | constants.O_CREAT);
     return new IncompleteCopy(options, file, await ChunkReader.open(part), older);
   }
 

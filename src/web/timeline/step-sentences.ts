@@ -58,6 +58,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     MakeDisk: say`${node} creates the disk of ${vm}`,
     ReceiveDisk: say`${node} has all of the disk of ${vm}`,
     OpenDisk: say`${node} gives ${vm} its disk`,
+    DestroyData: say`${node} overwrites or frees data in a file of ${vm}`,
     UnlinkCopy: say`${node} lets ${vm} write without its replica`,
     ReplaceDisk: say`${node} replaces the disk of ${vm}`,
     DeleteDisk: say`${node} deletes its copy of the disk of ${vm}`,

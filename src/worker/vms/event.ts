@@ -199,6 +199,8 @@ export type Request =
       /** Whether the replica is here, and in sync. Then it only has to be made durable. */
       readonly isInSync: boolean;
     }
+  /** Returns whether the owner of a VM finds its own file sound, or no data is here. Fails if the owner is silent. */
+  | { readonly kind: "confirm-volume"; readonly uuid: string }
   /** Delete the data of a VM whose volume is elsewhere. */
   | { readonly kind: "delete-copy"; readonly uuid: string }
   /** Fill the replica on worker `to`, link it, and make it durable. `since` is the `sinceIndex` of its row. */
@@ -326,6 +328,7 @@ interface Results {
   /** Set if the pool has failed, and the replica can take over. */
   readonly "await-pool": Damage | undefined;
   readonly "find-volume": boolean;
+  readonly "confirm-volume": boolean;
   readonly "find-writers": readonly string[];
   readonly "confirm-end": readonly string[];
   readonly "read-notes": ImageSurvey;

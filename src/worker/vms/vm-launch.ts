@@ -24,6 +24,7 @@ import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-rec
 import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
 import { admitGuest, startPaused } from "./ceph-start.ts";
 import { traceImage } from "./writers.ts";
+import { isSameLayout } from "../../machine/model/disks/layout-lineage.ts";
 
 /** The start has not failed: it is left to the next check. */
 export class StartUsedUp extends RequestFailed {}
@@ -46,8 +47,9 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
 
 function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Process> {
   const stamps = yield* prepareVolume(worker, vm);
-  const { sharedImage } = latestOf(worker.machine, vm);
+  const { sharedImage, spec } = latestOf(worker.machine, vm);
   if (sharedImage === undefined) {
+    if (!isSameLayout(vm.spec, spec)) throw new StartUsedUp(`the disks of ${titleOf(spec.name)} have changed`);
     const linkedSince = yield* prepareCopy(worker, vm);
     return yield* startGuest(worker, vm, isOver, linkedSince === undefined ? {} : { linkedSince }, stamps);
   }

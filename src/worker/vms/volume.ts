@@ -26,6 +26,7 @@ import type { VolumeTransfer } from "../../machine/model/placement/placement-rec
 import type { TracedDiskStep } from "../../trace/event.ts";
 import { isOnCephPool } from "../../machine/state/ceph-volumes.ts";
 import { dropOwnDrafts, prepareCephVolume } from "./ceph-start.ts";
+import { standingOf } from "../../machine/state/disk-standing.ts";
 
 /** If the source has sent nothing for this time although it has a lease, the target cancels the move. */
 const sourceSilentMs = 60_000;
@@ -163,7 +164,14 @@ export function* deleteFormerFiles(worker: Worker, vm: VmRecord): Steps {
   }
 }
 
+/** The file of the VM may have been damaged since the entry. The copy then stays, and may be the only one. */
 function* deleteCopy(worker: Worker, { uuid, node, vm }: CopyRecord): Steps {
+  const needsOwner = standingOf(worker.machine, uuid, node) === "forgotten";
+  if (needsOwner && !(yield* request(worker, { kind: "confirm-volume", uuid }))) {
+    log(worker, "warn", "a copy of a disk is not deleted, because the file of its VM is not confirmed", { vm, uuid });
+    yield* report(worker, { kind: "volume-dropped", uuid, node });
+    return yield* report(worker, { kind: "volume-found", name: vm, uuid, node });
+  }
   traceDisk(worker, { uuid, name: vm }, { event: "DeleteDisk" });
   yield* asJob(worker, { uuid, kind: "delete" }, request(worker, { kind: "delete-copy", uuid }));
   yield* report(worker, { kind: "volume-dropped", uuid, node });

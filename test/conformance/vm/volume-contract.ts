@@ -28,6 +28,7 @@ import {
   withLarger,
   withoutDisk,
 } from "./volume-steps.ts";
+import { withRecords } from "./disk-records.ts";
 
 export interface VolumeSubject {
   /** A directory for files of the test. */
@@ -43,7 +44,7 @@ export interface VolumeSubject {
 }
 
 export async function newFileVolume(scratch: string): Promise<VolumeStore> {
-  const dir = runDirectory(scratch, randomUUID());
+  const dir = withRecords(runDirectory(scratch, randomUUID()));
   await makeRunDirectory(dir);
   return new FileVolume(dir);
 }
@@ -208,7 +209,7 @@ export function volumeContract(subject: VolumeSubject): void {
 
   test("a copy from files and back has all snapshots, with their sizes and times", async () => {
     const small = withDisk(sized(2), "data", 1);
-    const source = await filled(3, { 0: "root", 2: "data" }, await newFileVolume(subject.scratch()));
+    const source = await filled(small, { 0: "root", 2: "data" }, await newFileVolume(subject.scratch()));
     await takeSnapshot(source, "small", layoutOf(small));
     const large = withLarger(small, "root", 4);
     await source.fit(large);

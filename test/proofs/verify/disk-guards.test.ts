@@ -227,11 +227,18 @@ const replicas: Readonly<Record<string, readonly [law: string, lie: Lie]>> = {
     "InSyncHasFlushed",
     (files) => append(files, linkedStart(files), [{ event: "UnlinkCopy", vm: db, uuid: dbId }]),
   ],
+  "Gate: no deletion without an entry": ["NeverDeleteLast", destroyOwnFile("delete", "discarded")],
+  "Gate: no fill of the file of the VM": ["NoFillOfNewer", destroyOwnFile("fill", "superseded")],
   "Unlink: no report is under way": [
     "InSyncHasFlushed",
     (files) => append(files, first(files, "SyncCopy"), [{ event: "UnlinkCopy", vm: db, uuid: dbId }]),
   ],
 };
+
+function destroyOwnFile(step: string, ground: string) {
+  return (files: Files): void =>
+    append(files, first(files, "SyncCopy"), [{ event: "DestroyData", vm: db, uuid: dbId, step, ground }]);
+}
 
 test.each(Object.entries(runs))("the run for %s is accepted as it is", async (_model, run) => {
   expect(run.problems).toEqual([]);

@@ -339,9 +339,12 @@ export const reasons: Readonly<Record<string, string>> = {
   ...because(waitedForStart, ...each("field LapseReservation", "waitedMs", "ttlMs")),
   ...because(
     onlyForbids,
-    ...["OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"].map((event) => `hidden drop ${event}`),
+    ...["OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"].map((event) => `hidden drop ${event}`),
   ),
-  ...because(unknownDisk, ...["OpenDisk", "UnlinkCopy", "DeleteDisk"].map((event) => `field ${event}.uuid`)),
+  ...because(
+    unknownDisk,
+    ...["OpenDisk", "UnlinkCopy", "DeleteDisk", "DestroyData"].map((event) => `field ${event}.uuid`),
+  ),
 
   ...because(
     "cannot be seen: the line announces what a worker does in Ceph, and no line rests on it; a guest that runs without an admission is refused",

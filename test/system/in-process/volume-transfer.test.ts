@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
+import { rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fc, test as property } from "@fast-check/vitest";
@@ -29,7 +30,8 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const ask = (request: SectionRequest) => readSection(source, request);
-const receive = (from = ask): Promise<VolumeProgress> => receiveVolume({ path: target, ask: from });
+const receive = (from = ask): Promise<VolumeProgress> =>
+  receiveVolume({ path: target, ask: from, install: (file) => rename(file, target) });
 
 /** Makes a sparse disk of `mib` MiB with data at some places. */
 async function makeVolume(path: string, mib: number, data: Readonly<Record<number, Buffer>>): Promise<void> {

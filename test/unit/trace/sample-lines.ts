@@ -163,6 +163,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   ReceiveDisk: { event: "ReceiveDisk", vm: "web-1", uuid: "u-1", since: 9 },
   SyncCopy: { event: "SyncCopy", vm: "web-1", uuid: "u-1", to: "n2", since: 9 },
   OpenDisk: { event: "OpenDisk", vm: "web-1", uuid: "u-1" },
+  DestroyData: { event: "DestroyData", vm: "web-1", uuid: "u-1", step: "delete", ground: "discarded" },
   UnlinkCopy: { event: "UnlinkCopy", vm: "web-1", uuid: "u-1" },
   ReplaceDisk: { event: "ReplaceDisk", vm: "web-1", uuid: "u-1", since: 9 },
   DeleteDisk: { event: "DeleteDisk", vm: "web-1", uuid: "u-1" },

@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Volume } from "../../../src/machine/model/disks/volume-layout.ts";
-import { freeGaps, gapsWithData } from "../../../src/vm/volumes/volume-fitting.ts";
+import { gapsWithData } from "../../../src/vm/volumes/volume-fitting.ts";
+import { ensureVolume } from "../../../src/vm/volumes/volume-file.ts";
 
 const mib = 2 ** 20;
 
@@ -17,8 +18,8 @@ test("a small gap is freed once, and then left alone", async () => {
   truncateSync(path, 3 * mib);
   const volume = { diskMib: 3, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 1 }] } as Volume;
   expect(await gapsWithData(path, volume)).toEqual([{ offsetMib: 1, diskMib: 2 }]);
-  await freeGaps(path, volume);
+  await ensureVolume({ path: directory }, volume);
   utimesSync(path, 1, 1);
-  await freeGaps(path, volume);
+  await ensureVolume({ path: directory }, volume);
   expect([await gapsWithData(path, volume), statSync(path).mtimeMs]).toEqual([[], 1_000]);
 });

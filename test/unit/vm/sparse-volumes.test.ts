@@ -2,6 +2,7 @@
 
 import { statSync } from "node:fs";
 import { open } from "node:fs/promises";
+import { rename } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Volume } from "../../../src/machine/model/disks/volume-layout.ts";
@@ -18,6 +19,7 @@ import { findDamage, type Scrub } from "../../../src/vm/replicas/volume-scrub.ts
 import { hashesAt, listDataAt, readSection, receiveVolume } from "../../../src/vm/volumes/volume-transfer.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { countSearches, makeSparse, mib, scratchDirectory, textsAt } from "./sparse-files.ts";
+import { forDraft } from "../../../src/vm/permits/destructive-calls.ts";
 
 const sizeMib = 2 ** 21;
 const content = { 0: "first", 700: "second", 1_000_001: "third", [sizeMib - 1]: "last" };
@@ -85,21 +87,23 @@ test.for([
   ["after an interruption", ".part"],
 ] as const)("a move %s takes one request, besides two for the size", async ([, ending]) => {
   if (ending !== null) makeSparse(other + ending, sizeMib, older);
-  await receiveVolume({ path: other, ask });
+  await receiveVolume({ path: other, ask, install: (file) => rename(file, other) });
   expectCopy(other);
   expect(requests).toBe(3);
 });
 
 test("a move over a small copy from before a resize", async () => {
   makeSparse(other, 2, { 0: "first", 1: "deleted" });
-  expect(await receiveVolume({ path: other, ask })).toMatchObject({ sent: 3 * mib });
+  expect(await receiveVolume({ path: other, ask, install: (file) => rename(file, other) })).toMatchObject({
+    sent: 3 * mib,
+  });
   expectCopy(other);
 });
 
 test("the comparison of a second copy", async () => {
   const draft = await PatchDraft.begin(makeSparse(other, sizeMib, older), sizeMib * mib);
   await draft.compare(ask);
-  await draft.commit(0).finally(() => draft.close());
+  await draft.commit(forDraft, 0).finally(() => draft.close());
   expectCopy(other);
   expect(requests).toBe(3);
 });

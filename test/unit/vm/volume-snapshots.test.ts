@@ -30,6 +30,7 @@ import { openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts
 import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/snapshots/kept-volume.ts";
 import { installVolume } from "../../../src/vm/volumes/volume-integrity.ts";
 import { sampleBytes } from "../../seeds.ts";
+import { forDraft } from "../../../src/vm/permits/destructive-calls.ts";
 
 const mib = 1024 * 1024;
 let root: string;
@@ -176,7 +177,7 @@ test("a replacement that fails or crashes before its rename leaves no snapshot t
 
 async function fill(content: string): Promise<void> {
   writeFileSync(`${disk}.part`, content);
-  await installVolume(dir, `${disk}.part`);
+  await installVolume(forDraft, dir, `${disk}.part`);
 }
 
 test("a copy that was passed over becomes a snapshot once, and the file that replaces it stays", async () => {

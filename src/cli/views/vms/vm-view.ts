@@ -227,6 +227,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["owner", vm.ownerName || vm.ownerId],
     ["move", moveCell(vm, details)],
     ...vm.jobs.map(({ summary }) => ["job", summary] as const),
+    ["progress", progressCell(vm, details)],
     ["health", healthCell(vm)],
     ["reason", waitingCell(vm)],
     ["stalled", details.diskStall === undefined ? null : { text: details.diskStall, tone: "bad" }],
@@ -261,6 +262,12 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["generation", vm.generation],
     ["changed", `index ${vm.changedIndex}`],
   ];
+}
+
+/** The rows of a move and of a resync have their own progress. */
+function progressCell({ doing }: VmView, { move, secondCopy }: VmDetails): Cell {
+  const isResync = secondCopy?.state === "empty" || secondCopy?.state === "behind";
+  return doing === "" || move !== undefined || isResync ? null : doing;
 }
 
 function moveCell({ doing }: VmView, { move }: VmDetails): Cell {

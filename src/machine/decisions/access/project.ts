@@ -83,6 +83,7 @@ const growing: ReadonlySet<Command["kind"]> = new Set([
   "volume-add",
   "volume-grow",
   "shared-layout",
+  "volume-layout",
 ]);
 
 /** Returns a refusal instead of the decision if a project would use more of a resource, and more than its limit. */

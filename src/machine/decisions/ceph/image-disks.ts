@@ -1,19 +1,15 @@
 /** Updates the disk layout of a VM in Ceph after a recovery, when the image may have a newer layout than the log. */
 
-import type { Command, WorkerAnswered } from "../../model/commands.ts";
-import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
+import type { Command } from "../../model/commands.ts";
+import { type Decision, refuse, type Refused } from "../../model/decision.ts";
 import { needsNvram } from "../../model/vms/pc-settings.ts";
 import type { VmRecord, VmSpec } from "../../model/records.ts";
 import type { CephVolumeCommand } from "../../model/disks/ceph-volume-record.ts";
-import { withNextSettings } from "../../model/vms/vm-size.ts";
-import { disksOf, type Volume, withNvramBehind } from "../../model/disks/volume-layout.ts";
-import { recordVmEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";
 import { isConfirmed, cephVolumeOf } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
-import { phrase } from "../../texts/wording.ts";
-import { copyOfSpec } from "../vms/vm-spec.ts";
 import { accessRefusal } from "./writers.ts";
+import { takeLayout } from "../disks/found-layout.ts";
 
 type LayoutCommand = Extract<CephVolumeCommand, { kind: "shared-layout" }>;
 
@@ -27,20 +23,7 @@ export function decideLayout(state: MachineState, command: LayoutCommand, index:
   if (vm.migration?.live === true) return refuse("CONFLICT", "vm-moving", vm.spec.name);
   const refusal = accessRefusal(state, volume, node);
   if (refusal !== null) return refusal;
-  const record: VmRecord = { ...vm, spec: withLayout(vm, layout), changedIndex: index };
-  const disks = disksOf(record.spec).map(({ name, diskMib }) => `${name} (${diskMib} MiB)`);
-  return accept(
-    { changed: true } satisfies WorkerAnswered,
-    { table: "vm", key: vm.spec.name, record },
-    recordVmEvent(state, vm, "changed", phrase("disks-of-image", disks.join(", "))),
-  );
-}
-
-function withLayout(vm: VmRecord, layout: Volume): VmSpec {
-  const { disks: _, nvram: __, ...kept } = vm.spec;
-  const spec = { ...kept, ...layout };
-  const lacksNvram = spec.nvram === undefined && [vm.spec, withNextSettings(vm).spec].some(needsNvram);
-  return copyOfSpec(lacksNvram ? withNvramBehind(spec) : spec);
+  return takeLayout(state, vm, layout, index, "disks-of-image");
 }
 
 /**

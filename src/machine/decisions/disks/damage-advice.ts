@@ -24,10 +24,15 @@ export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage
     missing: `If you have the file, put it back. ${start} starts the VM with an empty disk.`,
     outdated: `If you have the newer disk, put it back. ${start} starts the VM with the older one.`,
     foreign: `If you have the disk, put it back, with the file disk.raw.stamp.json beside it. ${start} starts the VM with the file that is there.`,
+    unverified: `When the former worker of the VM is back, \`blixard vm start ${vm.spec.name}\` compares the two files. ${start} starts the VM with the file that is there.`,
     unreadable: "Check the disk and the permissions of the file, and put a readable file in its place.",
   }[kind as string];
   return [
-    ...copyAdvice(state, vm, kind === "outdated" || kind === "foreign" ? "another, possibly newer" : "an older"),
+    ...copyAdvice(
+      state,
+      vm,
+      ["outdated", "foreign", "unverified"].includes(kind) ? "another, possibly newer" : "an older",
+    ),
     snapshotAdvice(state, vm),
     backupAdvice(state, vm, "`blixard vm restore FILE --in-place`"),
     rescue ?? `${start} starts the VM with what is left of the file.`,

@@ -27,6 +27,7 @@ import { chooseSource } from "./data-loss.ts";
 import { decideSecondCopy, exclude, withCopyCapacity } from "./second-copy.ts";
 import { droppedStampWrites, stampWrites } from "./stamps.ts";
 import { presentPoolOf } from "../../model/disks/pool-record.ts";
+import { decideFileLayout } from "./found-layout.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
@@ -54,6 +55,8 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
       return decideDropped(state, command);
     case "volume-stamp":
       return decideStamp(state, command);
+    case "volume-layout":
+      return decideFileLayout(state, command, index);
     case "volume-replace":
       return decideReplacement(state, command, index);
     case "volume-place":

@@ -1,6 +1,6 @@
 /**
- * Compares the disks that the log gives a VM with those of its image in Ceph. A recovered log may be older than the
- * image. No range is given to another disk (`vm-disks.ts`), so a layout shows all layouts from which it has grown.
+ * Compares the disks that the log gives a VM with those of its file, or of its image in Ceph. The log may be the older
+ * one. No range is given to another disk (`vm-disks.ts`), so a layout shows all layouts from which it has grown.
  */
 
 import type { VmDisk } from "../records.ts";
@@ -13,6 +13,11 @@ export function continuesLayout(earlier: Volume, later: Volume): boolean {
   const nvramMib = later.nvram?.offsetMib ?? Infinity;
   const keepsNvram = earlier.nvram === undefined ? nvramMib >= endMib : nvramMib === earlier.nvram.offsetMib;
   return later.diskMib >= endMib && keepsNvram && footprintsOf(later, endMib).every((one) => known.has(one));
+}
+
+/** Returns whether both have the same disks in the same ranges. */
+export function isSameLayout(one: Volume, other: Volume): boolean {
+  return continuesLayout(one, other) && continuesLayout(other, one);
 }
 
 /** Returns whether `later`, which continues `earlier`, lacks one of its disks. */

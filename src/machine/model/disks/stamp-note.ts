@@ -40,6 +40,8 @@ export interface StampedFile {
   readonly facts: FileFacts;
   /** When the machine has booted, by the clock of `modifiedMs`. */
   readonly bootedMs: number;
+  /** When the file or its attributes were last changed. No program can set this time. */
+  readonly changedMs?: number;
   /** Whether a guest, or the link from a guest, has the file open. */
   readonly isOpen: boolean;
 }
@@ -110,23 +112,36 @@ export function copyVerdict(
   return isNewer ? "newer" : stampVerdict(uuid, record, file, confirmed);
 }
 
-function fileVerdict({ file: noted, isSealed }: StampNote, { facts, bootedMs, isOpen }: StampedFile): StampVerdict {
+function fileVerdict({ file: noted, isSealed }: StampNote, file: StampedFile): StampVerdict {
+  const { facts, bootedMs, changedMs = Infinity, isOpen } = file;
   if (noted === undefined) return "matches";
   const isSameBoot = noted.boot === facts.boot;
   if (isOpen) return !isSameBoot || noted.inode === facts.inode ? "matches" : "replaced";
   if (facts.bytes < noted.bytes) return "shorter";
   if (isSealed === true && facts.modifiedMs === noted.modifiedMs) return "matches";
+  const hasBirths = noted.birth !== "" && facts.birth !== "";
+  const isSameFile = hasBirths ? noted.birth === facts.birth : noted.inode === facts.inode;
+  // A file that was in use gets the time of a clock that may be wrong, and on ZFS that of the next mount.
+  const wasInUse = isSameFile && isSealed !== true;
+  const isClockBehind = wasInUse && changedMs < noted.modifiedMs;
   const lostMs = isSealed === true || isSameBoot ? 0 : lostTimeMs;
   const roundedMs = facts.modifiedMs % 1_000 === 0 ? coarseTimeMs : 0;
-  if (facts.modifiedMs < noted.modifiedMs - lostMs - roundedMs) return "backdated";
-  // No guest has written the file since the machine has booted, or the note would be of this boot.
-  const isAfterBoot = !isSameBoot && facts.modifiedMs > bootedMs;
-  const hasBirths = noted.birth !== "" && facts.birth !== "";
-  if (hasBirths ? noted.birth === facts.birth : noted.inode === facts.inode)
-    return isSealed === true || isAfterBoot ? "written" : "matches";
-  // A guest may have written for a moment after the last note.
+  if (facts.modifiedMs < noted.modifiedMs - lostMs - roundedMs && !isClockBehind) return "backdated";
+  if (isSameFile) return wasInUse ? "matches" : "written";
+  // A guest may have written for a moment after the last note, but not after the next boot.
   const laterMs = isSealed === true ? roundedMs : Math.max(lostMs, coarseTimeMs);
+  const isAfterBoot = !isSameBoot && facts.modifiedMs > bootedMs;
   return isAfterBoot || facts.modifiedMs > noted.modifiedMs + laterMs ? "copied" : "relocated";
+}
+
+/** Returns whether a file that was in use at a crash has a time after the boot. That proves nothing in either way. */
+export function isWrittenAfterCrash({ note, facts, bootedMs }: StampedFile): boolean {
+  return note?.file !== undefined && note.file.boot !== facts.boot && facts.modifiedMs > bootedMs;
+}
+
+/** Returns whether no VM may start from a replica with this verdict, unless an operator accepts that. */
+export function barsTakeover(verdict: StampVerdict): verdict is "written" | "copied" {
+  return verdict === "written" || verdict === "copied";
 }
 
 /** Returns the stamp of the file, unless it has none, or that of another VM. */

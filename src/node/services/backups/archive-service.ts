@@ -24,7 +24,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
-import { requireWholeSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
+import { requireWholeSnapshot, contentOfSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { withBoundVolume } from "../vms/bound-vms.ts";
 import { recordAccess } from "../logins/access-record.ts";
@@ -130,7 +130,7 @@ async function* openSnapshotView(
       vm,
       volume,
       chosen.name,
-      chosen.description?.layout,
+      contentOfSnapshot(chosen),
       context.signal,
     );
   }

@@ -62,7 +62,7 @@ export async function replaceDisk(
   if (vm.owner !== parts.self) return callOwner(parts, vm, context, (owner) => owner.vm.replaceDisk(request));
   const begun = request.polls ? parts.incomingVolumes.handoverOf(request.uuid) : undefined;
   if (begun?.vmUuid === vm.uuid)
-    return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(begun, pollMs)) };
+    return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(parts, begun, pollMs)) };
   const { layout, changes } = planReplacement(parts.replica.machine, vm, saved);
   if (Object.keys(changes).length > 0) requireLevel(parts, patchLevel, "a restore can change the disks of a VM");
   const answer = { nodeId: vm.owner, layout: JSON.stringify(layout) };
@@ -86,14 +86,19 @@ export async function replaceDisk(
   const handover = parts.incomingVolumes.handOver(request.uuid, sent, (arrived, onBytes) =>
     parts.snapshots.replace(vm.uuid, arrived, { former, user: jobClientOf(context).user, prepare, onBytes }),
   );
-  return { ...answer, ...(await outcomeOf(handover, request.polls ? pollMs : Infinity)) };
+  return { ...answer, ...(await outcomeOf(parts, handover, request.polls ? pollMs : Infinity)) };
 }
 
 /** Returns the progress after `waitMs`: a pool that cannot rename a volume copies it, which may outlast any call. */
-async function outcomeOf({ done, former, copied }: Handover, waitMs: number): Promise<Init<ReplaceDiskResponse>> {
+async function outcomeOf(
+  { snapshots }: VmServiceParts,
+  handover: Handover,
+  waitMs: number,
+): Promise<Init<ReplaceDiskResponse>> {
+  const { done, vmUuid, former, copied } = handover;
   if (!(await settlesWithin(waitMs, done))) return { isRunning: true, copied: copied() };
   await done;
-  return { former };
+  return { former: await snapshots.keptAs(vmUuid, former) };
 }
 
 /**

@@ -7,11 +7,16 @@ import { failoverObjection } from "../../../machine/decisions/failover/failover-
 import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { getVm, getVmByUuid, isAlive, listVms } from "../../../machine/state/query.ts";
+import { getVm, getVmByUuid, isAlive, listVms, secondCopyOf, workerName } from "../../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
-import { hasVolume, type CopyRecord } from "../../../machine/model/disks/volume-record.ts";
+import {
+  hasVolume,
+  type CopyRecord,
+  containsData,
+  wantsSecondCopy,
+} from "../../../machine/model/disks/volume-record.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { errorOf } from "../../membership/guarded-copies.ts";
 import { callRoll, type RollCallParts } from "../../membership/roll-call.ts";
@@ -70,7 +75,9 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
 export async function refuseLastCopy(parts: ConfirmationParts, copy: CopyRecord, mostMs: number): Promise<void> {
   const { machine } = parts.replica;
   const vm = getVmByUuid(machine, copy.uuid);
-  const isConfirmed = vm?.disk === "made" && (await confirmedData(parts, vm, mostMs)) === true;
+  const answer = vm?.disk === "made" ? await confirmedAnswer(parts, vm, mostMs) : undefined;
+  if (vm !== undefined) refuseUnsoundFile(machine, vm, copy, answer);
+  const isConfirmed = answer?.hasData === true;
   const sacrifice = { kind: "forget", node: copy.node, uuid: copy.uuid } as const;
   const objection = copyObjection(machine, sacrifice, () => isConfirmed);
   if (objection !== null) throw errorOf(machine, sacrifice, objection);
@@ -90,25 +97,48 @@ export async function refuseLostFailover(
   const changed = decision.accepted ? decision.writes.find((write) => write.table === "vm")?.record : undefined;
   const objection = changed == null ? null : failoverObjection(machine, vm, changed);
   if (objection === null) return;
-  const hasData = await confirmedData(parts, vm, mostMs);
-  const isConfirmed = vm.disk === "made" ? hasData === true : hasData !== undefined;
+  const answer = await confirmedAnswer(parts, vm, mostMs);
+  const replica = changed != null && !wantsSecondCopy(changed.spec) ? secondCopyOf(machine, vm.uuid) : undefined;
+  if (replica !== undefined && containsData(replica)) refuseUnsoundFile(machine, vm, replica, answer);
+  const isConfirmed = vm.disk === "made" ? answer?.hasData === true : answer !== undefined;
   if (!isConfirmed) throw errorOf(machine, { node: vm.owner }, objection);
 }
 
+/** Throws if the owner has a file, but cannot vouch for it. */
+function refuseUnsoundFile(machine: MachineState, vm: VmRecord, copy: CopyRecord, answer: VmHere | undefined): void {
+  const state = answer?.isChecking === true ? "busy" : (answer?.ownFile ?? "sound");
+  if (answer?.hasData !== true || state === "sound") return;
+  const { name } = vm.spec;
+  const [owner, holder] = [vm.owner, copy.node].map((node) => workerName(machine, node));
+  const [finding, next] = {
+    busy: ["cannot be checked at the moment", "Run the command again."],
+    doubtful: [
+      "may have been changed by another program",
+      `If it is the right disk, \`blixard vm start ${name}\` accepts it. Then run the command again.`,
+    ],
+    damaged: [
+      "is damaged, or went back in time",
+      `\`blixard vm start ${name} --wait\` starts the VM from its replica, or says what is left.`,
+    ],
+  }[state] as [string, string];
+  const message = `the disk of VM ${name} on ${owner} ${finding}, so the copy on ${holder} may be the only good one`;
+  throw new UserError("WRONG_STATE", message, { node: vm.owner, next });
+}
+
 /**
- * Returns whether the worker of the VM has its data, or undefined if that worker is silent. It must also answer the
+ * Returns what the worker of the VM knows about it, or undefined if that worker is silent. It must also answer the
  * leader: one that reaches only this node is about to lose its lease.
  */
-async function confirmedData(parts: ConfirmationParts, vm: VmRecord, mostMs: number): Promise<boolean | undefined> {
+async function confirmedAnswer(parts: ConfirmationParts, vm: VmRecord, mostMs: number): Promise<VmHere | undefined> {
   const { replica, requests } = parts;
   if (!isAlive(replica.machine, vm.owner)) return undefined;
   const deadlineMs = requests.clock() + mostMs;
-  const { hasData } = await parts.askOwner(vm, mostMs);
-  if (hasData === undefined) return undefined;
+  const answer = await parts.askOwner(vm, mostMs);
+  if (answer.hasData === undefined) return undefined;
   const silent = await callRoll(parts, Math.max(1, deadlineMs - requests.clock()), (hasAnswered) =>
     hasAnswered(vm.owner) ? null : vm.owner,
   );
-  return silent === null ? hasData : undefined;
+  return silent === null ? answer : undefined;
 }
 
 /**

@@ -18,7 +18,7 @@ import type { MachineState } from "../../../machine/state/state.ts";
 import type { SnapshotProgress, SnapshotView } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { datedName, requireWholeSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
+import { datedName, requireWholeSnapshot, contentOfSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import type { VolumeSnapshot } from "../../../vm/snapshots/volume-snapshots.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
@@ -27,14 +27,30 @@ import { timeoutOf } from "../service-parts.ts";
 import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
+import { hasGrownFrom } from "../../../machine/model/disks/layout-note.ts";
+import { withDisks } from "../../../machine/decisions/disks/disk-addition.ts";
 
 /**
  * Returns the disks of a snapshot, with their names after a rollback. Deleted disks cannot be restored without a
  * description, or below `patchLevel`. Below `revivalLevel`, a restored disk is identified only by its name.
  */
-function savedLayout(machine: MachineState, vm: VmRecord, { description, bytes }: VolumeSnapshot): Volume {
-  if (description === undefined || levelOf(machine) < patchLevel) return disksWithin(vm.spec, bytes / 2 ** 20);
-  return levelOf(machine) < revivalLevel ? description.layout : withPresentNames(vm, description.layout);
+function savedLayout(machine: MachineState, vm: VmRecord, snapshot: VolumeSnapshot): Volume {
+  const { layout, bytes = snapshot.bytes } = contentOfSnapshot(snapshot) ?? {};
+  if (layout === undefined || levelOf(machine) < patchLevel) return disksWithin(vm.spec, bytes / 2 ** 20);
+  return levelOf(machine) < revivalLevel ? layout : withPresentNames(vm, layout);
+}
+
+/** Throws if the disks of the VM cannot grow from those of the snapshot, because the log has lost their history. */
+function requireSameHistory(machine: MachineState, vm: VmRecord, snapshot: VolumeSnapshot, saved: Volume): void {
+  const content = contentOfSnapshot(snapshot);
+  const grown = withDisks(machine, vm, lackingDisks(vm.spec, saved));
+  // `addDisks` reports a refusal.
+  if (content === undefined || "accepted" in grown) return;
+  if (hasGrownFrom(content.layout, content.bytes / 2 ** 20, grown.spec)) return;
+  const { name } = vm.spec;
+  throw new UserError("CONFLICT", `snapshot ${snapshot.name} has its disks in other places than ${titleOf(name)}`, {
+    next: `Nothing was changed. \`blixard vm clone ${name} NEW-NAME --snapshot ${snapshot.name}\` creates a VM with them.`,
+  });
 }
 
 /** Returns the disks that a rollback creates again, and those that it leaves as they are. */
@@ -69,10 +85,13 @@ export async function rollBack(
   requireWholeSnapshot(snapshot);
   const present = unchangedVm(parts, vm);
   const saved = savedLayout(parts.replica.machine, present, snapshot);
+  requireSameHistory(parts.replica.machine, present, snapshot, saved);
+  const savedBytes = contentOfSnapshot(snapshot)?.bytes ?? snapshot.bytes;
   const former = datedName("before");
   const incomplete = await parts.snapshots.revert(present, {
     snapshot,
     saved,
+    savedBytes: savedBytes < snapshot.bytes ? savedBytes : undefined,
     former,
     remote: new RemoteSnapshots(parts.dialNode),
     addDisks: (now) => addDisks(parts, now, saved, context),
@@ -80,7 +99,11 @@ export async function rollBack(
     client: jobClientOf(context),
   });
   const warning = `the former file was damaged, so the newer disk ${incomplete.join(", ")} may lack data`;
-  return { done: true, former, warning: incomplete.length === 0 ? "" : warning };
+  return {
+    done: true,
+    former: await parts.snapshots.keptAs(vm.uuid, former),
+    warning: incomplete.length === 0 ? "" : warning,
+  };
 }
 
 /** Gives the VM the disks of the snapshot that it lacks. They are empty until the rollback is complete. */

@@ -18,7 +18,7 @@ import type { Grant } from "../../../shell/job-grants.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
-import { guidedByBitmaps, withoutDeletedDisks } from "../../../vm/snapshots/view-reading.ts";
+import { guidedByBitmaps, withoutDeletedDisks, withinBytes } from "../../../vm/snapshots/view-reading.ts";
 import type { PointInTimeView, WriteTracking } from "../../../vm/snapshots/point-in-time-view.ts";
 import { canReflink } from "../../../vm/snapshots/reflink.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
@@ -29,6 +29,10 @@ import type { ExecutorOptions } from "../executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { JobClient, LocalVms, VmGrant } from "../local-vms.ts";
 import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
+import { type VolumeContent, withDisksOf, withTail } from "../../../machine/model/disks/layout-note.ts";
+import { readContent } from "../../../vm/volumes/layout-file.ts";
+import { continuesLayout, isSameLayout } from "../../../machine/model/disks/layout-lineage.ts";
+import type { RunDir } from "../../../vm/driver.ts";
 
 const leavingText = ", because the machine of its worker shuts down";
 const mebibyte = 2 ** 20;
@@ -81,7 +85,9 @@ export class PointInTimeViews {
       const { changed } = volume;
       const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
       const ends = AbortSignal.any([client.signal, grant.cancelled]);
-      yield* this.#serve(id, volume, { ...described, ...changes }, ends, grant);
+      // A running guest may have a file that another program has enlarged.
+      const spec = JSON.stringify(withTail(withNextSettings(vm).spec, volume.bytes));
+      yield* this.#serve(id, volume, { ...described, spec, ...changes }, ends, grant);
       if (grant.cancelled.aborted) throw atNode(nodeId, grant.cancelled.reason);
     } finally {
       grant.end();
@@ -92,29 +98,30 @@ export class PointInTimeViews {
   async *openCopyView(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId, runs } = this.#options;
     const id = randomUUID();
-    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     const grant = await this.#vms.beginJob(vm.uuid, "read", client);
     try {
       const copy = new FileVolume(runs.of(vm.uuid));
       await this.#vms.disks.requireIntact(vm.uuid, copy);
-      const view = withoutDeletedDisks(await this.#openViewAtRest(vm.uuid, copy), vm.spec);
-      yield* this.#serve(id, view, described, client.signal, grant);
+      const { layout, bytes } = await readContent(runs.of(vm.uuid), vm.spec);
+      const view = withoutDeletedDisks(withinBytes(await this.#openViewAtRest(vm.uuid, copy), bytes), layout);
+      const spec = JSON.stringify(withDisksOf(withNextSettings(vm).spec, layout));
+      yield* this.#serve(id, view, { id, nodeId, uuid: vm.uuid, spec }, client.signal, grant);
     } finally {
       grant.end();
     }
   }
 
-  /** Opens a view of a snapshot with the disks `layout`. A snapshot never changes, so no job is needed. */
+  /** Opens a view of a snapshot whose content may be known. A snapshot never changes, so no job is needed. */
   async *openSnapshotView(
     vm: VmRecord,
     volume: VolumeStore,
     snapshot: string,
-    layout: Volume | undefined,
+    content: VolumeContent | undefined,
     signal: AbortSignal,
   ): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const { spec } = withNextSettings(vm);
-    const { disks: _, ...withoutDisks } = spec;
+    const { layout, bytes = Infinity } = content ?? {};
     // If the VM got NVRAM after the snapshot, use the current layout, which has a range for it.
     const isUsable = layout !== undefined && (layout.nvram !== undefined || spec.nvram === undefined);
     const id = randomUUID();
@@ -123,9 +130,9 @@ export class PointInTimeViews {
       nodeId,
       uuid: vm.uuid,
       snapshot,
-      spec: JSON.stringify(isUsable ? { ...withoutDisks, ...layout } : spec),
+      spec: JSON.stringify(isUsable ? withDisksOf(spec, layout) : spec),
     };
-    const view = await volume.openSnapshotView(snapshot);
+    const view = withinBytes(await volume.openSnapshotView(snapshot), bytes);
     yield* this.#serve(id, isUsable ? withoutDeletedDisks(view, layout) : view, described, signal);
   }
 
@@ -183,8 +190,9 @@ export class PointInTimeViews {
     await disks.requireIntact(vm.uuid);
     const volume = withoutDeletedDisks(guidedByBitmaps(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
     try {
-      // After a recovery, the VM may have got the newer disks of its image since the caller has read it.
+      // The VM may have got the newer disks of its image or of its file since the caller has read it.
       await volumeOf(this.#options.runs.of(vm.uuid)).requireLayout?.(vm.spec);
+      requireSeenLayout(this.#options.runs.of(vm.uuid), vm.spec, volume.bytes);
     } catch (error) {
       await volume.release();
       throw error;
@@ -238,6 +246,13 @@ export class PointInTimeViews {
       end();
     }
   }
+}
+
+/** Throws if the file has grown beyond `seen` because the log has changed, and not because of another program. */
+function requireSeenLayout(dir: RunDir, seen: Volume, bytes: number): void {
+  const latest = dir.records?.().layout() ?? seen;
+  if (isSameLayout(seen, latest) || (continuesLayout(seen, latest) && bytes <= seen.diskMib * mebibyte)) return;
+  throw new UserError("CONFLICT", "the disks of the VM have changed meanwhile", { next: "Run the command again." });
 }
 
 /** False if the VM has no volume, or did not need it yet. Throws if its volume cannot be read here. */

@@ -11,7 +11,7 @@ import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { cephVolumeOf } from "../../../machine/state/ceph-volumes.ts";
 import type { SectionRequest } from "../../../system/disk-section.ts";
-import { logUnexpected } from "../../../system/expected-errors.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
 import { setVolumeAside } from "../../../vm/snapshots/kept-volume.ts";
@@ -31,6 +31,7 @@ import type { PointInTimeViews } from "./point-in-time-views.ts";
 import type { JobClient, LocalVms, VmGrant } from "../local-vms.ts";
 import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
 import { beginReplacement, type ReplacementOptions, requireOwnVolume } from "./volume-replacement.ts";
+import { withTail } from "../../../machine/model/disks/layout-note.ts";
 
 export type OnBytes = (bytes: number, total: number) => void;
 
@@ -39,6 +40,7 @@ export interface Rollback {
   readonly snapshot: PlacedSnapshot;
   /** The disks of the snapshot. */
   readonly saved: Volume;
+  readonly savedBytes?: number | undefined;
   /** The snapshot that gets the present content. */
   readonly former: string;
   readonly remote: RemoteSnapshots;
@@ -128,7 +130,7 @@ export class Snapshots {
       if (volume.isInCeph && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
       const view = await this.#views.open(vm, grant);
       try {
-        await volume.createSnapshot(name, view, { layout: layoutOf(vm.spec), onBytes, signal });
+        await volume.createSnapshot(name, view, { layout: withTail(layoutOf(vm.spec), view.bytes), onBytes, signal });
         return view;
       } finally {
         await view.release();
@@ -138,7 +140,7 @@ export class Snapshots {
 
   /** The VM must not run. Returns the names of the newer disks that may lack data, because the volume was damaged. */
   revert(vm: VmRecord, rollback: Rollback): Promise<readonly string[]> {
-    const { snapshot, saved, former, remote, client } = rollback;
+    const { snapshot, saved, savedBytes, former, remote, client } = rollback;
     return this.#change(vm.uuid, "restore", client, async (grant, signal) => {
       const onBytes: OnBytes = (bytes, total) => {
         grant.noteProgress(bytes, total);
@@ -152,7 +154,14 @@ export class Snapshots {
         snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isInCeph === volume.isInCeph;
       const lend = <T>(use: (source: SnapshotSource) => Promise<T>): Promise<T> => remote.read(snapshot, signal, use);
       const source = isOwn ? snapshot.name : lend;
-      const incomplete = await volume.rollBack({ ...replacement, snapshot: source, saved, onBytes, signal });
+      const incomplete = await volume.rollBack({
+        ...replacement,
+        snapshot: source,
+        saved,
+        savedBytes,
+        onBytes,
+        signal,
+      });
       await this.#vms.disks.noteReplaced(vm.uuid);
       return incomplete;
     });
@@ -160,11 +169,18 @@ export class Snapshots {
 
   async #beginReplacement(vm: VmRecord, former: string, reason: string): Promise<Replacement> {
     assert(this.#vms.hasJob(vm.uuid, "restore"), "a volume is replaced within its job");
-    const announce = await beginReplacement(this.#options, vm, reason);
+    // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
     await this.#vms.disks.beforeReplacement(vm.uuid);
+    const announce = await beginReplacement(this.#options, vm, reason);
     // The present content becomes a snapshot. Its damage must not prevent the replacement.
-    await freeDeletedDisks(this.#options, this.#vms, vm).catch(logUnexpected);
+    await freeDeletedDisks(this.#options, this.#vms, vm).catch(ignore("DISK_FAILED"));
     return { former, layout: layoutOf(vm.spec), present: () => requireOwnVolume(this.#options, vm).spec, announce };
+  }
+
+  /** Returns `former` if a replacement has made this snapshot; "" if the file was missing. */
+  async keptAs(uuid: string, former: string): Promise<string> {
+    if (volumeOf(this.#runs.of(uuid)).isInCeph) return former;
+    return (await this.listFiles(uuid)).some(({ name }) => name === former) ? former : "";
   }
 
   /** Copies a snapshot from another worker, and returns its name here. */

@@ -5,7 +5,6 @@
 
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { withAdvice } from "../../../base/errors.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
@@ -33,6 +32,7 @@ import type { RunDirectories } from "../../host/run-directories.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { LocalImages } from "../local-images.ts";
 import { isMismatchOf } from "../replicas/local-stamps.ts";
+import { renameToFreeName } from "../../../vm/permits/destructive-calls.ts";
 
 export interface BroughtParts extends Ports<"self" | "replica" | "requests" | "log"> {
   readonly config: Pick<DaemonConfig, "dataDir" | "name">;
@@ -122,7 +122,7 @@ export class BroughtDisks {
     for (const { uuid, formerUuid } of vms) {
       const { path } = runs.of(uuid);
       if (formerUuid === undefined || existsSync(path)) continue;
-      await rename(runs.of(formerUuid).path, path);
+      await renameToFreeName(runs.of(formerUuid).path, path);
       await syncDirectory(dirname(path));
     }
     return brought;

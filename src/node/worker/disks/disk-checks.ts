@@ -13,9 +13,9 @@ import { damageLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { clientOfNode } from "../../../machine/model/access/requester.ts";
 import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
-import { recordedStamp, type StampReport } from "../../../machine/model/disks/stamp-record.ts";
+import { recordedStamp, type StampReport, type Stamp } from "../../../machine/model/disks/stamp-record.ts";
 import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
-import { copyInSync, getVmByUuid } from "../../../machine/state/query.ts";
+import { copyInSync, getVmByUuid, listCopies } from "../../../machine/state/query.ts";
 import type { StampOccasion } from "../../../shell/own-stamps.ts";
 import { Stamps } from "../../../shell/stamps.ts";
 import { type Task, wait } from "../../../shell/task.ts";
@@ -39,6 +39,16 @@ import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import { localStampPorts, type StampOptions } from "../replicas/local-stamps.ts";
+import { type OwnFile, ownFileBy } from "../../../machine/model/disks/destruction.ts";
+import { checkLayout, seemsToFit } from "../../../vm/volumes/layout-file.ts";
+import { findMisfit, isOnlyLonger, mayHaveOtherData, type Misfit, settleMisfit } from "./layout-checks.ts";
+import { isMismatch } from "../../../machine/model/disks/stamp-note.ts";
+import { mismatchDamage } from "../../../machine/texts/stamp-wording.ts";
+import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
+import { isFileError } from "../../../vm/volumes/volume-transfer.ts";
+import type { FoundCopy } from "../../../shell/copy-stamps.ts";
+import { containsData } from "../../../machine/model/disks/volume-record.ts";
+import { isSameLayout } from "../../../machine/model/disks/layout-lineage.ts";
 
 export type DiskCheckOptions = StampOptions & Pick<ExecutorOptions, "log">;
 
@@ -56,6 +66,8 @@ export class DiskChecks {
   readonly #users: DiskUsers;
   /** The last damage in the log of the daemon, by uuid. */
   readonly #logged = new Map<string, string>();
+  /** The progress of the comparisons that run, by uuid. */
+  readonly #comparisons = new Map<string, string>();
 
   constructor(options: DiskCheckOptions, users: DiskUsers) {
     this.#options = options;
@@ -65,7 +77,77 @@ export class DiskChecks {
       return vm && this.keep(vm, prefix);
     };
     const report = (uuid: string, damage: Damage, effects: DamageEffects) => this.report(uuid, damage, effects);
-    this.stamps = new Stamps(localStampPorts(options, { isRunning: users.isRunning, keep, report }));
+    const onComparison = (uuid: string, text: string | null): void =>
+      void (text === null ? this.#comparisons.delete(uuid) : this.#comparisons.set(uuid, text));
+    this.stamps = new Stamps(localStampPorts(options, { isRunning: users.isRunning, keep, report, onComparison }));
+  }
+
+  /** Returns for people how far the comparison of a file in doubt has come. Empty if none runs. */
+  doingFor(uuid: string): string {
+    return this.#comparisons.get(uuid) ?? "";
+  }
+
+  /** Returns what is known of the VM's own file without reading it. It reports nothing, and resolves no doubt. */
+  async ownFileOf({ uuid, spec }: VmRecord): Promise<OwnFile> {
+    const dir = this.#options.runs.of(uuid);
+    if ((await inspectVolume(dir, this.#users.isRunning(uuid))) !== null) return "damaged";
+    const byStamp = ownFileBy((await promiseOf(this.stamps.own.show(uuid))).verdict);
+    return byStamp === "sound" && !(await seemsToFit(dir, spec)) ? "doubtful" : byStamp;
+  }
+
+  /** Checks a file at rest, and reports its damage. Unlike a use of the file, it makes no snapshot. */
+  async patrol(uuid: string): Promise<OwnFile> {
+    const { runs, machine, self } = this.#options;
+    const dir = runs.of(uuid);
+    const isOwner = this.stamps.isOwner(uuid);
+    const damage = await unlessStalled(dir, () => inspectVolume(dir, false));
+    if (damage !== null) {
+      const excludes = !isOwner && recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
+      if (isOwner || excludes) await this.report(uuid, damage, excludes ? { excludes } : {});
+      return "damaged";
+    }
+    const { verdict } = await promiseOf((isOwner ? this.stamps.own : this.stamps.copies).show(uuid));
+    if (isOwner && verdict !== "damaged" && isMismatch(verdict))
+      await this.report(uuid, mismatchDamage(verdict, volumePath(dir)));
+    if (ownFileBy(verdict) === "damaged") return "damaged";
+    // For a replica, this only keeps its layout note up to date. Its stamp shows a change.
+    const misfit = await unlessStalled(dir, () => (isOwner ? this.#findMisfit(uuid) : findMisfit(this.#options, uuid)));
+    return isOwner && misfit !== null ? "damaged" : ownFileBy(verdict);
+  }
+
+  /** Compares the VM's own file with its disks, and reports a misfit. */
+  async #findMisfit(uuid: string): Promise<(Misfit & Damage) | null> {
+    const found = this.stamps.isOwner(uuid) ? await findMisfit(this.#options, uuid) : null;
+    // The note of another VM's file, or of one that went back in time, must not change the log.
+    if (found === null || ownFileBy((await promiseOf(this.stamps.own.show(uuid))).verdict) === "damaged") return null;
+    const misfit = await settleMisfit(this.#options, found);
+    if (misfit !== null) await this.#tryReport(uuid, { kind: misfit.kind, detail: misfit.detail });
+    return misfit;
+  }
+
+  /** Returns how the VM's own file differs from its disks, or null. It must have passed `inspectVolume`. */
+  async misfitOf(uuid: string): Promise<(Misfit & Damage) | null> {
+    return this.#volumeOf(uuid).isInCeph ? null : this.#findMisfit(uuid);
+  }
+
+  /** Throws if the VM's own file does not have its disks. The error has the advice. */
+  async requireLayout(uuid: string, isTolerable: (misfit: Misfit) => boolean): Promise<void> {
+    const misfit = await this.misfitOf(uuid);
+    if (misfit !== null && !isTolerable(misfit))
+      throw new UserError("DISK_FAILED", misfit.detail, { node: this.#options.self });
+  }
+
+  /** Must precede each resync and each move to this worker. Makes the file a snapshot if it may have newer data. */
+  async beforeFill(uuid: string, confirmed?: Stamp): Promise<FoundCopy | null> {
+    const found = await promiseOf(this.stamps.copies.beforeFill(uuid, confirmed));
+    // The fill repairs a file that cannot be read.
+    const misfit = await findMisfit(this.#options, uuid).catch((error: unknown) => {
+      if (!isFileError(error)) throw error;
+      return null;
+    });
+    if (misfit === null || !mayHaveOtherData(misfit) || found?.isKept === true) return found;
+    await this.keep(misfit.vm, "newer");
+    return found && { ...found, isKept: true };
   }
 
   /**
@@ -106,9 +188,21 @@ export class DiskChecks {
     return promiseOf(this.stamps.own.whileChanging(uuid, task()));
   }
 
-  /** Protects the other copies if they may be newer than the file that an operator is about to replace. */
+  /**
+   * Protects the other copies if they may have data that the file lacks, which an operator is about to replace. Only
+   * that file becomes a snapshot with the replacement.
+   */
   async beforeReplacement(uuid: string): Promise<void> {
-    await promiseOf(this.stamps.own.check(uuid));
+    if (this.#volumeOf(uuid).isInCeph) return;
+    const { runs, machine } = this.#options;
+    const damage = (await inspectVolume(runs.of(uuid), false)) ?? (await promiseOf(this.stamps.own.check(uuid)));
+    if (damage === null) return;
+    const hasCopies = listCopies(machine(), uuid).some(containsData);
+    if (hasCopies && levelOf(machine()) < damageLevel)
+      throw new UserError("WRONG_STATE", `${damage.detail}, and a resync could overwrite a better copy`, {
+        next: "Save that copy first with `blixard vm clone --from WORKER`, and raise the level: `blixard cluster upgrade` says how.",
+      });
+    if (hasCopies) await this.report(uuid, damage, { keepsCopies: true });
   }
 
   /** Stamps a file that an operator has replaced or accepted. */
@@ -117,8 +211,10 @@ export class DiskChecks {
   }
 
   async requireIntact(uuid: string, volume = this.#volumeOf(uuid)): Promise<void> {
-    const damage = await (this.#users.isRunning(uuid) ? this.find(uuid, volume) : this.findBeforeUse(uuid, volume));
-    if (damage === null) return;
+    const isRunning = this.#users.isRunning(uuid);
+    const damage = await (isRunning ? this.find(uuid, volume) : this.findBeforeUse(uuid, volume));
+    // A running guest keeps its backups and its replica if its file is only longer.
+    if (damage === null) return isRunning ? this.requireLayout(uuid, isOnlyLonger) : undefined;
     const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name ?? "VM";
     throw new UserError(damage.kind === "missing" ? "NOT_FOUND" : "DISK_FAILED", damage.detail, {
       node: this.#options.self,
@@ -146,10 +242,13 @@ export class DiskChecks {
     const { runs } = this.#options;
     const dir = runs.of(uuid);
     if (spec.diskMib === 0 || (!hasRun && !(await hadVolume(dir)))) return undefined;
-    const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), true);
+    const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), "start");
     if (damage !== null) return damage;
+    // The VM may have got the disks of its file. The worker then begins the start again.
+    if (!isSameLayout(spec, getVmByUuid(this.#options.machine(), uuid)?.spec ?? spec)) return undefined;
     const stamps = await this.advanceStamp(uuid, "start");
-    await separateVolume(dir);
+    const { note, verdict } = await checkLayout(dir, spec);
+    await separateVolume(dir, verdict === "padded" ? note.mostBytes : Infinity);
     await requireVolume(dir, spec);
     // What this worker has just written must not look like the work of another program.
     if (await this.#isWrittenAtRest(uuid)) await removeEqualMarker(dir);
@@ -160,11 +259,24 @@ export class DiskChecks {
     return promiseOf(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
   }
 
-  /** Like `find`, for a stopped VM that is about to start or move, after which its replica may be overwritten. */
-  async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid), withCopy = false): Promise<Damage | null> {
+  /**
+   * Like `find`, for a stopped VM that is about to start or move, after which its replica may be overwritten. Throws if
+   * the file does not have the disks of the VM: the replica would be no help, and the error has the advice.
+   */
+  async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid), use?: "start" | "salvage"): Promise<Damage | null> {
     if (volume.isInCeph) return this.find(uuid, volume);
     const damage = (await this.#inspect(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
     if (damage !== null) return damage;
+    const isTolerable = ({ verdict }: Misfit): boolean =>
+      use === "salvage" || (use === "start" && verdict === "padded");
+    await this.requireLayout(uuid, isTolerable);
+    const byStamp = await this.#checkStamp(uuid, use === "start");
+    // A file that only lacked its stamp has one now, so its layout counts.
+    if (byStamp === null) await this.requireLayout(uuid, isTolerable);
+    return byStamp;
+  }
+
+  async #checkStamp(uuid: string, withCopy: boolean): Promise<Damage | null> {
     const { runs, machine, self } = this.#options;
     const isStamped = recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
     // An operator may clone any file that is not the VM's own, whatever its stamp says.

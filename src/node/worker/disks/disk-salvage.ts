@@ -12,6 +12,8 @@ import { acceptVolume } from "../../../vm/volumes/volume-integrity.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 import { beginReplacement, type ReplacementOptions } from "../backups/volume-replacement.ts";
+import { checkLayout } from "../../../vm/volumes/layout-file.ts";
+import { separateVolume } from "../../../vm/snapshots/kept-volume.ts";
 
 /** Returns a sentence about the data with which the VM starts; "" if its file is intact. */
 export function salvageVolume(
@@ -21,9 +23,12 @@ export function salvageVolume(
 ): Promise<string> {
   const { uuid, spec } = vm;
   return vms.asJob(uuid, "restore", async () => {
-    const damage = await vms.disks.findBeforeUse(uuid);
-    if (damage === null) return "";
-    if ((await vms.disks.sizeOfCopy(uuid)) !== null)
+    const dir = options.runs.of(uuid);
+    const found = await vms.disks.findBeforeUse(uuid, undefined, "salvage");
+    const misfit = found === null ? await vms.disks.misfitOf(uuid) : null;
+    const damage = found ?? (misfit && { kind: misfit.kind, detail: misfit.detail });
+    if (damage === null || misfit?.verdict === "padded") return "";
+    if (misfit === null && (await vms.disks.sizeOfCopy(uuid)) !== null)
       return `VM ${spec.name} loses nothing: ${damage.detail}, but its replica is in sync`;
     requireSalvageable(options.machine(), vm, damage);
     // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
@@ -32,10 +37,18 @@ export function salvageVolume(
     // An outdated file needs no snapshot: it is an intact earlier state, from which the guest just continues.
     const kept = damage.kind === "outdated" ? null : await vms.disks.keep(vm, "damaged");
     announce();
-    await acceptVolume(options.runs.of(uuid));
+    await acceptVolume(dir);
+    // A file with another stamp or size may have other disks, too. The snapshot keeps what does not fit.
+    const { verdict, note } = await checkLayout(dir, spec);
+    if (verdict === "enlarged" || verdict === "other") {
+      if (kept === null) await vms.disks.keep(vm, "damaged");
+      await separateVolume(dir, Math.min(note.mostBytes, spec.diskMib * 2 ** 20));
+    }
     await vms.disks.noteReplaced(uuid);
+    if (misfit !== null)
+      return `VM ${spec.name} starts with its recorded disks; snapshot ${kept} keeps its former file`;
     if (damage.kind === "outdated") return `VM ${spec.name} starts with an earlier state: ${damage.detail}`;
-    if (damage.kind === "foreign")
+    if (damage.kind === "foreign" || damage.kind === "unverified")
       return `VM ${spec.name} starts with the file that is there: ${damage.detail}; snapshot ${kept} keeps that file`;
     return kept === null
       ? `VM ${spec.name} starts with an empty disk: ${damage.detail}`

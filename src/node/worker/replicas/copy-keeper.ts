@@ -106,9 +106,7 @@ export class CopyKeeper {
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       await this.#beforeFill(uuid);
       if (step === "fill" || step === "open") {
-        const found = await promiseOf(
-          this.#vms.disks.stamps.copies.beforeFill(uuid, parseGiven(request.stamp)?.confirmed),
-        );
+        const found = await this.#vms.disks.beforeFill(uuid, parseGiven(request.stamp)?.confirmed);
         const answer =
           step === "open" ? await this.#open(request, link, fetch, over) : await this.#fill(request, fetch);
         return { ...answer, stamp: found === null ? "" : JSON.stringify(found) };

@@ -9,7 +9,7 @@ import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { isMismatch, type StampedFile, stampVerdict } from "../../../machine/model/disks/stamp-note.ts";
 import { isStamp, recordedStamp, type StampReport } from "../../../machine/model/disks/stamp-record.ts";
 import type { CopyRecord } from "../../../machine/model/disks/volume-record.ts";
-import { getVmByUuid } from "../../../machine/state/query.ts";
+import { getVmByUuid, workerName } from "../../../machine/state/query.ts";
 import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../../shell/stamp-ports.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { RunDir } from "../../../vm/driver.ts";
@@ -29,7 +29,11 @@ export type StampOptions = Pick<
   ExecutorOptions,
   "self" | "runs" | "machine" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex"
 >;
-type Users = Pick<StampPorts, "keep" | "report"> & { readonly isRunning: (uuid: string) => boolean };
+type Users = Pick<StampPorts, "keep" | "report"> & {
+  readonly isRunning: (uuid: string) => boolean;
+  /** Gets for people how far a comparison has come, and null at its end. */
+  readonly onComparison: (uuid: string, text: string | null) => void;
+};
 
 /** A start or a stop waits this long for the worker of the copy. */
 const askMs = 2_000;
@@ -60,7 +64,8 @@ export function parseQuestion(text: string): StampQuestion {
   throw new UserError("INVALID_ARGUMENT", "the request about the stamp of a disk is malformed");
 }
 
-export function localStampPorts(options: StampOptions, { isRunning, keep, report }: Users): StampPorts {
+export function localStampPorts(options: StampOptions, users: Users): StampPorts {
+  const { isRunning, keep, report, onComparison } = users;
   const { self, runs, machine, restoredIndex, lastingIndex } = options;
   const explain = (error: unknown): never => {
     if (!isFileError(error)) throw error;
@@ -87,7 +92,10 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
     write: (uuid, note) => onFiles(uuid, () => writeStampNote(runs.of(uuid), note)),
     settle: (uuid) => settle(uuid).catch(explain),
     forgetBase: (uuid) => new CopyServer(runs.of(uuid)).forgetBase(),
-    isEqual: (copy) => isEqual(options, copy).catch(explain),
+    isEqual: (copy) =>
+      isEqual(options, copy, (text) => onComparison(copy.uuid, text))
+        .catch(explain)
+        .finally(() => onComparison(copy.uuid, null)),
     ask: (node, uuid, question) => ask(options, node, uuid, question),
     record: (uuid, stamps) => record(options, uuid, stamps),
     catchUp: () => options.requests.linearize(briefMs),
@@ -121,13 +129,15 @@ function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQ
 }
 
 /** Compares the volume with its replica. If they match, renews the marker that spares the next start a comparison. */
-function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
-  const { runs } = options;
+function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord, show: (text: string) => void) {
+  const { runs, machine } = options;
   return withPeer(options, node, async (peer) => {
     const path = volumePath(runs.of(uuid));
     const { size } = await stat(path);
     if ((await peer.vm.linkCopy({ step: "inspect", uuid })).bytes !== size) return false;
     for (let first = 0; first * 2 ** 20 < size;) {
+      const percent = Math.floor((first * 2 ** 20 * 100) / size);
+      show(`comparing its disk with the copy on ${workerName(machine(), node)}, ${percent} %`);
       // Each request covers one section of data, and any holes.
       const listed = peer.vm.linkCopy({ step: "hash", uuid, listsData: true, first });
       const [data, { dataUntil }] = await Promise.all([listDataAt(path, first), listed]);

@@ -17,6 +17,7 @@ import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 import { isVolumeAtRest } from "../../../machine/model/disks/volume-record.ts";
+import { admit } from "../../../vm/volumes/disk-gate.ts";
 
 const dialMs = 5_000;
 /** The target reports no end, so the source shows its progress for this time after the last piece. */
@@ -85,7 +86,8 @@ export class VolumeTransfers {
     try {
       await this.#vms.endCopyServer(uuid);
       const path = await runs.newVolume(runs.of(uuid));
-      const install = (file: string): Promise<void> => installVolume(runs.of(uuid), file);
+      const install = async (file: string): Promise<void> =>
+        installVolume(await admit(runs.of(uuid), { kind: "fill" }), runs.of(uuid), file);
       const { sent, total } = await receiveVolume({ path, install, ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });

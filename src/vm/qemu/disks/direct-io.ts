@@ -4,7 +4,7 @@
  */
 
 import { execFile } from "node:child_process";
-import { constants, open, readFile, rm, stat, statfs } from "node:fs/promises";
+import { constants, readFile, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -19,6 +19,7 @@ import { isOnSoftwareRaid } from "./software-raid.ts";
 import { launched, type Rights, withRights } from "../../confinement/confined-command.ts";
 import { confinedUser, grant } from "../../confinement/confined-directory.ts";
 import { inheritedVolume } from "../../volumes/volume-directory.ts";
+import { removeTemporary, forTemporary, openToChange } from "../../permits/destructive-calls.ts";
 
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
 const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
@@ -56,13 +57,13 @@ async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
     // The file system or QEMU refuses direct I/O, which is what this probe asks.
     return false;
   } finally {
-    await rm(path, { force: true });
+    await removeTemporary(path);
   }
 }
 
 /** With `data=journal` or encryption, ext4 may ignore O_DIRECT. Only real direct I/O refuses a part of a sector. */
 async function bypassesCache(path: string): Promise<boolean> {
-  const file = await open(path, constants.O_WRONLY | constants.O_CREAT | constants.O_DIRECT, 0o600);
+  const file = await openToChange(forTemporary, path, constants.O_WRONLY | constants.O_CREAT | constants.O_DIRECT);
   try {
     await file.write("x");
     return false;
@@ -88,7 +89,7 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
   const ended = promisify(execFile)(file, words, { cwd: dir.path, timeout: hangMs, killSignal: "SIGKILL" });
   ended.child.stdin?.on("error", () => undefined).end("quit\n");
   // The launcher writes this file, which must name the process of the VM.
-  await ended.finally(() => rm(join(dir.path, "pid"), { force: true }));
+  await ended.finally(() => removeTemporary(join(dir.path, "pid")));
 }
 
 /**

@@ -9,7 +9,7 @@
  *               held.raw ◄── volume view (snapshot-access) ── NBD
  */
 
-import { type FileHandle, open, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -26,6 +26,7 @@ import { NbdClient } from "../../volumes/nbd-client.ts";
 import { volumeNode, frontOf } from "../qemu-arguments.ts";
 import { isQmpError, type Qmp } from "../qmp-commands.ts";
 import { grant, ownPath } from "../../confinement/confined-directory.ts";
+import { removeTemporary, forTemporary, openToChange } from "../../permits/destructive-calls.ts";
 
 /** Names of the block nodes. The volume and the device are on the command line. */
 const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
@@ -82,7 +83,7 @@ class QemuView {
     const { size } = await stat(volumePath(this.#dir));
     const path = join(volumeDirectory(this.#dir), files.copies);
     this.#files.push(await open(volumePath(this.#dir), "r"));
-    const file = await open(path, "w+", 0o600);
+    const file = await openToChange(forTemporary, path, "w+");
     this.#files.push(file);
     try {
       await file.truncate(size);
@@ -91,7 +92,7 @@ class QemuView {
       await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename });
     } finally {
       // Unlink the open file, so that its space is freed when the view is released, or QEMU and this daemon exit.
-      await rm(path, { force: true });
+      await removeTemporary(path);
     }
     await this.#qmp.must("blockdev-add", {
       driver: "copy-before-write",
@@ -168,7 +169,7 @@ class QemuView {
     this.#files = [];
     await Promise.all(opened.map((file) => file.close()));
     await this.#qmp.cleanUp(removeNodes);
-    await rm(join(this.#dir.path, files.socket), { force: true });
+    await removeTemporary(join(this.#dir.path, files.socket));
   }
 
   async #hasSpace(): Promise<boolean> {

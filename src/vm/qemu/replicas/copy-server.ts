@@ -16,13 +16,12 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { open, rm, stat, writeFile, mkdir } from "node:fs/promises";
+import { open, stat, writeFile, mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../../base/errors.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
-import { withFile } from "../../../system/open-file.ts";
 import { kill } from "../../confinement/confined-user.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
@@ -41,10 +40,15 @@ import {
 } from "../../volumes/volume-transfer.ts";
 import { NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
 import { poolOf, volumeDirectory } from "../../volumes/volume-directory.ts";
+import { removeTemporary, enlargeFile, forTemporary, openToChange } from "../../permits/destructive-calls.ts";
+import { admit } from "../../volumes/disk-gate.ts";
+import { allowSizeOfOwner } from "../../volumes/layout-file.ts";
 
 const other = "drain this worker, so that another one gets the copy";
 /** Each failed migration adds an unused base. If the base in use is dropped, the next resync sends everything. */
 const mostBases = 32;
+/** Stands for the link in the patch of a stopped VM. */
+const stoppedLink = "stopped";
 
 export interface CopyOrder extends ServerOrder {
   /** Identifies the replica content against which the owner tracks changes. */
@@ -126,7 +130,9 @@ export class CopyServer {
     if (received?.link !== link) throw new UserError("NOT_FOUND", "its resync was interrupted");
     try {
       await this.#endServers();
-      await received.draft.commit(sentBytes);
+      const permit = await admit(this.#dir, { kind: "fill" }, { isUrgent: link !== stoppedLink });
+      await allowSizeOfOwner(this.#dir, received.draft.bytes);
+      await received.draft.commit(permit, sentBytes);
     } finally {
       await this.#closeDraft();
     }
@@ -152,7 +158,7 @@ export class CopyServer {
       await requirePatchSpace(volume, 2 * Math.min(changedBytes, usedBytes));
       const draft = await PatchDraft.begin(volume, bytes);
       drafts.set(this.#dir.path, { link, draft });
-      if (compare !== undefined) await rm(this.#base, { force: true }).then(() => draft.compare(compare));
+      if (compare !== undefined) await removeTemporary(this.#base).then(() => draft.compare(compare));
       return draft;
     } catch (error) {
       await this.#closeDraft();
@@ -172,7 +178,7 @@ export class CopyServer {
 
   /** Deletes what an interrupted resync has received. */
   async #removeParts(): Promise<void> {
-    for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true });
+    for (const path of [this.#part, `${this.#part}.part`]) await removeTemporary(path);
     await removeDraft(volumePath(this.#dir));
   }
 
@@ -196,8 +202,13 @@ export class CopyServer {
     for (const server of this.#servers) if (server !== kept) await server.end();
     const path = volumePath(this.#dir);
     if (grows) await this.#requireOwnFile();
-    if (grows && ((await sizeOf(path)) ?? Infinity) < order.bytes) await enlarge(path, order.bytes);
+    if (grows && ((await sizeOf(path)) ?? Infinity) < order.bytes) await this.#enlarge(order.bytes);
     return this.#serveCopy(order, kept === first ? second : first, present === null ? [] : await this.#bases());
+  }
+
+  async #enlarge(bytes: number): Promise<void> {
+    await allowSizeOfOwner(this.#dir, bytes);
+    await enlargeFile(volumePath(this.#dir), bytes);
   }
 
   /** Starts a server through which a guest writes the replica in place. */
@@ -226,7 +237,7 @@ export class CopyServer {
 
   /** Forgets the bases, so that the next resync compares hashes. */
   async forgetBase(): Promise<void> {
-    await rm(this.#base, { force: true });
+    await removeTemporary(this.#base);
   }
 
   async isServing(): Promise<boolean> {
@@ -245,7 +256,7 @@ export class CopyServer {
     const former = volumePath(this.#dir);
     const formerBytes = await sizeOf(former);
     const fits = await this.#fits(order);
-    await rm(this.#base, { force: true });
+    await removeTemporary(this.#base);
     if (compare !== undefined && formerBytes !== undefined) {
       await receiveVolume({ path: this.#part, older: former, ask: compare, other });
       return base;
@@ -254,12 +265,12 @@ export class CopyServer {
       await writeFile(this.#base, base, { mode: 0o600 });
       return base;
     }
-    await rm(this.#part, { force: true });
+    await removeTemporary(this.#part);
     if (order.fetchData !== undefined && isMostlyHoles(order)) {
       await receiveVolume({ path: this.#part, ask: order.fetchData, other });
       return base;
     }
-    const file = await open(this.#part, "w", 0o600);
+    const file = await openToChange(forTemporary, this.#part, "w");
     await file.truncate(bytes).finally(() => file.close());
     return "";
   }
@@ -275,20 +286,20 @@ export class CopyServer {
     // An interrupted `fill` is resumed.
     if ((await sizeOf(`${this.#part}.part`)) !== undefined) return false;
     await this.#removeParts();
-    const link = "stopped";
-    if ((await inspectVolume(this.#dir)) !== null || (await this.#beginPatch(order, link)) === null) return false;
-    await this.applyPatch(link, "", 0);
+    if ((await inspectVolume(this.#dir)) !== null || (await this.#beginPatch(order, stoppedLink)) === null)
+      return false;
+    await this.applyPatch(stoppedLink, "", 0);
     return true;
   }
 
   /** Fetches the volume of a stopped VM. The former copy stays whole until then, and another call resumes. */
   async fill(ask: ReceiveOptions["ask"]): Promise<void> {
     await this.#endProcess();
-    for (const path of [this.#part, this.#base]) await rm(path, { force: true });
+    for (const path of [this.#part, this.#base]) await removeTemporary(path);
     await makeRunDirectory(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     await receiveVolume({ path: this.#part, older: volumePath(this.#dir), ask, other });
-    await installVolume(this.#dir, this.#part);
+    await installVolume(await admit(this.#dir, { kind: "fill" }), this.#dir, this.#part);
   }
 
   /** Returns the hashes of chunks of the copy that this link writes. */
@@ -335,8 +346,9 @@ export class CopyServer {
   async complete(link: string, base: string): Promise<void> {
     // Check twice: the first sync may take long, and a concurrent one may get the kernel's only error report.
     await this.check(link);
+    const permit = await admit(this.#dir, { kind: "fill" }, { isUrgent: true });
     await this.check(link);
-    await installVolume(this.#dir, this.#part);
+    await installVolume(permit, this.#dir, this.#part);
     await writeFile(this.#base, base || link, { mode: 0o600 });
   }
 
@@ -353,9 +365,9 @@ export class CopyServer {
   async end(): Promise<void> {
     if (!existsSync(this.#own)) return;
     await this.#endProcess();
-    for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true, recursive: true });
+    for (const path of [this.#part, `${this.#part}.part`]) await removeTemporary(path);
     await removeDraft(volumePath(this.#dir));
-    await rm(this.#own, { recursive: true, force: true });
+    await removeTemporary(this.#own);
   }
 
   async #endProcess(): Promise<void> {
@@ -383,13 +395,6 @@ export class CopyServer {
 /** QEMU fills an empty file faster than the daemons do, but it sends a request for every few MiB of a hole. */
 function isMostlyHoles({ bytes, usedBytes }: CopyOrder): boolean {
   return bytes > 16 * (usedBytes + 2 ** 29);
-}
-
-async function enlarge(path: string, bytes: number): Promise<void> {
-  await withFile(path, "r+", async (file) => {
-    await file.truncate(bytes);
-    await file.sync();
-  });
 }
 
 /** `cp` makes a reflink where the file system can, and otherwise skips holes without reading them. */

@@ -11,7 +11,7 @@
 
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, rm, stat, utimes, writeFile } from "node:fs/promises";
+import { mkdir, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -37,6 +37,7 @@ import { type Qmp, type QmpArguments, QmpError } from "../qmp-commands.ts";
 import { isExiting } from "../recorded-state.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "../disks/block-nodes.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
+import { removeTemporary } from "../../permits/destructive-calls.ts";
 
 /** The mtime of this file is the time of the last comparison. The file outlives links and daemons. */
 const comparedFile = "copy-compared";
@@ -546,7 +547,7 @@ export class QemuLink implements VmLink {
       this.#beganMs = Infinity;
     });
     await this.#nodes.disconnect();
-    await rm(this.#own.path, { recursive: true, force: true });
+    await removeTemporary(this.#own.path);
     this.#pause.end("unlink"); // a resize may have begun to link it again
   }
 

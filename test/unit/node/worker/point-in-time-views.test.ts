@@ -121,7 +121,11 @@ test("a file that is being read, or is also a snapshot, is freed later", async (
   linkSync(path, join(dir.path, "snapshots/kept.raw"));
   expect(await free()).toEqual([false, texts]);
   const volume = new FileVolume(dir);
-  expect(await chunksOf(held.openSnapshotView(vm, volume, "kept", afterDeletion, client.signal))).toEqual([0, 8_000]);
+  expect(
+    await chunksOf(
+      held.openSnapshotView(vm, volume, "kept", { layout: afterDeletion, bytes: Infinity }, client.signal),
+    ),
+  ).toEqual([0, 8_000]);
   await volume.removeSnapshot("kept");
   expect(await free()).toEqual([true, withoutDeleted]);
 });

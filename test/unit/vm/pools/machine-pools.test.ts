@@ -12,6 +12,8 @@ import { ensureVolume, findData, hadVolume } from "../../../../src/vm/volumes/vo
 import { acceptVolume, inspectVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { listSnapshots } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { TestPools } from "./test-pools.ts";
+import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
+import type { RunDir } from "../../../../src/vm/driver.ts";
 
 const unavailable = { code: "POOL_UNAVAILABLE" };
 
@@ -22,7 +24,7 @@ test.for([
   ["findData", (dir) => findData(dir, { driver: "qemu" })],
   ["acceptVolume", acceptVolume],
   ["makeRunDirectory", makeRunDirectory],
-  ["deleteRunDirectory", deleteRunDirectory],
+  ["deleteRunDirectory", (dir: RunDir) => deleteRunDirectory(forDraft, dir)],
 ] satisfies [string, typeof makeRunDirectory | ((...given: Parameters<typeof hadVolume>) => Promise<unknown>)][])(
   "%s notices a pool that was unmounted since its last check, and writes nothing",
   async ([, use]) => {

@@ -9,6 +9,7 @@ import { deleteRunDirectory, makeRunDirectory, volumePath } from "../../../../sr
 import { poolOf } from "../../../../src/vm/volumes/volume-directory.ts";
 import { describeSnapshot, listSnapshots, snapshotPath } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { TestPools } from "./test-pools.ts";
+import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
 
 /** A daemon that dies changes nothing more, not even to clean up. So all changes from `diesAt` on fail. */
 const crash = vi.hoisted(() => ({ diesAt: Infinity, calls: 0 }));
@@ -72,7 +73,7 @@ test.for([
     if (poolOf(dir) !== target) await relocateVolume(dir, target, options);
     expect(await contentOf(dir), `step ${step}`).toEqual(before);
     expect(volumesOn(machine)).toEqual([target === null ? dir.path : join(target, basename(dir.path))]);
-    await deleteRunDirectory(dir);
+    await deleteRunDirectory(forDraft, dir);
   }
   expect(locations.size).toBe(2);
 });
@@ -102,7 +103,7 @@ test("no move leaves or enters an unmounted pool, and files that no link names a
   mkdirSync(foreign);
   writeFileSync(join(foreign, "disk.raw"), "unknown");
   await relocateVolume(dir, machine.directory("slow"), options);
-  await deleteRunDirectory(dir);
-  await deleteRunDirectory(await vmIn(machine, "slow", basename(dir.path)));
+  await deleteRunDirectory(forDraft, dir);
+  await deleteRunDirectory(forDraft, await vmIn(machine, "slow", basename(dir.path)));
   expect(readFileSync(join(foreign, "disk.raw"), "utf8")).toBe("unknown");
 });

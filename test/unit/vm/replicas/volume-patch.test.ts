@@ -31,6 +31,7 @@ import { replaceVolume, snapshotPath } from "../../../../src/vm/snapshots/volume
 import { readSection, type SectionRequest } from "../../../../src/vm/volumes/volume-transfer.ts";
 import { remainsDuring, writeRemains } from "../power-cuts.ts";
 import { seed } from "../../../seeds.ts";
+import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
 
 const mib = 2 ** 20;
 const layout = { diskMib: 3 };
@@ -82,7 +83,7 @@ async function mixture(first = 2) {
     if (args[3] === 2 * mib) return Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC" }));
     return real.apply(this, args);
   });
-  await expect(draft.commit(0).finally(() => spy.mockRestore())).rejects.toMatchObject({ code: "DISK_FULL" });
+  await expect(draft.commit(forDraft, 0).finally(() => spy.mockRestore())).rejects.toMatchObject({ code: "DISK_FULL" });
   await draft.close();
   await both.server.end();
   expect(chunksOf(both.copy)).toEqual([first, 1, 1]);
@@ -102,7 +103,7 @@ test("a power cut after any step leaves the former copy or the new one", async (
   const all = await remainsDuring(dir.path, async () => {
     const draft = await PatchDraft.begin(copy, bytes);
     await compareInOrder(draft);
-    await draft.commit(0);
+    await draft.commit(forDraft, 0);
     await draft.close();
   });
   const outcomes = new Set<string>();
@@ -192,7 +193,7 @@ test("the new file of an interrupted fill is resumed, not replaced by a patch", 
 test("a patch is never applied to the file that replaces its copy", async () => {
   const { dir, copy } = await mixture();
   writeFileSync(join(dir.path, "arrived"), contentOf(7, 7, 7));
-  await installVolume(dir, join(dir.path, "arrived"));
+  await installVolume(forDraft, dir, join(dir.path, "arrived"));
   expect([await inspectVolume(dir), chunksOf(copy)]).toEqual([null, [7, 7, 7]]);
 });
 
@@ -214,7 +215,7 @@ test("a copy that becomes a snapshot while its patch arrives stays as it is", as
   const draft = await PatchDraft.begin(copy, bytes);
   await draft.compare(compare);
   linkSync(copy, join(root, "snapshot"));
-  await expect(draft.commit(0).finally(() => draft.close())).rejects.toThrow("has become a snapshot");
+  await expect(draft.commit(forDraft, 0).finally(() => draft.close())).rejects.toThrow("has become a snapshot");
   expect([chunksOf(copy), existsSync(`${copy}.patch`)]).toEqual([[1, 1], false]);
 });
 

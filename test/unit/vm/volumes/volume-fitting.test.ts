@@ -7,7 +7,8 @@ import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { type NewDisk, withLargerRange, withNewDisk } from "../../../../src/machine/model/disks/vm-disks.ts";
 import { disksOf, gapsOf, type Volume } from "../../../../src/machine/model/disks/volume-layout.ts";
 import { fileDevice } from "../../../../src/vm/volumes/block-device.ts";
-import { fitVolume, freeGaps } from "../../../../src/vm/volumes/volume-fitting.ts";
+import { fitVolume, gapsWithData } from "../../../../src/vm/volumes/volume-fitting.ts";
+import { forDraft, punchRanges } from "../../../../src/vm/permits/destructive-calls.ts";
 
 const mebibyte = 1024 * 1024;
 let directory: string;
@@ -108,7 +109,7 @@ test("only the room of ranges that no disk uses is freed", async () => {
   await file.write(Buffer.alloc(5 * mebibyte, "x"), 0, 5 * mebibyte, 0);
   volume = { ...volume, disks: disksOf(volume).filter(({ name }) => name !== "data") };
   expect(gapsOf(volume)).toEqual([{ offsetMib: 2, diskMib: 2 }]);
-  await freeGaps(path, volume);
+  await punchRanges(forDraft, path, await gapsWithData(path, volume));
   const texts = [0, 1, 2, 3, 4].map(async (mib) =>
     String((await file.read(Buffer.alloc(1), 0, 1, mib * mebibyte)).buffer),
   );

@@ -98,7 +98,18 @@ test("a copy is deleted only when an entry allows it, and an unknown copy is rep
   run.results.set("check-data", true);
   expect(run.pass(5_000)).toEqual(["check-data", "submit volume-found"]);
   expect(run.pass(5_000)).toEqual(["check-data"]);
-  expect(run.ask({ kind: "volume-forget", uuid, node: "n1" })).toEqual(["delete-copy", "submit volume-dropped"]);
+  const forget = (isConfirmed: boolean) => {
+    run.results.set("confirm-volume", isConfirmed);
+    return run.ask({ kind: "volume-forget", uuid, node: "n1" });
+  };
+  expect(forget(false)).toEqual([
+    "confirm-volume",
+    "warn: a copy of a disk is not deleted, because the file of its VM is not confirmed",
+    "submit volume-dropped",
+    "submit volume-found",
+  ]);
+  expect(listCopies(run.log.state)).toMatchObject([{ node: "n1", isOnly: true }]);
+  expect(forget(true)).toEqual(["confirm-volume", "delete-copy", "submit volume-dropped"]);
   expect(listCopies(run.log.state)).toEqual([]);
 });
 

@@ -1,0 +1,88 @@
+/** Changes the file of a volume so that it has the disks of its VM: through the gate, and with its layout note. */
+
+import { constants } from "node:fs";
+
+import { continuesLayout } from "../../machine/model/disks/layout-lineage.ts";
+import { gapsOf, type Range, relocationsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
+import type { RunDir } from "../driver.ts";
+import { changeFile, punchRanges } from "../permits/destructive-calls.ts";
+import { admit } from "./disk-gate.ts";
+import { volumePath } from "../run-directory.ts";
+import { type BlockDevice, fileDevice } from "./block-device.ts";
+import { allowSize, checkLayout, type LayoutCheck } from "./layout-file.ts";
+import { prepareVariables } from "./uefi-variables.ts";
+import { fitVolume } from "./volume-fitting.ts";
+
+const mebibyte = 2 ** 20;
+
+/** Creates the file unless it exists, relocates and enlarges its disks, and syncs it. No process may use it. */
+export async function arrangeVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
+  const { verdict, note, bytes } = await checkFor(dir, volume);
+  const hasData = bytes > 0 && relocationsOf(volume, Math.min(bytes, note.mostBytes) / mebibyte).length > 0;
+  const permit = await admit(dir, { kind: "relocate", layout: verdict }, { hasData });
+  await changeFile(permit, volumePath(dir), constants.O_RDWR | constants.O_CREAT, async (file) => {
+    await fitVolume(notingDevice(dir, fileDevice(file), volume, Math.min(bytes, note.mostBytes)), volume);
+    await prepareVariables(fileDevice(file), volume);
+    await file.sync();
+  });
+}
+
+/** Notes each growth before it takes place. Zeros that another program has added behind `trueBytes` do not count. */
+function notingDevice(dir: RunDir, device: BlockDevice, volume: Volume, trueBytes: number): BlockDevice {
+  let mostBytes = trueBytes;
+  const allow = async (bytes: number): Promise<void> => {
+    if (bytes <= mostBytes) return;
+    await allowSize(dir, latestLayout(dir, volume), bytes);
+    mostBytes = bytes;
+  };
+  return {
+    ...device,
+    size: async () => Math.min(await device.size(), mostBytes),
+    reserve: allow,
+    grow: (bytes) => allow(bytes).then(() => device.grow(bytes)),
+  };
+}
+
+/** Must precede each change of the disks of a running guest. Throws unless the file has grown from these disks. */
+export async function allowGrowth(dir: RunDir, volume: Volume): Promise<void> {
+  const { verdict, note, bytes } = await checkFor(dir, volume);
+  // A single disk only grows in place, so its size implies nothing.
+  if (verdict === "enlarged" && volume.disks === undefined) return;
+  await admit(dir, { kind: "free", layout: verdict }, { hasData: false });
+  const wantedBytes = volume.diskMib * mebibyte;
+  if (wantedBytes > note.mostBytes && relocationsOf(volume, bytes / mebibyte).length === 0)
+    await allowSize(dir, latestLayout(dir, volume), wantedBytes);
+}
+
+/**
+ * Frees the ranges that no disk uses. `choose` selects among them. Returns false if the file system has no holes.
+ * `beforeChange` is called only if something is freed.
+ */
+export async function freeUnusedRanges(
+  dir: RunDir,
+  volume: Volume,
+  choose: (gaps: readonly Range[]) => Promise<readonly Range[]>,
+  beforeChange = async (): Promise<void> => {},
+): Promise<boolean> {
+  if (gapsOf(volume).length === 0) return true;
+  const { verdict, bytes } = await checkFor(dir, volume);
+  const gaps = await choose(gapsOf(volume, bytes / mebibyte));
+  if (gaps.length === 0) return true;
+  const permit = await admit(dir, { kind: "free", layout: verdict });
+  await beforeChange();
+  return punchRanges(permit, volumePath(dir), gaps);
+}
+
+/** A request may be older than the log. It is still right for a file that has not grown beyond it. */
+async function checkFor(dir: RunDir, volume: Volume): Promise<LayoutCheck> {
+  const found = await checkLayout(dir, latestLayout(dir, volume));
+  return found.verdict !== "other" && found.bytes > volume.diskMib * mebibyte
+    ? { ...found, verdict: "enlarged" }
+    : found;
+}
+
+function latestLayout(dir: RunDir, volume: Volume): Volume {
+  const latest = dir.records?.().layout();
+  return latest !== undefined && continuesLayout(volume, latest) ? latest : volume;
+}
