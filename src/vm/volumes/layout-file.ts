@@ -128,7 +128,10 @@ async function readNote(dir: RunDir): Promise<{ readonly note: LayoutNote | unde
   return { note: isOutdated ? undefined : note, bytes };
 }
 
-const withoutInode = ({ inode: _, ...note }: Required<StoredNotes>["next"]): LayoutNote => note;
+function withoutInode(next: Required<StoredNotes>["next"]): LayoutNote {
+  const { inode: _, ...note } = next;
+  return note;
+}
 
 function isWhole(note: LayoutNote | undefined): note is LayoutNote {
   return Number.isSafeInteger(note?.mostBytes) && isVolumeLayout(note?.layout) === null;
