@@ -1,5 +1,6 @@
 /** kill -9 of the leader during a stream of writes (rows R1, R2, R6, P5, V4). */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, beforeEach, expect, test } from "vitest";
 import { connectClient } from "../../src/transport/client.ts";
 import { type Cluster, patientLeases } from "../system/cluster.ts";
@@ -74,14 +75,7 @@ test("a request that is repeated at the next leader is applied once and gets the
   });
 });
 
-/** Returns how many votes were granted early because connections to the former leader were refused. */
-function votesForAGoneLeader(): number {
-  const lines = cluster.nodes.flatMap((node) => traceLines(node.traces));
-  return lines.filter((line) => line["leaderGone"] === true && line["granted"] === true).length;
-}
-
 test("no acknowledged write is lost if three leaders are killed one after another", async () => {
-  const before = votesForAGoneLeader();
   const stream = new WriteStream("again", cluster.nodes);
   for (let round = 0; round < 3; round++) {
     await stream.more(40);
@@ -94,8 +88,19 @@ test("no acknowledged write is lost if three leaders are killed one after anothe
   await stream.stop();
   await cluster.converged();
   await stream.check(await cluster.leader());
-  // This need not happen each time: on a busy machine, the election timeout may pass before a connection is refused.
-  expect(votesForAGoneLeader()).toBeGreaterThan(before);
+});
+
+test("votes are granted before the election timeout if connections to the former leader are refused", async () => {
+  // With the default timeout, a busy machine may begin the election before it has tried a connection.
+  const timeoutMs = Math.ceil(atThisPace(2_000));
+  const patient = await run.cluster(3, { flags: ["--heartbeat", "200ms", "--election-timeout", `${timeoutMs}ms`] });
+  // A daemon grants no early vote during its first election timeout.
+  await sleep(timeoutMs);
+  await (await patient.leader()).kill9();
+  await patient.leader();
+  const lines = patient.live.flatMap((node) => traceLines(node.traces));
+  expect(lines).toContainEqual(expect.objectContaining({ leaderGone: true, granted: true }));
+  await Promise.all(patient.live.map((node) => node.stop()));
 });
 
 /**

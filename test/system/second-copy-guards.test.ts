@@ -47,7 +47,9 @@ const step = story("a VM with a second copy loses its pool, and then its machine
 step("two workers have a pool", async () => {
   // All refusals must come before the failover.
   const leaseMs = Math.ceil(atThisPace(15_000));
-  const leases = ["--worker-lease", `${leaseMs}ms`, "--failover-after", `${leaseMs + 10_000}ms`, "--kill-budget", "3s"];
+  // The failover must also allow for a clock that is 5 % slow.
+  const failoverMs = Math.ceil(leaseMs / 0.95) + 9_000;
+  const leases = ["--worker-lease", `${leaseMs}ms`, "--failover-after", `${failoverMs}ms`, "--kill-budget", "3s"];
   cluster = await run.cluster(3, { flags: [...(steadyLeader.flags ?? []), ...leases] });
   [n1, n2, n3] = cluster.nodes as [TestNode, TestNode, TestNode];
   await give("cluster transfer n3");
