@@ -2,7 +2,8 @@
  * Chaos test with real daemons: `npm run chaos -- --minutes N --seed S`. Hosts are network namespaces, disks are small
  * file systems, and the seed selects the faults. With `--volumes --deaths N`, VMs with disks move while daemons and
  * guests die; with `--replicas`, a disk has a second copy. With `--operator`, random commands of operators run between
- * kills and restarts. These three need no namespaces.
+ * kills and restarts. These three need no namespaces. With `--damage`, an admin damages the files of a VM between
+ * commands and kills, and no flushed data may be lost.
  * The exit status is 0 if all checks pass, 1 if not, and 2 if this machine lacks a requirement.
  */
 
@@ -15,6 +16,8 @@ import { parseArgs } from "node:util";
 import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
 import { ChaosNode, canSkewClocks } from "./chaos-node.ts";
 import { type ChaosReport, ChaosRun } from "./chaos-run.ts";
+import { runDamageSearch } from "./damage-search.ts";
+import { missingForSite } from "./damage-site.ts";
 import { Hosts, clientHost, whyNoHosts } from "./hosts.ts";
 import { runOperator } from "./operator.ts";
 import { type FaultKind, faultKinds } from "./schedule.ts";
@@ -32,6 +35,7 @@ const { values } = parseArgs({
     volumes: { type: "boolean", default: false },
     replicas: { type: "boolean", default: false },
     operator: { type: "boolean", default: false },
+    damage: { type: "boolean", default: false },
     "bad-days": { type: "boolean", default: false },
     commands: { type: "string", default: "200" },
     deaths: { type: "string", default: "100" },
@@ -231,6 +235,13 @@ function operator(): Promise<number> {
   });
 }
 
+function damage(): Promise<number> {
+  const missing = missingForSite();
+  if (missing !== null) refuse(missing);
+  return runDamageSearch({ seed: Number(values.seed), minutes: Number(values.minutes), json: values.json });
+}
+
 if (values.operator) process.exitCode = await operator();
+else if (values.damage) process.exitCode = await damage();
 else if (values.volumes || values.replicas) process.exitCode = await volumes();
 else process.exitCode = values.inside === undefined ? await outside() : await inside(values.inside);

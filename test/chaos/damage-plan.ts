@@ -1,0 +1,226 @@
+/**
+ * The plan of one sequence of the search for lost data. It depends on the seed alone.
+ *
+ * A VM is used, and the admin saves its files. The VM is used further, so that the saved files become old. Then the admin
+ * damages something and gives a few commands, once or twice. Each sequence prefers one family of commands, because a
+ * loss often needs the same kind of command before and after the damage.
+ *
+ * Steps name roles, such as "the replica". The round finds the worker when it plays the step. Any change of this file
+ * gives the seeds other plans; `test/system/chaos-damage.test.ts` says which seeds must then be found again.
+ */
+
+import { Chance } from "../../src/sim/world/chance.ts";
+
+/** The weights of the commands, by family. `damage-commands.ts` has their words. */
+const families = {
+  layout: { "resize root": 6, "resize data": 2, "add a disk": 2, "detach data": 1, "attach data": 1, "delete data": 1 },
+  restores: {
+    "restore in place": 4,
+    "restore a snapshot": 4,
+    "take a snapshot": 1,
+    "delete a snapshot": 1,
+    "back up": 1,
+    "restore as a new VM": 0.5,
+    clone: 0.5,
+  },
+  replicas: {
+    "give up the replica": 5,
+    "set one replica": 1,
+    "set two replicas": 2,
+    "forget a copy": 2,
+    acknowledge: 1,
+  },
+  moves: {
+    migrate: 3,
+    "migrate live": 2,
+    "migrate elsewhere": 2,
+    "change the pool": 3,
+    drain: 1,
+    "remove a pool": 0.5,
+  },
+  power: { start: 3, stop: 1, "force off": 1, restart: 1, "accept data loss": 3 },
+  kills: {
+    "fail over": 6,
+    "declare dead": 2,
+    "reboot a machine": 2,
+    "kill a daemon": 1,
+    "kill the guest": 1,
+    "join anew": 1,
+  },
+} as const;
+
+/** The weights of what the admin does to a copy. `damage-actions.ts` does it. */
+const harms = {
+  delete: 4,
+  truncate: 2,
+  enlarge: 3,
+  touch: 0.5,
+  "copy over": 4,
+  "replace with times": 1,
+  "delete the notes": 0.5,
+  "roll back the directory": 1.5,
+  "roll back the pool": 2,
+  "empty the pool": 0.5,
+  "roll back the data directory": 1,
+  "roll back all data directories": 3,
+  "truncate a snapshot": 0.3,
+} as const;
+
+type Family = keyof typeof families;
+export type CommandName = { [Name in Family]: keyof (typeof families)[Name] }[Family] | "follow advice" | "wait";
+export type Harm = keyof typeof harms;
+
+/** The worker of the VM, or the one with its replica or another copy. */
+export type Role = "owner" | "replica";
+
+export interface Interruption {
+  readonly victim: "daemon" | "machine";
+  readonly role: Role;
+  readonly afterMs: number;
+}
+
+/** `choice` decides what is left open, such as a size, or one of several snapshots. */
+export type Step =
+  | { readonly kind: "save" }
+  | { readonly kind: "put back" }
+  | { readonly kind: "damage"; readonly harm: Harm; readonly role: Role; readonly choice: number }
+  | {
+      readonly kind: "command";
+      readonly name: CommandName;
+      readonly choice: number;
+      readonly interruption?: Interruption;
+    };
+
+export interface Setup {
+  readonly workers: number;
+  readonly replicas: number;
+  readonly isInPool: boolean;
+  readonly hasDataDisk: boolean;
+}
+
+export interface DamagePlan {
+  readonly setup: Setup;
+  readonly steps: readonly Step[];
+}
+
+const needWorkers: ReadonlySet<string> = new Set([
+  ...Object.keys(families.replicas),
+  "migrate",
+  "migrate live",
+  "migrate elsewhere",
+  "drain",
+  "fail over",
+  "declare dead",
+  "join anew",
+]);
+
+export function damagePlan(seed: number): DamagePlan {
+  return new Planner(new Chance(seed).stream("damage")).plan();
+}
+
+class Planner {
+  readonly #chance: Chance;
+  readonly #family: Family;
+  readonly #setup: Setup;
+
+  constructor(chance: Chance) {
+    this.#chance = chance;
+    this.#family = this.#draw({ layout: 3, restores: 2, replicas: 2, moves: 2, power: 1, kills: 3 });
+    const mayBeAlone = !["replicas", "moves", "kills"].includes(this.#family);
+    const workers = mayBeAlone && chance.happens(0.25) ? 1 : chance.pick([2, 2, 2, 3]);
+    this.#setup = {
+      workers,
+      replicas: workers > 1 && chance.happens(0.9) ? 2 : 1,
+      isInPool: chance.happens(0.75),
+      hasDataDisk: chance.happens(0.75),
+    };
+  }
+
+  plan(): DamagePlan {
+    const steps: Step[] = [
+      ...this.#sometimes(0.15, () => [this.#anyCommand()]),
+      ...this.#sometimes(0.75, () => [this.#command("stop")]),
+      { kind: "save" },
+      ...this.#times(this.#chance.pick([0, 1, 1, 2]), () => this.#anyCommand()),
+      ...this.#episode(),
+      ...this.#sometimes(0.5, () => this.#episode()),
+      // Much is deleted or overwritten only by a start, or by the resync after it.
+      this.#command("start"),
+    ];
+    return { setup: this.#setup, steps };
+  }
+
+  #episode(): readonly Step[] {
+    return [
+      this.#command("start"),
+      ...this.#sometimes(0.85, () => [this.#command(this.#chance.happens(0.8) ? "stop" : "force off")]),
+      ...this.#times(this.#chance.pick([1, 1, 1, 2]), () => this.#damage()),
+      ...this.#times(this.#chance.pick([1, 2, 2, 3, 4]), () => this.#reaction()),
+    ];
+  }
+
+  #damage(): Step {
+    const { isInPool, replicas } = this.#setup;
+    const harm = this.#draw(harms, (name) => isInPool || !/the pool|all data/.test(name));
+    const role = replicas === 2 && this.#chance.happens(0.45) ? "replica" : "owner";
+    return { kind: "damage", harm, role, choice: this.#chance.below(1_000) };
+  }
+
+  #reaction(): Step {
+    const kind = this.#draw({ command: 15, "follow advice": 3, start: 1, wait: 0.5, "put back": 0.5 });
+    if (kind === "command") return this.#anyCommand();
+    return kind === "put back" ? { kind } : this.#command(kind);
+  }
+
+  #anyCommand(): Step {
+    const family = this.#chance.happens(0.75) ? this.#family : this.#chance.pick(Object.keys(families) as Family[]);
+    const weights: Partial<Record<CommandName, number>> = families[family];
+    const isPossible = (name: string): boolean => this.#setup.workers > 1 || !needWorkers.has(name);
+    if (!Object.keys(weights).some(isPossible)) return this.#anyCommand();
+    const command = this.#command(this.#draw(weights, isPossible));
+    if (family === "kills" || !this.#chance.happens(0.08)) return command;
+    const interruption: Interruption = {
+      victim: this.#chance.pick(["daemon", "machine"]),
+      role: this.#chance.pick(["owner", "replica"]),
+      afterMs: Math.round(this.#chance.exponential(200)),
+    };
+    return { ...command, interruption };
+  }
+
+  #command(name: CommandName): Step & { kind: "command" } {
+    return { kind: "command", name, choice: this.#chance.below(1_000) };
+  }
+
+  #sometimes(probability: number, steps: () => readonly Step[]): readonly Step[] {
+    return this.#chance.happens(probability) ? steps() : [];
+  }
+
+  #times(count: number, step: () => Step): readonly Step[] {
+    return Array.from({ length: count }, step);
+  }
+
+  #draw<Name extends string>(
+    weights: Partial<Record<Name, number>>,
+    isPossible: (name: string) => boolean = () => true,
+  ): Name {
+    const entries = (Object.entries(weights) as [Name, number][]).filter(([name]) => isPossible(name));
+    let rest = this.#chance.next() * entries.reduce((sum, [, weight]) => sum + weight, 0);
+    for (const [name, weight] of entries) {
+      rest -= weight;
+      if (rest < 0) return name;
+    }
+    throw new Error("there is nothing to draw");
+  }
+}
+
+export function setupText({ workers, replicas, isInPool, hasDataDisk }: Setup): string {
+  return `workers: ${workers}, replicas: ${replicas}, disks: ${hasDataDisk ? 2 : 1}, pool: ${isInPool ? "fast" : "default"}`;
+}
+
+export function stepText(step: Step): string {
+  if (step.kind === "damage") return `admin: ${step.harm} (${step.role})`;
+  if (step.kind !== "command") return `admin: ${step.kind}`;
+  if (step.interruption === undefined) return step.name;
+  const { victim, role, afterMs } = step.interruption;
+  return `${step.name}, and after ${afterMs} ms kill the ${victim} of the ${role}`;
+}
