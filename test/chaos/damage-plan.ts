@@ -137,26 +137,41 @@ class Planner {
   }
 
   plan(): DamagePlan {
-    const steps: Step[] = [
+    const beforeSave = [
       ...this.#sometimes(0.15, () => [this.#anyCommand()]),
       ...this.#sometimes(0.75, () => [this.#command("stop")]),
+    ];
+    const afterSave = this.#times(this.#chance.pick([0, 1, 1, 2]), () => this.#anyCommand());
+    const steps: Step[] = [
+      ...beforeSave,
       { kind: "save" },
-      ...this.#times(this.#chance.pick([0, 1, 1, 2]), () => this.#anyCommand()),
-      ...this.#episode(),
-      ...this.#sometimes(0.5, () => this.#episode()),
+      ...afterSave,
+      ...this.#episode(afterSave),
+      ...this.#sometimes(0.5, () => this.#episode(afterSave)),
       // Much is deleted or overwritten only by a start, or by the resync after it.
       this.#command("start"),
     ];
     return { setup: this.#setup, steps };
   }
 
-  #episode(): readonly Step[] {
-    return [
+  #episode(afterSave: readonly Step[]): readonly Step[] {
+    const untilDamage = [
       this.#command("start"),
       ...this.#sometimes(0.85, () => [this.#command(this.#chance.happens(0.8) ? "stop" : "force off")]),
       ...this.#times(this.#chance.pick([1, 1, 1, 2]), () => this.#damage()),
+    ];
+    const hasLostLog = untilDamage.some((step) => step.kind === "damage" && step.harm.includes("all data"));
+    return [
+      ...untilDamage,
+      ...(hasLostLog ? this.#repeated(afterSave) : []),
       ...this.#times(this.#chance.pick([1, 2, 2, 3, 4]), () => this.#reaction()),
     ];
+  }
+
+  /** An admin who has restored the logs often gives the lost commands again, and not with the same arguments. */
+  #repeated(lost: readonly Step[]): readonly Step[] {
+    const chance = this.#chance.stream("repeated");
+    return chance.happens(0.6) ? lost.map((step) => ({ ...step, choice: chance.below(1_000) })) : [];
   }
 
   #damage(): Step {
