@@ -34,8 +34,8 @@ export interface Desk {
 
 type Command = (desk: Desk, choice: number) => Promise<unknown>;
 
-/** The period in which a worker checks its idle files, and a margin. */
-const patrolMs = 6_000;
+/** Two rounds in which a worker checks its idle files, and a margin. */
+const patrolMs = 11_000;
 
 const pick = <T>(list: readonly T[], choice: number): T | undefined => list[choice % list.length];
 const backupOf = ({ site }: Desk): string => join(site.adminPath(), "db.vmbackup");

@@ -152,6 +152,7 @@ export class DamageRound implements Desk {
       harm,
       role: isOwn ? "owner" : "replica",
       isOpen,
+      isAfterCrash: this.site.crashed.has(target.node),
       hasReplicaInSync: this.vm.secondCopy?.state === "in-sync",
       lostOfRunMs: saved?.boots === this.#ledger.boots ? this.#lastWriteMs - saved.atMs : null,
     });
@@ -355,6 +356,7 @@ export class DamageRound implements Desk {
     const mayGoBack = this.#mayGoBack;
     this.#isNewestGivenUp = false;
     this.#isOwnFileOlder = false;
+    this.site.crashed.clear();
     if (mayGoBack) return;
     const files = this.site.markedFiles();
     const booted = files.filter(({ marks }) => marks.some((mark) => mark.boot === boot));

@@ -40,6 +40,8 @@ export class DamageSite {
   readonly pace = Math.min(4, atThisPace(1));
   /** False once the cluster differs from a new one by more than its VMs. */
   isReusable = true;
+  /** The machines that were turned off while a guest ran. The round clears it. */
+  readonly crashed = new Set<TestNode>();
   /** The first process of each machine that is on. */
   readonly #inits = new Map<TestNode, number>();
   readonly #read = new Map<string, { readonly version: string; readonly marks: readonly Mark[] }>();
@@ -111,6 +113,7 @@ export class DamageSite {
     const init = this.#inits.get(node);
     if (init === undefined) return;
     this.#inits.delete(node);
+    if (this.hasGuest) this.crashed.add(node);
     killIfThere(init, "SIGKILL");
     await this.#daemonEnds(node);
     await eventually(() => !isAlive(init), startMs, `the machine ${node.name} is off`);

@@ -58,9 +58,9 @@ export function markingDisk(): Buffer {
   return disk;
 }
 
-/** Whether the BIOS has found no boot sector in the last boot of this console. */
-export function hasFoundNoDisk(console: string): boolean {
-  return console.slice(console.lastIndexOf("SeaBIOS")).includes("not a bootable disk");
+/** Whether the BIOS has found no boot sector. Each start of a guest begins a new log of its console. */
+export function hasFoundNoDisk(consoleLog: string): boolean {
+  return consoleLog.includes("not a bootable disk");
 }
 
 export function marksIn(content: Buffer): readonly Mark[] {

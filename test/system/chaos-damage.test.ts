@@ -16,7 +16,7 @@ import { DataLedger, type MarkedFile } from "../chaos/data-ledger.ts";
  * steps, take another seed that has them, and check that it fails with BLIXARD_UNDER_TEST set to that release.
  */
 const sequences = [
-  { seed: 19424, steps: "resize root; start; stop; admin: roll back all data directories (owner); resize root" },
+  { seed: 4439, steps: "resize root; start; force off; admin: roll back all data directories (owner); resize root" },
   { seed: 675, steps: "stop; admin: enlarge (owner); resize root" },
   { seed: 556, steps: "stop; admin: delete (owner); restore a snapshot" },
   { seed: 167, steps: "stop; admin: delete (owner); restore in place" },
