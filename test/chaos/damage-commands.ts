@@ -177,7 +177,8 @@ async function joinAnew(desk: Desk, node: TestNode): Promise<void> {
 }
 
 /** The advice that the search follows: commands that change the VM, its disks or a pool. */
-const changing = /^(?:vm (?:start|stop|kill|restart|clone|migrate|restore|resize|set)|snapshot|volume|pool add) /;
+const changing =
+  /^(?:vm (?:start|stop|kill|restart|clone|migrate|restore|resize|set)|snapshot|volume) |^pool add .* --/;
 const reading = /^\w+ (?:list|status)\b/;
 
 /** Gives one of the commands that the last error, the status of the VM or the health of the cluster suggest. */
@@ -190,7 +191,7 @@ async function followAdvice(desk: Desk, choice: number): Promise<void> {
   };
   let lines = await advice();
   // Most damage is found by a start.
-  if (lines.length === 0 && (await desk.give("vm start db"))) {
+  if (lines.every((line) => line.startsWith("volume acknowledge")) && (await desk.give("vm start db"))) {
     await desk.settle();
     lines = await advice();
   }
@@ -198,7 +199,15 @@ async function followAdvice(desk: Desk, choice: number): Promise<void> {
   desk.log(`advice: ${lines.join(" | ") || "none"}`);
   if (line === undefined) return;
   if (/^snapshot restore|--in-place/.test(line)) await whileStopped(desk, line);
-  else if ((await desk.give(line)) && line.startsWith("pool")) desk.site.isReusable = false;
+  else if (line.startsWith("pool")) await addPool(desk, line);
+  else await desk.give(line);
+}
+
+/** Advice about a pool is meant for the machine that has its path. */
+async function addPool(desk: Desk, line: string): Promise<void> {
+  const node = desk.site.nodes.find((one) => line.includes(desk.site.poolOf(one)));
+  const where = node === undefined || line.includes("--node") ? "" : ` --node ${node.name}`;
+  if (await desk.give(`${line}${where}`)) desk.site.isReusable = false;
 }
 
 /** Returns null for advice with a placeholder that the search cannot fill, or that is only the name of a command. */

@@ -33,8 +33,8 @@ const pollMs = 250;
 /** On an idle machine, a VM whose status has not changed for this time waits for the operator. */
 const quietMs = 2_000;
 const longestStepMs = 60_000;
-/** The exit status of a command that was refused, and has changed nothing: usage, not found, and wrong state. */
-const refusals = [2, 3, 6];
+/** The exit codes of commands that have certainly changed nothing (docs/reference/errors.md). */
+const refusals = [2, 3, 4, 6, 7];
 
 export class DamageRound implements Desk {
   readonly site: DamageSite;
