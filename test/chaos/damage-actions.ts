@@ -134,8 +134,8 @@ function copyVolume(from: string, to: string, isInPlace: boolean): void {
 }
 
 /**
- * Gives `to` the entries of `from` that `isMeant` selects, with their times. In place, files keep their inodes, as after
- * `zfs rollback`. Otherwise they are new files, as after a restore from a backup.
+ * Gives `to` the entries of `from` that `isMeant` selects, with their times. In place, files keep their inodes, as
+ * after `zfs rollback`. Otherwise they are new files, as after a restore from a backup.
  */
 function restore(from: string, to: string, isInPlace: boolean, isMeant: (name: string) => boolean): void {
   const names = existsSync(from) ? readdirSync(from).filter(isMeant) : [];

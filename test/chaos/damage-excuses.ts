@@ -1,4 +1,4 @@
-/** The losses that the search accepts, because docs/reference/damage.md lists their cases under "What is not noticed". */
+/** The losses that the search accepts, because docs/reference/damage.md lists them under "What is not noticed". */
 
 import type { Harm, Role } from "./damage-plan.ts";
 

@@ -1,9 +1,9 @@
 /**
  * The plan of one sequence of the search for lost data. It depends on the seed alone.
  *
- * A VM is used, and the admin saves its files. The VM is used further, so that the saved files become old. Then the admin
- * damages something and gives a few commands, once or twice. Each sequence prefers one family of commands, because a
- * loss often needs the same kind of command before and after the damage.
+ * A VM is used, and the admin saves its files. The VM is used further, so that the saved files become old. Then the
+ * admin damages something and gives a few commands, once or twice. Each sequence prefers one family of commands,
+ * because a loss often needs the same kind of command before and after the damage.
  *
  * Steps name roles, such as "the replica". The round finds the worker when it plays the step. Any change of this file
  * gives the seeds other plans; `test/system/chaos-damage.test.ts` says which seeds must then be found again.
@@ -229,7 +229,8 @@ class Planner {
 }
 
 export function setupText({ workers, replicas, isInPool, hasDataDisk }: Setup): string {
-  return `workers: ${workers}, replicas: ${replicas}, disks: ${hasDataDisk ? 2 : 1}, pool: ${isInPool ? "fast" : "default"}`;
+  const pool = isInPool ? "fast" : "default";
+  return `workers: ${workers}, replicas: ${replicas}, disks: ${hasDataDisk ? 2 : 1}, pool: ${pool}`;
 }
 
 export function stepText(step: Step): string {

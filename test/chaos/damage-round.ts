@@ -159,8 +159,8 @@ export class DamageRound implements Desk {
   }
 
   /**
-   * No daemon runs meanwhile, so that nothing that a daemon destroys is taken for the work of the admin. `owners` are the
-   * workers whose file can be the VM's own afterwards.
+   * No daemon runs meanwhile, so that nothing that a daemon destroys is taken for the work of the admin. `owners` are
+   * the workers whose file can be the VM's own afterwards.
    */
   #changeFiles<T>(owners: readonly TestNode[], change: () => T): T {
     return this.site.whileFrozen(() => {

@@ -1,6 +1,6 @@
 /**
- * `npm run chaos -- --damage`: searches for lost data in sequences with consecutive seeds. Sequences with the same number
- * of workers share a cluster, until one of them leaves it changed.
+ * `npm run chaos -- --damage`: searches for lost data in sequences with consecutive seeds. Sequences with the same
+ * number of workers share a cluster, until one of them leaves it changed.
  */
 
 import { appendFileSync, rmSync } from "node:fs";

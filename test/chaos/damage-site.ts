@@ -1,6 +1,6 @@
 /**
- * The machines of the search for lost data: their daemons, and their files. Each machine is a namespace of processes, so
- * that it can lose all of them at once, and the daemon sees a new boot afterwards.
+ * The machines of the search for lost data: their daemons, and their files. Each machine is a namespace of processes,
+ * so that it can lose all of them at once, and the daemon sees a new boot afterwards.
  */
 
 import { spawn, spawnSync } from "node:child_process";

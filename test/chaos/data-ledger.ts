@@ -1,11 +1,11 @@
 /**
- * The law of the search for lost data: what a guest has flushed, and what was still on some worker after the last action
- * of the admin, exists until a command discards it.
+ * The law of the search for lost data: what a guest has flushed, and what was still on some worker after the last
+ * action of the admin, exists until a command discards it.
  *
- * The ledger knows only the marks in files (`marking-guest.ts`). It owes each mark that it has seen, with the round that
- * was certainly flushed. A debt ends in two ways: the admin destroys the last file that has the mark, or gives a command
- * that announces to discard those files. Each boot has marks of its own. So if a VM continues with an older disk, both
- * versions are owed.
+ * The ledger knows only the marks in files (`marking-guest.ts`). It owes each mark that it has seen, with the round
+ * that was certainly flushed. A debt ends in two ways: the admin destroys the last file that has the mark, or gives a
+ * command that announces to discard those files. Each boot has marks of its own. So if a VM continues with an older
+ * disk, both versions are owed.
  */
 
 import type { Mark } from "./marking-guest.ts";
