@@ -266,6 +266,7 @@ test("a large chain is read once a week; only then do files expire, and damage l
   const target = targetIn("a directory", "large");
   fs.writeFileSync(diskPath(), Buffer.alloc(12 * mib));
   const expired = await target.backUp();
+  await admin("vm", "resize", "db", "--disk", "65");
   fs.writeFileSync(diskPath(), randomBytes(65 * mib));
   const keep = { ...target.job.settings, keep: {} };
   const night = async (more: Partial<BackupJob>) => {
