@@ -23,9 +23,11 @@ const builds = {
 };
 const [withoutBuild = null] = Object.values(builds).flatMap(({ missing }) => missing ?? []);
 const reason = missingForTofu() ?? missingForQemu("qemu-img") ?? withoutBuild;
-const cutKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoq";
+const cutAtEnd = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoq";
+/** 0.5.0 refuses the key above. This one has 29 bytes, and a length that says so. */
+const cutAtLength = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAHXkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl";
 
-const configurationIn = (files: string): string => `
+const configurationIn = (files: string, cutKey: string): string => `
 resource "blixard_image" "golden" {
   name   = "golden"
   source = "${files}/golden.raw"
@@ -64,6 +66,7 @@ test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit] as c
   "the state of %s plans no change, with and without a refresh, and its VM stays valid",
   async (commit) => {
     const program = builds[commit].directory!;
+    const cutKey = commit === level8Commit ? cutAtLength : cutAtEnd;
     const files = join(run.directory, commit);
     const file = (name: string, content: string | Buffer): string => (
       writeFileSync(join(files, name), content),
@@ -82,7 +85,7 @@ test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit] as c
         await blixard(["provider", "install"], { directory: user.home, environment: user.environment, ...release }),
       );
       const project = await user.project(`addr = "${node.address}"`);
-      project.write(configurationIn(files));
+      project.write(configurationIn(files, cutKey));
       return project;
     };
     const [former, present] = await Promise.all([projectOf({ program }), projectOf({})]);
