@@ -11,7 +11,7 @@ import { UserError, exitStatus } from "../base/errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoints/checkpoint.ts";
 import { Continuation } from "../verify/checkpoints/continuation.ts";
-import { refuseUnknownInvariants } from "../verify/unexercised.ts";
+import { refuseUnknownInvariants } from "../verify/required-invariants.ts";
 import { type Followed, type FollowState, followTraces } from "../verify/follow/follow.ts";
 import type { SkippingCheckpoint } from "../verify/follow/skipped-lines.ts";
 import { verdictJson } from "../verify/report/report.ts";

@@ -18,7 +18,7 @@ import { findRuns, runBytes } from "../trace/reading/trace-files.ts";
 import { type VerifyProgress, type VerifyResult, checkpointOfPeriod, errorOf, verifyRuns } from "../verify/check.ts";
 import { latestCheckpoint, writeCheckpoint } from "../verify/checkpoints/checkpoint.ts";
 import { Continuation } from "../verify/checkpoints/continuation.ts";
-import { refuseUnknownInvariants, unmetError, unmetInvariants } from "../verify/unexercised.ts";
+import { refuseUnknownInvariants, unmetRequirements } from "../verify/required-invariants.ts";
 import { findingPage } from "../verify/report/page.ts";
 import { githubAnnotations } from "../verify/report/report-github.ts";
 import { junitXml } from "../verify/report/report-junit.ts";
@@ -33,7 +33,7 @@ export type VerdictFormat = (typeof verdictFormats)[number];
 export interface ReportOptions {
   /** The text of an accepted verdict has all invariants, counts and runs. */
   readonly details?: boolean;
-  /** Invariants that the traces must exercise. */
+  /** Invariants that the traces must exercise and confirm. */
   readonly required?: readonly string[];
 }
 
@@ -186,18 +186,19 @@ function plainText(
   { verdict, runs, unchecked }: VerifyResult,
   { details = false, required = [] }: ReportOptions,
 ): string {
-  const unmet = unmetError(unmetInvariants(verdict, required));
   const parts = [
     verdictText(verdict, details),
     details || verdict.kind !== "accepted" ? runsText(runs, unchecked) : "",
-    unmet === undefined ? "" : `Not exercised (${unmet.code}): ${unmet.message}.\n  ${unmet.place.next}`,
+    ...unmetRequirements(verdict, required).map(
+      ({ title, error }) => `${title} (${error.code}): ${error.message}.\n  ${error.place.next}`,
+    ),
   ];
   return parts.filter((part) => part !== "").join("\n\n");
 }
 
 /** Returns the error with which the command ends, or undefined if the verdict is all that was asked for. */
 export function failureOf(verdict: Verdict, { required = [] }: ReportOptions): UserError | undefined {
-  return errorOf(verdict) ?? unmetError(unmetInvariants(verdict, required));
+  return errorOf(verdict) ?? unmetRequirements(verdict, required)[0]?.error;
 }
 
 /**

@@ -37,7 +37,7 @@ function refuseTogether(given: string, flags: Readonly<Record<string, unknown>>,
 export default class Verify extends TraceCommand {
   static override summary = "Check traces against the TLA+ specification: every line, every invariant.";
   static override description =
-    "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, if there is nothing to check, and if an invariant of --require was not exercised. Each cluster under the paths is a separate run, and so is each directory with a verdict.json. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
+    "The exit status is 0 only if the specification allows every line. It is 8 for a violation, for an undecided run, if there is nothing to check, and if an invariant of --require was not exercised or not confirmed. Each cluster under the paths is a separate run, and so is each directory with a verdict.json. With --history, it checks instead whether the results that clients of any system have seen are linearizable.";
   static override examples = [
     "<%= config.bin %> verify ./n1/trace ./n2/trace ./n3/trace",
     "<%= config.bin %> verify --follow ./n1/traces ./n2/traces ./n3/traces",
@@ -88,7 +88,8 @@ export default class Verify extends TraceCommand {
         "List all invariants, actions, nodes and runs of an accepted verdict, also those that never came up.",
     }),
     require: Flags.string({
-      description: "Exit with 8 if no step could have broken one of these invariants. --details lists their names.",
+      description:
+        "Exit with 8 if one of these invariants is not confirmed, or no step could have broken it. --details lists their names.",
       helpValue: "INVARIANT,...",
       multiple: true,
       multipleNonGreedy: true,

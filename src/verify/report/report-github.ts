@@ -3,14 +3,14 @@
 import { relative } from "node:path";
 import { namesById, shortName } from "../../trace/render.ts";
 import type { VerifyResult } from "../check.ts";
-import { unmetError, unmetInvariants } from "../unexercised.ts";
+import { unmetRequirements } from "../required-invariants.ts";
 import { withNames } from "../explanations/node-names.ts";
 import { summaryText, warningsOf } from "./report.ts";
 import type { Verdict } from "../verdict.ts";
 
 /**
  * Returns an `::error` for each run that was not accepted and a `::warning` for each warning. If all runs were
- * accepted, also returns a `::notice`, and an `::error` if one of the `required` invariants was not exercised.
+ * accepted, also returns a `::notice`, and an `::error` if a `required` invariant is not exercised or confirmed.
  */
 export function githubAnnotations(
   { verdict, runs }: VerifyResult,
@@ -23,8 +23,8 @@ export function githubAnnotations(
     lines.push(errorLine(one, directory));
   for (const warning of warningsOf(verdict)) lines.push(`::warning title=blixard verify::${escaped(warning)}`);
   if (verdict.kind === "accepted") lines.push(`::notice title=blixard verify::${escaped(summaryText(verdict))}`);
-  const unmet = unmetError(unmetInvariants(verdict, required));
-  if (unmet !== undefined) lines.push(`::error title=${unmet.code}::${escaped(unmet.message)}`);
+  for (const { error } of unmetRequirements(verdict, required))
+    lines.push(`::error title=${error.code}::${escaped(error.message)}`);
   return lines.join("\n");
 }
 

@@ -1,7 +1,7 @@
 /** Formats verdicts as JUnit XML: a test suite for each run, and a test case for each of its groups. */
 
 import type { VerifyResult } from "../check.ts";
-import { unmetError, unmetInvariants } from "../unexercised.ts";
+import { unmetRequirements } from "../required-invariants.ts";
 import { findingSummary, verdictText, warningsOf } from "./report.ts";
 import type { RunVerdict } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
@@ -20,7 +20,7 @@ interface Suite {
   readonly warnings: readonly string[];
 }
 
-/** Returns the complete document. `required` are the invariants that the runs must exercise. */
+/** Returns the complete document. `required` are the invariants that the runs must exercise and confirm. */
 export function junitXml({ verdict, runs }: VerifyResult, required: readonly string[] = []): string {
   const suites = runs.map(suiteOf);
   // If nothing was checked, the verdict belongs to no run and gets its own suite.
@@ -71,7 +71,7 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
 }
 
 function requirementOf(invariant: string, verdict: Verdict): TestCase {
-  const error = unmetError(unmetInvariants(verdict, [invariant]));
+  const error = unmetRequirements(verdict, [invariant])[0]?.error;
   if (error === undefined) return { name: invariant, outcome: "", kind: "passed" };
   return {
     name: invariant,

@@ -48,6 +48,39 @@ test.each(["junit", "github"])("the format %s has the reservation", async (forma
   expect((await blixard("verify", sample, "--format", format)).stdout).toMatch(sentence);
 });
 
+test("--require exits with 8 for an invariant that is not confirmed, and no format shows it as passed", async () => {
+  const args = ["verify", sample, "--require", `OneLeaderPerTerm,${invariant}`];
+  const message = `the traces do not confirm ${invariant}, which --require names`;
+  expect(await blixard(...args)).toMatchObject({
+    exit: 8,
+    stdout: expect.stringContaining(`Not confirmed (UNDECIDED): ${message}.`),
+  });
+  const json = await blixard(...args, "--json");
+  expect([json.exit, JSON.parse(json.stdout)]).toMatchObject([
+    8,
+    { ok: false, kind: "accepted", unconfirmed: [invariant], error: { code: "UNDECIDED", message } },
+  ]);
+  const junit = await blixard(...args, "--format", "junit");
+  expect(junit.exit).toBe(8);
+  expect(junit.stdout).toMatch(/name="AtMostOneOwnerRunning" time="[\d.]+"><failure type="UNDECIDED"/);
+  expect(junit.stdout).toMatch(/name="OneLeaderPerTerm" time="[\d.]+"\/>/);
+  expect(await blixard(...args, "--format", "github")).toMatchObject({
+    exit: 8,
+    stdout: expect.stringContaining(`::error title=UNDECIDED::${message}`),
+  });
+});
+
+test("a run that confirms the invariant does not make up for one that does not", async () => {
+  const both = await blixard("verify", samplePath("accepted/vm-priority"), sample, "--require", invariant);
+  expect(both.exit).toBe(8);
+  expect((await blixard("verify", sample, "--require", "OneLeaderPerTerm")).exit).toBe(0);
+});
+
+test("a report names the unconfirmed invariant and the one that never came up", async () => {
+  const { stdout } = await blixard("verify", sample, "--require", `AddressesAreUnique,${invariant}`);
+  expect(stdout).toMatch(/Not confirmed \(UNDECIDED\)[^]*Not exercised \(NOT_EXERCISED\)/);
+});
+
 test("the reservation begins just beyond the kill budget", async () => {
   expect(await verdictWith({ overdueMs: killBudgetMs })).not.toHaveProperty("overdue");
   expect((await verdictWith({ overdueMs: killBudgetMs + 1 })).overdue).toHaveLength(1);
