@@ -209,12 +209,12 @@ Files   == [w \in Workers |-> Durable[w] \cup (IF w \in differs THEN {2} ELSE {}
 Acked   == IF IsMade THEN {1} ELSE {}
 
 V == INSTANCE Volumes WITH
-        Node <- Workers, Nobody <- "", Write <- {1, 2}, disk <- Places, runs <- Guests, file <- Files,
+        Node <- Workers, Nobody <- "", Writes <- {1, 2}, disk <- Places, runs <- Guests, file <- Files,
         durable <- Durable, acked <- Acked, view <- applied, leased <- Workers \ lapsed, has <- IF IsMade THEN whole ELSE {},
         suspended <- {}, received <- filled
 
 R == INSTANCE Replicas WITH
-        Node <- Workers, Write <- {1, 2}, LeasesHold <- TRUE, disk <- Places, runs <- Guests, file <- Files,
+        Node <- Workers, Writes <- {1, 2}, LeasesHold <- TRUE, disk <- Places, runs <- Guests, file <- Files,
         durable <- Durable, acked <- Acked, view <- applied, leased <- Workers \ lapsed, open <- Guests \X links,
         gone <- IF Guests = {} THEN {} ELSE {2}, linked <- links, asked <- filled, claimed <- {}, issued <- {}, marked <- {}
 

@@ -106,7 +106,7 @@ IsIdle(n) == n \in runs \/ ~HasProcess(n)
 (* The steps of Replicas.  Discard comes before those that end a process.  *)
 OtherStep(n) ==
     \/ /\ UNCHANGED moveVars
-       /\ \/ Exclude(n) \/ Flush(n) \/ End(n) \/ \E w \in Write : Issue(n, w)
+       /\ \/ Exclude(n) \/ Flush(n) \/ End(n) \/ \E w \in Writes : Issue(n, w)
           \/ IsIdle(n) /\ (Expire(n) \/ \E m \in Node : Unlink(n, m))
     \/ /\ IsIdle(n) /\ PowerCut(n) /\ joined' = {c \in joined : c[2] # n}
        /\ UNCHANGED <<move, moves, still, arriving, received, carried>>

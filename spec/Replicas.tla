@@ -7,7 +7,7 @@
 EXTENDS Naturals, FiniteSets
 
 CONSTANTS
-    Node, Write,
+    Node, Writes,
     LeasesHold  \* FALSE: a worker that has lost its lease may let its guest run on
 
 VARIABLES
@@ -221,7 +221,7 @@ ReplicasNext ==
     \/ \E n \in Node :
           \/ Exclude(n) \/ Include(n) \/ TakeOver(n) \/ MoveToCopy(n) \/ Expire(n) \/ GetLease(n) \/ Read(n)
           \/ Start(n) \/ Flush(n) \/ PowerCut(n) \/ End(n) \/ ShutDown(n)
-          \/ \E w \in Write : Issue(n, w)
+          \/ \E w \in Writes : Issue(n, w)
           \/ \E m \in Node : Link(n, m) \/ Repair(n, m) \/ Report(n, m) \/ Forget(n, m) \/ Unlink(n, m)
           \/ \E m \in Node : StartLinked(n, m)
     \/ \E c \in open : Break(c)

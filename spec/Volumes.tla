@@ -12,7 +12,7 @@ EXTENDS Naturals, FiniteSets
 CONSTANTS
     Node,       \* workers
     Nobody,
-    Write       \* what the guest may write, each once
+    Writes      \* what the guest may write, each once
 
 VARIABLES
     disk,       \* the replicated record
@@ -221,7 +221,7 @@ VolumesNext ==
           \/ ReportEnd(n) \/ Include(n) \/ Forget(n)
           \/ Read(n) \/ Create(n) \/ Start(n) \/ End(n) \/ Flush(n) \/ PowerCut(n) \/ GetLease(n)
           \/ Suspend(n) \/ Continue(n) \/ Discard(n) \/ Receive(n) \/ Delete(n)
-          \/ \E w \in Write : WriteOne(n, w)
+          \/ \E w \in Writes : WriteOne(n, w)
 
 -----------------------------------------------------------------------------
 HasAll(n) == n \in has /\ acked \subseteq durable[n]

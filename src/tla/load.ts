@@ -60,6 +60,7 @@ export interface Loaded {
   readonly at: SourceLocation;
   readonly assumptions: readonly { readonly operator: Operator; readonly at: SourceLocation }[];
   readonly operators: ReadonlyMap<string, Operator>;
+  readonly warnings: readonly TlaError[];
   /** Returns the operator `name`, which may be `M!Op`. If `arity` is given, it must have that many parameters. */
   find(name: string, arity?: number): Operator;
   /** Registers `operator` as `name`. Returns the name. */
@@ -158,7 +159,7 @@ export function loadModules(sources: SpecificationInput): Loaded {
   }));
   for (const { operator } of statements) operatorCode(operator);
   const assumptions = statements.filter(({ kind }) => kind === "assumption");
-  return new LoadedModules(compilation, order, session, scope, root.at, assumptions, operators);
+  return new LoadedModules(compilation, order, session, scope, root.at, assumptions, operators, loader.warnings);
 }
 
 function operatorsOf(scope: Scope): Map<string, Operator> {
@@ -175,6 +176,7 @@ class LoadedModules implements Loaded {
   readonly at: SourceLocation;
   readonly assumptions: Loaded["assumptions"];
   readonly operators: Map<string, Operator>;
+  readonly warnings: Loaded["warnings"];
   readonly #steps = new Map<string, Operator>();
 
   constructor(
@@ -185,6 +187,7 @@ class LoadedModules implements Loaded {
     at: SourceLocation,
     assumptions: Loaded["assumptions"],
     operators: Map<string, Operator>,
+    warnings: Loaded["warnings"],
   ) {
     this.compilation = compilation;
     this.textOrder = textOrder;
@@ -193,6 +196,7 @@ class LoadedModules implements Loaded {
     this.at = at;
     this.assumptions = assumptions;
     this.operators = operators;
+    this.warnings = warnings;
   }
 
   find(name: string, arity?: number): Operator {

@@ -3,6 +3,7 @@ import { FrameLayout } from "./compile/registers.ts";
 import { identity, makeOperator, Scope, type Binding, type Builtin, type Compilation } from "./compile/scope.ts";
 import type { Declaration, Definition, Expression, InstanceDefinition, Module, Statement } from "./parse/syntax.ts";
 import type { ModuleOverride } from "./parse/configuration.ts";
+import { type FindModule, instanceClashes } from "./instance-clashes.ts";
 import { NameRules } from "./parse/name-rules.ts";
 import type { Value } from "./values/value-kinds.ts";
 import { printShort } from "./values/value-print.ts";
@@ -94,6 +95,8 @@ function replaceByBuiltins(scope: Scope, operators: readonly Builtin[]): void {
 export class ModuleLoader {
   readonly variables: string[] = [];
   readonly statements: { readonly statement: Statement; readonly scope: Scope }[] = [];
+  /** What this evaluator accepts, and TLC does not. */
+  readonly warnings: TlaError[] = [];
   readonly #constants: { readonly scope: Scope; readonly declaration: Declaration }[] = [];
   readonly #library: Library;
   readonly #compilation: Compilation;
@@ -227,12 +230,18 @@ export class ModuleLoader {
         this.#state(unit, scope, universe);
       } else if (unit.kind === "operator" || unit.kind === "instance") {
         rules?.define(unit);
+        if (rules !== undefined && unit.kind === "instance") this.#warnOfClashes(unit, scope);
         this.#define(unit, scope, universe);
       } else if (unit.kind === "constant" || unit.kind === "variable") {
         rules?.declare(unit);
         this.#declare(scope, unit, universe);
       }
     }
+  }
+
+  #warnOfClashes(instance: InstanceDefinition, scope: Scope): void {
+    const find: FindModule = (name) => scope.findInnerModule(name)?.module ?? this.#library.module(name);
+    this.warnings.push(...instanceClashes(instance, scope, find));
   }
 
   #define(definition: Definition, scope: Scope, universe: Universe): void {

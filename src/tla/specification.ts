@@ -71,6 +71,11 @@ export class Specification {
     this.#actions = new ActionCodes(loaded, () => this.#emit());
   }
 
+  /** What this evaluator accepts in the modules, and TLC does not. */
+  get warnings(): readonly TlaError[] {
+    return this.#loaded.warnings;
+  }
+
   /** The state of TLC's own operators. */
   get session(): Session {
     return this.#loaded.session;

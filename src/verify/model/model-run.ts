@@ -30,7 +30,7 @@ export interface ModelBegun {
   readonly module: string;
   readonly invariants: readonly string[];
   readonly properties: readonly string[];
-  /** Reasons to doubt the result. */
+  /** Reasons to doubt the result, and reasons for which TLC would refuse the specification. */
   readonly warnings: readonly string[];
 }
 
@@ -70,7 +70,8 @@ export async function runModel(options: ModelRunOptions): Promise<ModelReport> {
   const model = await openModel(source, options.print);
   const liveness = options.safetyOnly !== true && asksForLiveness(source, model);
   const { invariants, properties } = model.configuration;
-  const warnings = liveness ? livenessWarnings(model) : [];
+  const clashes = model.specification.warnings.map((warning) => mistakeText(warning, source.directory));
+  const warnings = [...clashes, ...(liveness ? livenessWarnings(model) : [])];
   const begun: ModelBegun = { module: source.root, invariants, properties, warnings };
   options.onBegin?.(begun);
   // The liveness check needs all states in one thread.

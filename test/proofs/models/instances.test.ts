@@ -140,6 +140,18 @@ test("errors in the files are reported with file and line", async () => {
   });
 });
 
+test("the report warns of a clash of names that the parser of TLC refuses", async () => {
+  const file = join(scratch, "Clash.tla");
+  const units =
+    "VARIABLE x\nWrite(v) == x' = v\nI == INSTANCE Written WITH Write <- 1\nInit == x = 0\nNext == Write(1)";
+  writeFileSync(join(scratch, "Written.tla"), "---- MODULE Written ----\nCONSTANT Write\n====\n");
+  writeFileSync(file, `---- MODULE Clash ----\n${units}\n====\n`);
+  writeFileSync(join(scratch, "Clash.cfg"), "INIT Init\nNEXT Next\n");
+  const report = await runModel({ file });
+  expect(modelError(report)).toBeUndefined();
+  expect(modelText(report)).toMatch(/warning: .*Clash\.tla:4:\d+: Write is a constant of Written.* TLC refuses/);
+});
+
 // This is the usual way to check a trace with a model checker: the specification reads the file, and the model checker
 // searches for the only path through it.
 test("a trace specification written for a model checker", async () => {

@@ -7,6 +7,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { openModel, readModel } from "../../../src/verify/model-source.ts";
 import { runModel } from "../../../src/verify/model/model-run.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
@@ -19,6 +20,16 @@ const told = [
 test("every instance is in the table", () => {
   const shipped = readdirSync(specDirectory).filter((file) => /^MC\w+\.cfg$/.test(file));
   expect(told.map(({ name }) => `${name}.cfg`).sort()).toEqual(shipped.sort());
+});
+
+/** The verifier takes these constants from the traces. */
+const constantsFromTraces: Record<string, string> = { BlixardTrace: "CONSTANT Server = {}" };
+const roots = readdirSync(specDirectory).flatMap((file) => /^(\w+)\.cfg$/.exec(file)?.[1] ?? []);
+
+test.each(roots)("%s has no clash of names that the parser of TLC refuses", async (root) => {
+  const source = readModel(join(specDirectory, root));
+  const configuration = source.configuration + (constantsFromTraces[root] ?? "");
+  expect((await openModel({ ...source, configuration })).specification.warnings).toEqual([]);
 });
 
 test.each(told)(

@@ -156,3 +156,23 @@ test("modules for proofs are found, and theorems are not evaluated", () => {
   );
   expect(value({ Root: root })).toBe("1");
 });
+
+test("a substitution for a name that is also an operator with parameters gets a warning, because TLC refuses it", () => {
+  const inner = module("Inner", "CONSTANTS Write, Op(_)\nVARIABLE x\nHas == Op(x) \\in Write");
+  const outer = module("Outer", "", "EXTENDS Inner");
+  const instance = "I == INSTANCE Outer WITH Write <- {1}, x <- 1, Op <- LAMBDA a : a";
+  const warnings = (units: string) =>
+    load("Root", { Root: module("Root", units, "EXTENDS Sequences"), Inner: inner, Outer: outer }).warnings;
+  expect(warnings(`Write(a, b) == a\n${instance}`)).toEqual([
+    expect.objectContaining({
+      module: "Root",
+      line: 4,
+      what: expect.stringMatching(/Write is a constant of Outer, and an operator with parameters in line 3/),
+    }),
+  ]);
+  expect(warnings(`x(a) == a\n${instance}`)).toMatchObject([{ what: expect.stringContaining("x is a variable") }]);
+  // TLC accepts a definition without parameters, a later one, and an operator for an operator.
+  expect(warnings(`Write == 1\n${instance}`)).toEqual([]);
+  expect(warnings(`${instance}\nWrite(a, b) == a`)).toEqual([]);
+  expect(warnings(`Op(b) == b\n${instance}`)).toEqual([]);
+});
