@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Epochs, Reads, Deadlines
+EXTENDS Epochs, Reads, Processes
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -20,11 +20,11 @@ VARIABLES
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
 vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard,
-          deadlineVars, removed, guestWriters, unseen>>
+          deadlineVars, processVars, removed, guestWriters, unseen>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
         /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
-        /\ DeadlinesInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
+        /\ DeadlinesInit /\ ProcessesInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -650,6 +650,21 @@ DeadlineAction(i, e) ==
            [] OTHER                     -> UNCHANGED deadlineVars
 
 -----------------------------------------------------------------------------
+(* What a step is to the process of a guest.                               *)
+
+ProcessEvents == {"Apply", "Restart", "Resume", "LoseLines", "LaunchVm", "AwaitVm", "AdoptVm", "VmReady", "ReportVm", "VmEnded"}
+
+SaysItRuns(e) == e.event = "VmReady" \/ (e.event = "ReportVm" /\ e.observed \in {"starting", "running"})
+
+ProcessAction(i, e) ==
+    IF role[i] = Unknown \/ e.event \in {"Restart", "LoseLines"} THEN ForgetProcesses(i)
+    ELSE CASE e.event = "Apply"                    -> NoteRestarts(i, e.vmChanges)
+           [] e.event \in {"LaunchVm", "AdoptVm"}  -> NoteProcess(Process(i, e.uuid), e.generation)
+           [] e.event = "AwaitVm"                  -> NoteProcess(Process(i, e.uuid), e.generation + 1)
+           [] e.event = "VmEnded"                  -> ForgetProcess(Process(i, e.uuid))
+           [] OTHER -> (SaysItRuns(e) => IsNewAfterRestart(Process(i, e.uuid), e.generation)) /\ UNCHANGED processVars
+
+-----------------------------------------------------------------------------
 (* The members that a node uses, and the steps that only a member takes.   *)
 
 (* From level 8 on, these lines have the configuration in force.  A node   *)
@@ -768,6 +783,7 @@ Step(line) ==
     /\ CauseAction(e.node, e)
     /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
     /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
+    /\ IF e.event \in ProcessEvents THEN ProcessAction(e.node, e) ELSE UNCHANGED processVars
     /\ IF e.event \in CephEvents THEN CephAction(e.node, e) /\ WriterAction(e.node, e) ELSE UNCHANGED <<images, guestWriters>>
     /\ IF e.event \in MembershipEvents THEN MembershipAction(e.node, e) ELSE UNCHANGED removed
 
@@ -814,6 +830,7 @@ DropUpTo(k) ==
         /\ killed'       = OfVms(killed)
         /\ refusals'     = Later(refusals, k)
         /\ DropTerms(k)
+        /\ DropRestarts(named)
         /\ timeouts'     = [uuid \in DOMAIN timeouts \cap named |-> timeouts[uuid]]
         /\ launches'     = [launch \in {l \in DOMAIN launches : l[1] \in named} |-> launches[launch]]
         /\ log'          = [i \in Server |-> Rest(log[i])]
@@ -831,13 +848,13 @@ DropHistory ==
     /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll))
        THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll) /\ DropImages(TrimmedByAll)
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, images, shardSteps,
-                        killed, refusals, terms, log, durable, pending, committedLog>>
+                        killed, refusals, terms, restartedAt, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED deadlineVars
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
-                   removed, guestWriters, evidence, unseen>>
+                   removed, guestWriters, evidence, unseen, launchedFor>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -1,6 +1,6 @@
 /**
- * Names the invariant behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla` or `Deadlines.tla`, or behind
- * outdated members.
+ * Names the invariant behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla`, `Deadlines.tla` or
+ * `Processes.tla`, or behind outdated members.
  */
 
 import type { TraceLine } from "../../trace/event.ts";
@@ -45,6 +45,8 @@ function ofKill(line: TraceLine, conjunct: string): BrokenInvariant | undefined 
   const unasked = (facts: string): BrokenInvariant => invariant("NoVmChangeWithoutCommit", facts);
   if (/StopWasAskedFor|EntryEndsProcess|EndHasReason/.test(conjunct))
     return unasked(`${node} ends ${vm}, and no entry has asked for that`);
+  if (conjunct.includes("IsNewAfterRestart"))
+    return invariant("CommittedEntriesTakeEffect", `${node} reports ${vm} as restarted, and still runs its former process`);
   if (line.event === "KillVm") return unasked(`${node} ends ${vm} for a reason that does not hold: ${line.reason}`);
   if (!conjunct.includes("HasNotResigned")) return undefined;
   return unasked(`${node} has ended a guest as if its lease or its machine had ended, and uses the lease for ${vm}`);

@@ -3,6 +3,7 @@ import type { TraceLine } from "../../trace/event.ts";
 import type { PlacedLine } from "../../trace/reading/reader.ts";
 import type { TraceGap } from "../../trace/transfer/trace-period.ts";
 import { Coverage } from "../coverage.ts";
+import { OpenRequests } from "../open-requests.ts";
 import { OverdueGuests } from "../overdue-guests.ts";
 import {
   type AcceptedVerdict,
@@ -40,6 +41,7 @@ export class Examination {
   readonly #groups = new Map<string, number>();
   readonly #events = new Map<string, number>();
   readonly #overdue = new OverdueGuests();
+  readonly #requests = new OpenRequests();
   readonly #recent = new Ring<PlacedLine>(contextLines);
   readonly #states: Ring<RememberedState>;
 
@@ -80,7 +82,9 @@ export class Examination {
     this.steps++;
     this.#groups.set(line.group, (this.#groups.get(line.group) ?? 0) + 1);
     this.#events.set(line.event, (this.#events.get(line.event) ?? 0) + 1);
-    if (line.event === "FindOverdueVm") this.#overdue.add(line, this.#nodes.get(line.node)?.name ?? line.node);
+    const name = this.#nodes.get(line.node)?.name ?? line.node;
+    if (line.event === "FindOverdueVm") this.#overdue.add(line, name);
+    for (const warning of this.#requests.add(line, name)) this.warnings.push(warning);
   }
 
   /** Remembers a line for `context`, and the state before it, if given, for `states`. */

@@ -1,13 +1,18 @@
 /** The lines of level 7: terms of leases, reasons of kills, refusals (`Expiries.tla`, `Kills.tla`, `Effects.tla`). */
 
 import { describe, expect, test } from "vitest";
+import type { Name } from "../../../src/machine/model/records.ts";
+import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { redaction } from "../../../src/trace/exports/redaction.ts";
 import { readSchema } from "../../../src/trace/schema-file.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
+import { verifyLines } from "../../../src/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { append, type Files, find, isEvent, type Line, type NewLine } from "../../conformance/sample-files.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { applied, invariantBrokenBy } from "./changed-run.ts";
+import { again, RecordedRun } from "./recorded-run.ts";
 
 type StoryName = keyof typeof stories;
 
@@ -191,5 +196,56 @@ describe("committed entries take effect", () => {
     const line = linesOf(files).findLast((one) => "refusals" in one)!;
     (line["refusals"] as { code: string }[])[0]!.code = "SESSION_EXPIRED";
     expect(await invariantBrokenBy(files)).toBe("VmsAgree");
+  });
+});
+
+describe("after a committed restart", () => {
+  /** Returns the story without the end of the first process and the launch of the second one. */
+  function withoutNewProcess(): RecordedRun {
+    const run = new RecordedRun("requests");
+    const stop = run.first("StopVm");
+    const next = (event: string): Line => run.first((line) => line.event === event && line.clock > stop.clock);
+    const skipped = run.all((line) => line.clock >= stop.clock && line.clock <= next("LaunchVm").clock, stop.node);
+    run.drop(...skipped.filter((line) => "vm" in line));
+    return run;
+  }
+
+  test("the former process may not be reported as the new one", async () => {
+    const rejection = { kind: "rejected", event: "ReportVm", law: "CommittedEntriesTakeEffect" };
+    expect(await withoutNewProcess().outcome()).toEqual(rejection);
+  });
+
+  test("the former process may not count as ready", async () => {
+    const run = withoutNewProcess();
+    const { generation } = run.all("VmReady")[2]!;
+    const report = run.first((line) => line.event === "ReportVm" && line["generation"] === generation);
+    run.drop(report);
+    run.endWith(report, again(run.all("VmReady")[2]!));
+    expect(await run.outcome()).toEqual({ kind: "rejected", event: "VmReady", law: "CommittedEntriesTakeEffect" });
+  });
+});
+
+test.each([
+  ["carries out", false, []],
+  [
+    "ignores",
+    true,
+    [expect.stringMatching(/^n\d has applied the request to pause VM web \(generation 2\), and had neither/)],
+  ],
+])("the verdict has a warning only for an ignored pause: the owner %s one", async (_, isIgnored, warnings) => {
+  const vmEffects: PlantedBug["vmEffects"] = (_node, effects) =>
+    effects.filter(({ kind }) => !isIgnored || kind !== "pause");
+  const files = play({
+    options: { seconds: 90, planted: { name: "pause-ignored", caughtBy: [], vmEffects } },
+    *steps(it) {
+      yield* it.start();
+      yield* it.order({ kind: "vm-pause", name: "web" as Name });
+      yield 65_000;
+    },
+  });
+  const traces = [...files.values()] as unknown as TraceLine[][];
+  expect(await verifyLines(traces, { specDirectory: ownSpecDirectory() })).toMatchObject({
+    kind: "accepted",
+    warnings,
   });
 });

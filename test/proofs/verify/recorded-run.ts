@@ -4,6 +4,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import type { Verdict } from "../../../src/verify/verdict.ts";
 import { type Line, type NewLine, renumber } from "../../conformance/sample-files.ts";
 import { honestRuns } from "./blind-spots/honest-runs.ts";
 
@@ -61,14 +62,18 @@ export class RecordedRun {
   }
 
   /** Throws if a line is outside the schema, because its rejection would show nothing about the specification. */
-  async outcome(): Promise<Outcome> {
+  async verdict(): Promise<Verdict> {
     const nodes = new Set(this.#lines.map(({ node }) => node));
     const files = new Map([...nodes].map((node) => [node, this.all(() => true, node)]));
     renumber(files);
     const [problem] = this.#lines.flatMap((line) => lineProblem(line) ?? []);
     if (problem !== undefined) throw new Error(problem);
     const traces = [...files.values()] as unknown as TraceLine[][];
-    const verdict = await verifyLines(traces, { specDirectory: ownSpecDirectory() });
+    return verifyLines(traces, { specDirectory: ownSpecDirectory() });
+  }
+
+  async outcome(): Promise<Outcome> {
+    const verdict = await this.verdict();
     if (verdict.kind === "accepted") return { kind: verdict.kind };
     const invariant = verdict.kind === "rejected" ? (verdict.law ?? verdict.breaks?.law) : undefined;
     return { kind: verdict.kind, event: verdict.event?.event, law: invariant };

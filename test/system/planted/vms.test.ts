@@ -155,6 +155,27 @@ plantedBug("a committed stop has no effect", {
   },
 });
 
+plantedBug("a worker takes the running process for the new one of a restart", {
+  patches: [
+    {
+      file: "worker/vms/vm-start.js",
+      right: "running.generation < (vm.freshFrom ?? 0)",
+      wrong: "running.generation > (vm.freshFrom ?? Infinity)",
+    },
+  ],
+  law: "CommittedEntriesTakeEffect",
+  rejectedAt: ["ReportVm"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--wait");
+    const pids = (): readonly number[] => cluster.guests(uuid).map(({ pid }) => pid);
+    const before = pids();
+    await command(n1, "vm", "restart", "web", "--wait");
+    expect([before.length, pids()]).toEqual([1, before]);
+  },
+});
+
 plantedBug("the scheduler ignores the memory of running VMs", {
   patches: [
     {
