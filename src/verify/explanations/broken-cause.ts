@@ -14,7 +14,12 @@ const invariant = (name: string, facts: string): BrokenInvariant => ({ law: name
 /** `conjunct` is the false conjunct of the branch that got furthest. */
 export function brokenCause(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   if (line.event === "Apply" && conjunct.includes("CommittedEntriesTakeEffect")) return ignored(line, facts);
-  return ofDeadline(line, conjunct) ?? ofLease(line, conjunct) ?? ofKill(line, conjunct) ?? ofAgreement(line, conjunct);
+  return (
+    ofDeadline(line, conjunct) ??
+    ofLease(line, conjunct) ??
+    ofKill(line, facts, conjunct) ??
+    ofAgreement(line, conjunct)
+  );
 }
 
 function ofDeadline(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
@@ -38,18 +43,29 @@ function ofLease(line: TraceLine, conjunct: string): BrokenInvariant | undefined
   );
 }
 
-function ofKill(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
+function ofKill(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {
   if (!("vm" in line)) return undefined;
   const { node } = line;
   const vm = `\`${line.vm}\``;
-  const unasked = (facts: string): BrokenInvariant => invariant("NoVmChangeWithoutCommit", facts);
+  const unasked = (text: string): BrokenInvariant => invariant("NoVmChangeWithoutCommit", text);
   if (/StopWasAskedFor|EntryEndsProcess|EndHasReason/.test(conjunct))
     return unasked(`${node} ends ${vm}, and no entry has asked for that`);
   if (conjunct.includes("IsNewAfterRestart"))
-    return invariant("CommittedEntriesTakeEffect", `${node} reports ${vm} as restarted, and still runs its former process`);
+    return invariant(
+      "CommittedEntriesTakeEffect",
+      `${node} reports ${vm} as restarted, and still runs its former process`,
+    );
   if (line.event === "KillVm") return unasked(`${node} ends ${vm} for a reason that does not hold: ${line.reason}`);
   if (!conjunct.includes("HasNotResigned")) return undefined;
-  return unasked(`${node} has ended a guest as if its lease or its machine had ended, and uses the lease for ${vm}`);
+  if (facts.at("resigned", node) === "lease-ended")
+    return unasked(`${node} has killed a guest because its lease had ended, and still uses that lease for ${vm}`);
+  const killed = facts
+    .killedAt(node)
+    .map((name) => `\`${name}\``)
+    .join(" and ");
+  return unasked(
+    `${node} has killed ${killed === "" ? "a guest" : killed} without an entry or a reason, and its machine has not shut down`,
+  );
 }
 
 function ofAgreement(line: TraceLine, conjunct: string): BrokenInvariant | undefined {

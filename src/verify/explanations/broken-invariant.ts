@@ -8,7 +8,7 @@ import { brokenDiskInvariant } from "./broken-disk-invariant.ts";
 import { brokenGuard } from "./broken-guard.ts";
 import { brokenImageInvariant } from "./broken-image-invariant.ts";
 import { brokenMembership } from "./broken-membership.ts";
-import { Facts, field } from "./state-facts.ts";
+import { Facts, field, items } from "./state-facts.ts";
 
 /**
  * Returns the invariant or property of `spec/` that a rejected line violates, with the facts that show it. The facts
@@ -38,7 +38,9 @@ export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): B
     case "SuspendVm":
       return owners(line, facts);
     case "ReportVm":
-      return ["starting", "running", "paused"].includes(line.observed) ? owners(line, facts) : undefined;
+      return ["starting", "running", "paused"].includes(line.observed)
+        ? owners(line, facts)
+        : stillRuns(line, facts, conjunct);
     case "EndSurvivor":
       return invariant(
         "AssertionsWereTrue",
@@ -103,6 +105,18 @@ function owners(
 
 type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
 
+function stillRuns(
+  { node, vm, uuid, observed }: Step<"ReportVm">,
+  facts: Facts,
+  conjunct: string,
+): BrokenInvariant | undefined {
+  if (!conjunct.startsWith("CASE observed") || !facts.runners(uuid).includes(node)) return undefined;
+  return invariant(
+    "NoVmChangeWithoutCommit",
+    `${node} reports \`${vm}\` as ${observed}, and its process has not ended`,
+  );
+}
+
 function startedAgain(
   { node, vm, uuid, generation }: Step<"LaunchVm">,
   facts: Facts,
@@ -135,17 +149,20 @@ function leads(
 function commits(line: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenInvariant | undefined {
   const { node, commitIndex } = line;
   const log = facts.at("log", node);
-  if (log instanceof FunctionValue && log.size < commitIndex)
+  if (log instanceof FunctionValue && facts.traceIndex(log.size) < commitIndex)
     return invariant(
       "CommittedAgrees",
-      `${node} commits entry ${commitIndex}, and its log ends with entry ${log.size}`,
+      `${node} commits entry ${commitIndex}, and its log ends with entry ${facts.traceIndex(log.size)}`,
     );
   if (!noQuorum) return undefined;
-  const holders = list(new Set([node, ...facts.keys("matchIndex", node, (index) => Number(index) >= commitIndex)]));
-  return invariant(
-    "LeaderHasCommitted",
-    `${node} commits entry ${commitIndex}, which only ${holders} can be known to have`,
-  );
+  const index = commitIndex - facts.skipped;
+  const disk = facts.at("durable", node);
+  const isOnOwnDisk = field(disk, "term") === line.term && items(field(disk, "log")).length >= index;
+  const others = facts.keys("matchIndex", node, (match) => Number(match) >= index).filter((other) => other !== node);
+  const holders = new Set(isOnOwnDisk ? [node, ...others] : others);
+  const known = holders.size === 0 ? "no node can be known to have" : `only ${list(holders)} can be known to have`;
+  const own = isOnOwnDisk ? "" : `; it is not on the disk of ${node} yet`;
+  return invariant("LeaderHasCommitted", `${node} commits entry ${commitIndex}, which ${known}${own}`);
 }
 
 /** Describes persistent data that is missing after a restart. */
@@ -156,7 +173,7 @@ function forgotten(line: Step<"Restart">, facts: Facts): BrokenInvariant | undef
   const vote = field(disk, "votedFor");
   const log = field(disk, "log");
   if (Number(oldTerm) > term)
-    return invariant("DurableTermNeverFalls", `${node} had term ${String(oldTerm)}, and has ${term}`);
+    return invariant("DurableTermNeverFalls", `${node} had term ${String(oldTerm)}, and has ${term} after a restart`);
   if (oldTerm === term && typeof vote === "string" && vote !== "" && vote !== votedFor) {
     const now = votedFor === "" ? "nobody" : votedFor;
     return invariant(

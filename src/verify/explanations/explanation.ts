@@ -11,7 +11,10 @@ import { withNames } from "./node-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
 import type { BrokenInvariant, Explanation, Finding } from "../verdict.ts";
 import { firstWrongEntry, duplicateClaim, vmsOf } from "./named-vms.ts";
-import { reasons, refusedSteps } from "./refused-steps.ts";
+import { misstatedResult } from "./misstated-result.ts";
+import { reasons, refusedSteps, sentCondition } from "./refused-steps.ts";
+import { Facts } from "./state-facts.ts";
+import { unsentMessage } from "./unsent-message.ts";
 
 const mostVms = 3;
 
@@ -38,7 +41,7 @@ export function explain(rejected: RejectedLine, examination: Examination): Expla
     finding.breaks ??
     (objection.kind === "broken"
       ? ofInvariant(line, step, objection)
-      : (ofEntry(rejected, state) ?? ofCondition(rejected, step, isKnown ? words.law : undefined)));
+      : (ofEntry(rejected, state) ?? ofCondition(rejected, state, step, isKnown ? words.law : undefined)));
   // If `VmsAgree` comes from `finding.breaks`, it is about a digest, which belongs to no single VM.
   const isAboutRecords = cause.law === "VmsAgree" && finding.breaks === undefined;
   return explanationOf(isAboutRecords ? { ...cause, vms: vmsOf(line, state) } : cause, line, state, examination);
@@ -100,8 +103,20 @@ function ofEntry({ line, finding, specification }: RejectedLine, state: State | 
 }
 
 /** Explains a false condition of the action. Names the invariant that the condition protects, or else the action. */
-function ofCondition({ line, finding }: RejectedLine, step: string, protectedInvariant: string | undefined): Cause {
+function ofCondition(
+  { line, finding }: RejectedLine,
+  state: State | undefined,
+  step: string,
+  protectedInvariant: string | undefined,
+): Cause {
   const [first] = finding.differences;
+  if (protectedInvariant !== undefined && first !== undefined && state !== undefined) {
+    const known = new Facts(state);
+    const facts = sentCondition.test(first.conjunct)
+      ? unsentMessage(line, known, step)
+      : misstatedResult(line, known, step, first);
+    if (facts !== undefined) return { law: protectedInvariant, facts };
+  }
   const reason =
     protectedInvariant === undefined ? undefined : reasons.find((one) => one.pattern.test(first?.conjunct ?? ""));
   if (protectedInvariant !== undefined && reason !== undefined)

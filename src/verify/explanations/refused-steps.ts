@@ -145,7 +145,11 @@ export const sentCondition = /\b(?:IsSent|WasSent)\(/;
 
 export const reasons: readonly Reason[] = [
   { pattern: sentCondition, but: "no line of {from} sends this message" },
-  { pattern: /'\[i\]\)? = e\./, but: "the term, role or log in its line is not the result of this step" },
+  { pattern: /^IsQuorum\(votes/, but: "no quorum has granted it a pre-vote" },
+  { pattern: /^MayCampaign/, but: "it is no voter" },
+  { pattern: /^IsFree\(/, but: "it leads, or has heard a leader within the election timeout" },
+  { pattern: /^granted => .*UpToDate/, but: "it grants it to a node whose term or log is behind its own" },
+  { pattern: /^e\.epoch > 1/, but: "a recovery must begin a new epoch" },
   { pattern: /^GrantsAsTold/, but: "its term, its log, its vote or the leader that it hears demand another answer" },
   { pattern: /^AnswersAsTold/, but: "its term and its log demand another answer" },
   { pattern: /^IsOneChange/, but: "one entry may change only one member" },

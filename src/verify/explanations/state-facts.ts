@@ -19,6 +19,11 @@ export class Facts {
     return Number(field(this.variable("origin"), "skipped") ?? 0);
   }
 
+  /** Converts an index into the logs of the specification to that of the trace. */
+  traceIndex(index: number): number {
+    return index > 1 ? index + this.skipped : index;
+  }
+
   at(variable: string, node: string): Value | undefined {
     return field(this.variable(variable), node);
   }
@@ -64,6 +69,12 @@ export class Facts {
   runners(uuid: string): readonly string[] {
     const processes = elements(this.variable("running")).filter((process) => field(process, "uuid") === uuid);
     return processes.map((process) => String(field(process, "server")));
+  }
+
+  /** Returns the names of the VMs whose process at `node` was killed, and is not reported as ended yet. */
+  killedAt(node: string): readonly string[] {
+    const processes = elements(this.variable("killed")).filter((process) => field(process, "server") === node);
+    return processes.flatMap((process) => this.namesOf(node, field(process, "uuid")));
   }
 
   /** Returns the last change of a VM up to the entry at `index`, among those in the variable `outcomes`. */

@@ -73,7 +73,10 @@ test.each([
   ["vm-larger-than-its-room", /^NoVmChangeWithoutCommit: n1 gives entry 17, vm-set of `db`, an effect that /],
   ["late-report-counts", /^InSyncHasFlushed: entry 19 accepts a report .* \(node n1, VM `db`\)\.$/],
   ["lease-lost-while-a-vm-runs", /^AtMostOneOwnerRunning: n2 gives up the lease .* \(VM `paused`\)\.$/],
-  ["message-that-nobody-sent", /^CommittedAgrees: n2 receives .* from n1, but no line of n1 sends this message\.$/],
+  [
+    "message-that-nobody-sent",
+    /^CommittedAgrees: n2 receives .* from n1, but no line of n1 sends this message; the nearest one has 1 entry, not 2\.$/,
+  ],
   ["batch-committed-without-a-lock", /^AllOrNothing: n1 commits batch 26, but one of its keys is not locked\.$/],
 ])("%s is explained with its facts", async (name, sentence) => {
   expect((await rejectionOf(samplePath("rejected", name))).explanation?.sentence).toMatch(sentence);
@@ -90,6 +93,31 @@ test.each(["HandlePreVoteRequest", "HandleRequestVoteRequest"])(
     expect(next).toMatch(/rolled back.*keep the data directory of n\d/);
   },
 );
+
+test.each([
+  ["leaderCommit", /the nearest one has the commit index \d+, not 777\.$/],
+  ["messageTerm", /the nearest one has the term \d+, not 777\.$/],
+  ["commitIndex", /but it states the commit index 777, and this step gives \d+\.$/],
+  ["lastLogIndex", /but it states the last index 777, and this step gives \d+\.$/],
+  ["term", /but it states the term 777, and this step gives \d+\.$/],
+])("a wrong %s is named with both values", async (name, sentence) => {
+  const directory = changed("leader-killed", (files) => {
+    find(files, (line) => line.event === "HandleAppendEntriesRequest" && line["success"] === true).line[name] = 777;
+  });
+  expect((await rejectionOf(directory)).explanation?.sentence).toMatch(sentence);
+});
+
+test("in a shard, a sentence has the indices of the trace", async () => {
+  let stated = 0;
+  const directory = changed("shards", (files) => {
+    const isInShard = (line: Line): boolean => line.event === "HandleAppendEntriesResponse" && line.group !== "meta";
+    const { line } = find(files, (one) => isInShard(one) && one["success"] === true);
+    stated = Number(line["commitIndex"]);
+    line["commitIndex"] = stated + 1;
+  });
+  const sentence = `it states the commit index ${stated + 1}, and this step gives ${stated}.`;
+  expect((await rejectionOf(directory)).explanation?.sentence).toContain(sentence);
+});
 
 type Records = Record<string, unknown>[];
 const listed = (line: Line, name: string): Records => (line[name] as Records | undefined) ?? [];

@@ -28,6 +28,7 @@ plantedBug("a follower acknowledges entries before they are durable", {
   ],
   law: "LeaderHasCommitted",
   rejectedAt: ["HandleAppendEntriesResponse"],
+  says: /n2 sends an acknowledgement before its write is on its disk/,
   needs: ["gcc"],
   async provoke(cluster) {
     const disk = new SlowDisk(cluster.directory);
@@ -42,10 +43,39 @@ plantedBug("a follower acknowledges entries before they are durable", {
   },
 });
 
+plantedBug("a voter sends its vote before it is durable", {
+  patches: [
+    {
+      file: "raft/state.js",
+      right: "if (last === undefined)",
+      wrong: 'if (last === undefined || message.kind === "RequestVoteResponse")',
+    },
+  ],
+  law: "OneLeaderPerTerm",
+  rejectedAt: ["HandleRequestVoteResponse"],
+  says: /n2 sends a vote before its write is on its disk: n1 counts a vote of n2/,
+  needs: ["gcc"],
+  async provoke(cluster) {
+    const disk = new SlowDisk(cluster.directory);
+    const [n1, n2] = await cluster.form({}, {});
+    await n1.kill9();
+    await n2.kill9();
+    await cluster.start(n2, { hasBug: true, elections: earlyElections, environment: disk.environment });
+    await hasMadeHistory(n2);
+    disk.hangExcept(process.pid);
+    await cluster.start(n1, { elections: earlyElections });
+    const { lastLogIndex: appended } = await leads(n1);
+    // If the trace of n2 ended before the vote was counted, verify would report that its last lines may be missing.
+    await statusWhen(n2, "has the entry of the new leader", ({ lastLogIndex }) => lastLogIndex >= appended);
+    await n2.kill9();
+  },
+});
+
 plantedBug("a leader counts its own entries before they are durable", {
   patches: [{ file: "raft/commit.js", right: "? state.durableIndex : 0", wrong: "? state.log.lastIndex : 0" }],
   law: "LeaderHasCommitted",
   rejectedAt: ["AdvanceCommitIndex"],
+  says: /n1 commits entry \d+, which .*; it is not on the disk of n1 yet/,
   needs: ["gcc"],
   async provoke(cluster) {
     const disk = new SlowDisk(cluster.directory);
@@ -61,6 +91,7 @@ plantedBug("a node does not store its vote", {
   patches: [{ file: "raft/state.js", right: "votedFor: state.votedFor", wrong: "votedFor: null" }],
   law: "DurableVoteIsKept",
   rejectedAt: ["Restart"],
+  says: /n1 had voted for n1, and has voted for nobody after a restart/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     const { term } = await leads(n1);
@@ -80,6 +111,7 @@ plantedBug("a node stores a new term only together with a vote", {
   ],
   law: "DurableTermNeverFalls",
   rejectedAt: ["Restart"],
+  says: /n2 had term \d+, and has \d+ after a restart/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, { hasBug: true });
     const { term } = await n2.groupStatus();
@@ -100,6 +132,7 @@ plantedBug("a restart drops the log after the rows", {
   ],
   law: "CommittedAgrees",
   rejectedAt: ["Restart"],
+  says: /n1 had \d+ entries on its disk, and has \d+ after a restart/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ elections: earlyElections });
     await writeRows(n1);
@@ -115,6 +148,7 @@ plantedBug("the deletion of a row does not reach the disk", {
   patches: [{ file: "replica/changed-rows.js", right: "row.isGone && !row.isStored", wrong: "row.isGone" }],
   law: "VmsAgree",
   rejectedAt: ["RestoreRows"],
+  says: /at entry \d+ the state of n1 is not that of the nodes which applied it before/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true, elections: earlyElections });
     await command(n1, "kv", "put", "/deleted", "1");
@@ -131,6 +165,7 @@ plantedBug("a follower applies entries with the time of its own clock", {
   patches: [{ file: "replica/replica.js", right: "timeMs: entry.timeMs", wrong: "timeMs: Date.now() + 1" }],
   law: "VmsAgree",
   rejectedAt: ["Apply"],
+  says: /at entry \d+ the state of n2 is not that of the nodes which applied it before/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, { hasBug: true });
     await command(n1, "kv", "put", "/key", "1");

@@ -64,6 +64,7 @@ plantedBug("the watchdog gets its deadline in the wrong unit", {
   ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["FindOverdueVm"],
+  says: /`web` still ran on n2 after another worker had started it/,
   provoke: outliveLease,
 });
 
@@ -71,6 +72,7 @@ plantedBug("a worker takes the milliseconds of its lease for seconds", {
   patches: [{ file: "worker/lease/lease-keeper.js", right: "sentMs + leaseMs;", wrong: "sentMs + leaseMs * 1000;" }],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["FindOverdueVm"],
+  says: /`web` still ran on n2 after another worker had started it/,
   provoke: outliveLease,
 });
 
@@ -84,6 +86,7 @@ plantedBug("a leader waits for its own failover time, although the lease of the 
   ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["ExpireLease"],
+  says: /n1 calls the lease of n2 expired after \d+ ms, and its VMs may run for \d+ ms/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true, lease: shortLease() }, { isLearner: true });
     await runTwice(cluster, n1, n2, await startVmOn(n1, n2));
@@ -94,6 +97,7 @@ plantedBug("a leader does not wait for the kill budget", {
   patches: [{ file: "worker/duties/lease-book.js", right: "/ 1000) + lease.killBudgetMs", wrong: "/ 1000)" }],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["ExpireLease"],
+  says: /n1 calls the lease of n2 expired after \d+ ms, and its VMs may run for \d+ ms/,
   async provoke(cluster) {
     const longBudget = ["--worker-lease", "3s", "--kill-budget", "10m", "--failover-after", "12m"];
     const [n1, n2] = await cluster.form({ hasBug: true, lease: shortLease() }, { isLearner: true, lease: longBudget });
@@ -121,6 +125,7 @@ plantedBug("a node that never had a lease runs a VM", {
   ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["LaunchVm"],
+  says: /n1 runs `web` without any lease/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);

@@ -32,6 +32,7 @@ plantedBug("a follower ignores an entry that removes a member", {
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["HandleAppendEntriesRequest"],
+  says: /n2 does not use the members of the last configuration in its log/,
   async provoke(cluster) {
     const [n1, n2, n3] = await cluster.form({}, { hasBug: true }, {});
     await n3.stop();
@@ -53,6 +54,7 @@ plantedBug("a leader goes on leading after its removal", {
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["ClientRequest", "ReadIndex", "AdvanceCommitIndex", "Removed"],
+  says: /n1 still leads, although it has committed a configuration in which it does not vote/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true }, {});
     await command(n1, "cluster", "remove", "n1");
@@ -78,6 +80,7 @@ plantedBug("a learner takes every change of the members for its removal", {
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["Removed"],
+  says: /n2 counts itself as removed by entry \d+, which does not remove it/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, { hasBug: true, isLearner: true });
     await command(n1, "cluster", "prefer", "n1");
@@ -97,6 +100,7 @@ plantedBug("a leader replaces a voter without a joint configuration", {
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["ChangeConfiguration"],
+  says: /n1 changes the members at entry \d+, but one entry may change only one member/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true }, {}, { isLearner: true });
     await command(n1, "cluster", "replace", "n2", "--with", "n3");
@@ -121,6 +125,7 @@ plantedBug("a node leaves with a service, goes on after its removal, and starts 
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["LaunchVm"],
+  says: /n1 lets `service\/stubborn` run after its removal/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true }, {}, { isLearner: true });
     await registerWorkers(n1);

@@ -19,6 +19,8 @@ export interface PlantedBug {
   readonly law: string;
   /** The events of which the rejected line must be one. */
   readonly rejectedAt: readonly string[];
+  /** What the sentence of the rejection must say: the node with the bug, and what it has done. */
+  readonly says: RegExp;
   /** Programs that `provoke` needs. */
   readonly needs?: readonly string[];
   /** Makes the bug happen, and fails if it does not. It must not read traces. */
@@ -35,7 +37,7 @@ export function usePlantedBugs(): (title: string, bug: PlantedBug) => void {
   });
   afterEach(() => endProcessesIn(run.directory));
 
-  return (title, { patches, law, rejectedAt, needs = [], provoke }) =>
+  return (title, { patches, law, rejectedAt, says, needs = [], provoke }) =>
     test(`${title}: verify rejects the run with ${law}`, async (context) => {
       program.plant(patches);
       skipWithout(context, ...needs);
@@ -48,5 +50,6 @@ export function usePlantedBugs(): (title: string, bug: PlantedBug) => void {
       expect(["TRACE_REFUSED", "INVARIANT_VIOLATED"], said).toContain(verdict.code);
       expect(verdict.explanation.law, said).toBe(law);
       expect(rejectedAt, said).toContain(verdict.event.event);
+      expect(verdict.explanation.sentence, said).toMatch(says);
     });
 }

@@ -22,6 +22,7 @@ plantedBug("a recovery skips the log after the rows", {
   patches: [{ file: "replica/recovery-state.js", right: "entry.index <= applied.index", wrong: "entry.index > 0" }],
   law: "RecoveryKeepsCommitted",
   rejectedAt: ["Recover"],
+  says: /the cluster that n2 recovers lacks committed entries that were on its disk/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, { isLearner: true });
     await registerWorkers(n1);
@@ -48,6 +49,7 @@ plantedBug("a recovery keeps the lost members as voters", {
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["Restart"],
+  says: /n1 does not use the members of the last configuration in its log/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, {});
     await n2.kill9();
@@ -64,6 +66,7 @@ plantedBug("a recovery does not store the keys", {
   ],
   law: "VmsAgree",
   rejectedAt: ["RestoreRows"],
+  says: /at entry \d+ the state of n1 is not that of the nodes which applied it before/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, {});
     await command(n1, "kv", "put", "/acknowledged", "1");
@@ -79,6 +82,7 @@ plantedBug("a recovery begins no new epoch", {
   patches: [{ file: "node/host/offline.js", right: "Math.max(epoch + 1,", wrong: "Math.min(epoch," }],
   law: "CommittedAgrees",
   rejectedAt: ["Recover"],
+  says: /n1 begins the group meta at entry \d+, but a recovery must begin a new epoch/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, {});
     await n2.kill9();
@@ -97,6 +101,7 @@ plantedBug("a recovery goes on although the quorum answers", {
   ],
   law: "OneEpochAtATime",
   rejectedAt: ["AdvanceCommitIndex"],
+  says: /n1 commits entries in epoch 1 after .*, although n2 has ended that epoch/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ elections: earlyElections }, { isLearner: true });
     await n2.stop();

@@ -21,6 +21,7 @@ plantedBug("a worker starts the VMs of other workers", {
   ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["LaunchVm"],
+  says: /`web` belongs to n2, and n1 runs it/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true }, { isLearner: true });
     await registerWorkers(n1, n2);
@@ -43,6 +44,7 @@ plantedBug("a migration changes the owner before the VM has stopped", {
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["Apply"],
+  says: /n\d gives entry \d+, vm-switch of `web`, an effect that this command cannot have/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true }, { hasBug: true, isLearner: true });
     await registerWorkers(n1, n2);
@@ -58,6 +60,7 @@ plantedBug("a worker starts an interrupted VM again without an entry", {
   patches: [{ file: "worker/vms/single-start.js", right: ".includes(generation)", wrong: ".includes(generation + 1)" }],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["LaunchVm"],
+  says: /n3 starts `web` again in generation 1, without an entry/,
   async provoke(cluster) {
     const [n1, n2, n3] = await cluster.form({}, {}, { hasBug: true, isLearner: true });
     await registerWorkers(n3);
@@ -89,6 +92,7 @@ plantedBug("a worker reports a service as stopped without stopping it", {
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["ReportVm"],
+  says: /n1 reports `service\/stubborn` as stopped, and its process has not ended/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);
@@ -106,6 +110,7 @@ plantedBug("a worker stops a VM that should be paused", {
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["StopVm"],
+  says: /n1 ends `web`, and no entry has asked for that/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);
@@ -125,6 +130,29 @@ plantedBug("a worker takes a running VM for a stray process, and kills it", {
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["KillVm"],
+  says: /n1 ends `web` for a reason that does not hold: reported-ended/,
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--restart", "never");
+    const isKilled = async (): Promise<boolean> => (await command(n1, "vm", "status", "web")).exit?.how === "host-kill";
+    await eventually(isKilled, waitMs, "the worker has killed the guest");
+    expect(cluster.guests(uuid)).toEqual([]);
+  },
+});
+
+plantedBug("a worker kills a guest after its start, and writes no reason", {
+  patches: [
+    {
+      file: "worker/vms/vm-start.js",
+      right: 'yield* reportVm(worker, vm, "running");',
+      wrong:
+        'yield* reportVm(worker, vm, "running"); yield* request(worker, { kind: "stop", uuid, graceMs: 0, force: true });',
+    },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["ReportVm"],
+  says: /n1 has killed `web` without an entry or a reason/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);
@@ -145,6 +173,7 @@ plantedBug("a committed stop has no effect", {
   ],
   law: "CommittedEntriesTakeEffect",
   rejectedAt: ["Apply"],
+  says: /n1 applies entry \d+ \(vm-stop of `web`\) without its effect/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);
@@ -165,6 +194,7 @@ plantedBug("a worker takes the running process for the new one of a restart", {
   ],
   law: "CommittedEntriesTakeEffect",
   rejectedAt: ["ReportVm"],
+  says: /n1 reports `web` as restarted, and still runs its former process/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);
@@ -186,6 +216,7 @@ plantedBug("the scheduler ignores the memory of running VMs", {
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["Apply"],
+  says: /n1 gives entry \d+, vm-create of `db`, an effect that this command cannot have/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);

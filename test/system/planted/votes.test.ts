@@ -12,6 +12,7 @@ plantedBug("half of the votes win an election", {
   patches: [{ file: "raft/configuration.js", right: ".length > set.length", wrong: ".length >= set.length" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["Timeout"],
+  says: /n2 starts an election in term \d+, but no quorum has granted it a pre-vote/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, {});
     await n2.kill9();
@@ -25,6 +26,7 @@ plantedBug("voters prefer the candidate with the shorter log", {
   patches: [{ file: "raft/log.js", right: "lastIndex >= this.lastIndex", wrong: "lastIndex <= this.lastIndex" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["HandlePreVoteRequest"],
+  says: /n2 answers a pre-vote request of n3, but it grants it to a node whose term or log is behind/,
   async provoke(cluster) {
     const [n1, n2, n3] = await cluster.form({}, {}, {});
     await n3.kill9();
@@ -46,6 +48,7 @@ plantedBug("a healthy leader votes for a node that disrupts it", {
   patches: [{ file: "raft/pre-vote.js", right: "return true;", wrong: "return false;" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["HandlePreVoteRequest"],
+  says: /n1 answers a pre-vote request of n2, but it leads/,
   async provoke(cluster) {
     const slowHeartbeat = ["--heartbeat", "1s", "--election-timeout", "60s", "--disk-stall-bound", "60s"];
     const [n1, n2] = await cluster.form({ hasBug: true, elections: slowHeartbeat }, {});
@@ -66,6 +69,7 @@ plantedBug("a learner campaigns", {
   ],
   law: "OneLeaderPerTerm",
   rejectedAt: ["BecomePreCandidate"],
+  says: /n2 asks for pre-votes in term \d+, but it is no voter/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, { hasBug: true, isLearner: true, elections: earlyElections });
     await n1.kill9();
@@ -77,6 +81,7 @@ plantedBug("a candidate does not raise its term", {
   patches: [{ file: "raft/role.js", right: "state.currentTerm += 1", wrong: "state.currentTerm += 0" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["Timeout"],
+  says: /n1 starts an election in term \d+, but it states the term \d+, and this step gives \d+/,
   async provoke(cluster) {
     const [n1] = await cluster.form({});
     const { term } = await leads(n1);
@@ -96,6 +101,7 @@ plantedBug("a leader commits what half of the voters have", {
   ],
   law: "LeaderHasCommitted",
   rejectedAt: ["AdvanceCommitIndex"],
+  says: /n1 commits entry \d+, which only n\d can be known to have/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true }, {});
     await n2.kill9();
@@ -113,6 +119,7 @@ plantedBug("a follower commits every entry that it receives", {
   ],
   law: "CommittedAgrees",
   rejectedAt: ["HandleAppendEntriesRequest"],
+  says: /n3 receives the entries after \d+ from n1, but it states the commit index \d+, and this step gives \d+/,
   async provoke(cluster) {
     const [n1, n2, n3] = await cluster.form({}, {}, { hasBug: true, isLearner: true });
     await catchesUp(n3, n1);
@@ -126,10 +133,40 @@ plantedBug("a follower commits every entry that it receives", {
   },
 });
 
+plantedBug("a follower keeps an entry that conflicts with that of the leader", {
+  patches: [
+    {
+      file: "raft/append-entries.js",
+      right: "log.termAt(entry.index) !== entry.term",
+      wrong: "log.termAt(entry.index) > entry.term",
+    },
+  ],
+  law: "CommittedAgrees",
+  rejectedAt: ["HandleAppendEntriesRequest"],
+  says: /n1 keeps its entry \d+ of term \d+, although n\d has sent one of term \d+/,
+  async provoke(cluster) {
+    const [n1, n2, n3] = await cluster.form({}, {}, {});
+    for (const follower of [n2, n3]) await catchesUp(follower, n1);
+    for (const follower of [n2, n3]) await follower.kill9();
+    const hasOwnEntry = async (): Promise<boolean> => {
+      await n1.cli(["kv", "put", "/uncommitted", "1", "--timeout", "1s"]);
+      const { lastLogIndex, commitIndex } = await n1.groupStatus();
+      return lastLogIndex > commitIndex;
+    };
+    await eventually(hasOwnEntry, waitMs, "n1 has an entry without a quorum");
+    await n1.kill9();
+    await Promise.all([n2, n3].map((node) => cluster.start(node, { elections: earlyElections })));
+    await command(n2, "kv", "put", "/committed", "1");
+    await cluster.start(n1, { hasBug: true });
+    await eventually(async () => (await keysAt(n1)).includes("/uncommitted"), waitMs, "n1 has applied its own entry");
+  },
+});
+
 plantedBug("a leader answers a consistent read without a quorum", {
   patches: [{ file: "raft/read.js", right: "reached < open.round", wrong: "state.round < open.round" }],
   law: "ReadsAreFresh",
   rejectedAt: ["ServeRead"],
+  says: /n1 answers a read, and only n1 can be known to take it for the leader/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({ hasBug: true }, {});
     await command(n1, "kv", "put", "/key", "1");
