@@ -19,11 +19,12 @@ VARIABLES
 
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard,
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, levelVars, quotas, images, shardSteps, origin, trimmed, heard,
           deadlineVars, processVars, removed, guestWriters, unseen>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
+        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ actionMark = NoMark
+        /\ EffectsInit /\ KillsInit /\ ExpiriesInit
         /\ DeadlinesInit /\ ProcessesInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
@@ -498,7 +499,7 @@ OriginAfter(line) ==
                       ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
 
 IndexFields == {"index", "lastLogIndex", "commitIndex", "lastLogIndexAsked", "prevLogIndex", "leaderCommit",
-                "matchIndex", "configurationIndex", "evidenceSince"}
+                "matchIndex", "configurationIndex", "evidenceSince", "actionsSince"}
 
 Renumbered(line, skipped) ==
     LET Less(k)     == IF k > skipped THEN k - skipped ELSE Min(k, 1)
@@ -624,18 +625,28 @@ CauseAction(i, e) ==
     ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
 
 -----------------------------------------------------------------------------
-(* From which entry on the group is at level 8.                            *)
+(* From which entry on the group is at level 8, and at level 9.            *)
 
 LevelEvents == StateEvents \cup {"Apply"}
 
+ShowsLevel(e, level) == "level" \in DOMAIN e /\ e.level >= level
+
+(* Line e of i fits the `mark` of a level.  Its `field` names the entry    *)
+(* that raises the group to this level.                                    *)
+FitsMark(i, e, mark, level, field) ==
+    IF e.event # "Apply" THEN FitsState(mark, StateIndex(e), ShowsLevel(e, level))
+    ELSE IF field \in DOMAIN e THEN MayRaise(mark, i, e.index, e[field]) ELSE SkipsNoRaise(mark, i, e.index)
+
+MarkAfter(e, mark, level, field) ==
+    IF e.event # "Apply" THEN AfterState(mark, StateIndex(e), ShowsLevel(e, level))
+    ELSE IF field \in DOMAIN e THEN RaisedAt(e[field]) ELSE mark
+
 LevelAction(i, e) ==
-    IF role'[i] = Unknown THEN UNCHANGED evidence
-    ELSE IF e.event # "Apply"
-    THEN /\ FitsState(evidence, StateIndex(e), "level" \in DOMAIN e)
-         /\ evidence' = AfterState(evidence, StateIndex(e), "level" \in DOMAIN e)
-    ELSE IF "evidenceSince" \in DOMAIN e
-    THEN MayRaise(evidence, i, e.index, e.evidenceSince) /\ evidence' = RaisedAt(e.evidenceSince)
-    ELSE SkipsNoRaise(evidence, i, e.index) /\ UNCHANGED evidence
+    IF role'[i] = Unknown THEN UNCHANGED levelVars
+    ELSE /\ FitsMark(i, e, evidence, 8, "evidenceSince")
+         /\ FitsMark(i, e, actionMark, 9, "actionsSince")
+         /\ evidence'   = MarkAfter(e, evidence, 8, "evidenceSince")
+         /\ actionMark' = MarkAfter(e, actionMark, 9, "actionsSince")
 
 -----------------------------------------------------------------------------
 (* What a step is to the deadline of a process.                            *)
@@ -688,12 +699,13 @@ StartEvents == {"LaunchVm", "AwaitVm", "ContinueVm", "FreeVm"}
 MayLackLeases(i, e) ==
     IF e.event = "LaunchVm" /\ HasEvidence(applied[i]) THEN "withoutLeases" \in DOMAIN e ELSE DOMAIN leases[i] = {}
 
-MembershipEvents == MemberEvents \cup LeaderEvents \cup StartEvents
+MembershipEvents == MemberEvents \cup LeaderEvents \cup StartEvents \cup {"Apply"}
 
 MembershipAction(i, e) ==
     /\ removed' = IF e.event = "Removed" THEN removed \cup {i} ELSE IF e.event = "Restart" THEN removed \ {i} ELSE removed
     /\ e.event \in LeaderEvents /\ role[i] = Leader => MayLead(i)
     /\ e.event \in MemberEvents /\ role'[i] # Unknown => StatesItsMembers(i, e)
+    /\ e.event = "Apply" /\ role[i] # Unknown => PlacesOnMembers(i, e.vmChanges)
     /\ e.event \in StartEvents /\ role[i] # Unknown => IsNotRemoved(i)
     /\ e.event \in StartEvents /\ role[i] # Unknown => HasHadLease(i, MayLackLeases(i, e))
 
@@ -781,7 +793,7 @@ Step(line) ==
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
     /\ GapAction(e.node, e)
     /\ CauseAction(e.node, e)
-    /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
+    /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED levelVars
     /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
     /\ IF e.event \in ProcessEvents THEN ProcessAction(e.node, e) ELSE UNCHANGED processVars
     /\ IF e.event \in CephEvents THEN CephAction(e.node, e) /\ WriterAction(e.node, e) ELSE UNCHANGED <<images, guestWriters>>
@@ -854,7 +866,7 @@ DropHistory ==
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
-                   removed, guestWriters, evidence, unseen, launchedFor>>
+                   removed, guestWriters, levelVars, unseen, launchedFor>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -9,7 +9,11 @@
 (***************************************************************************)
 EXTENDS Quotas
 
-VARIABLE evidence  \* the mark of level 8
+VARIABLES
+    evidence,   \* the mark of level 8
+    actionMark  \* the mark of level 9
+
+levelVars == <<evidence, actionMark>>
 
 NoMark == [since |-> 0, isRaise |-> FALSE]
 
@@ -36,4 +40,7 @@ SkipsNoRaise(mark, i, n) == mark.since \notin (applied[i] + 1)..n
 
 (* The state after entry n is at level 8 or later.                         *)
 HasEvidence(n) == IsReached(evidence, n)
+
+(* The state after entry n is at level 9 or later.                         *)
+HasActions(n) == IsReached(actionMark, n)
 =============================================================================

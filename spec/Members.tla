@@ -31,6 +31,30 @@ MayLead(i) == IsConfigurationCommitted(i) => i \in Electorate(i)
 
 IsNotRemoved(i) == i \notin removed /\ (IsConfigurationCommitted(i) => i \in Members(i))
 
+(* After this step, the lines have shown that an entry before index k has  *)
+(* removed w.  A node never returns with the same id.                      *)
+IsRemovedBefore(k, w) ==
+    LET earlier     == {c \in DOMAIN configurations' : c < k}
+        IsMember(c) == \E part \in 1..3 : w \in configurations'[c][part]
+    IN  earlier # {} /\ ~IsMember(MaxOf(earlier)) /\ \E c \in earlier : IsMember(c)
+
+(* The workers at which a record, or a change of one, has a place.         *)
+PlacesOf(vm) == {vm.owner} \cup (IF MoveIn(vm).live THEN {vm.move.to} ELSE {})
+
+(* The places that the VM of changes[m] has had before that change.        *)
+FormerPlaces(i, changes, m) ==
+    LET change  == changes[m]
+        earlier == {n \in 1..(m - 1) : changes[n].uuid = change.uuid}
+    IN  IF earlier # {} THEN PlacesOf(changes[MaxOf(earlier)])
+        ELSE UNION {PlacesOf(vms[i][vm]) : vm \in {name \in DOMAIN vms[i] : vms[i][name].uuid = change.uuid}}
+
+(* i applies these changes.  A VM may stay on a node that is removed, but  *)
+(* no VM is placed there: that node would never start it.  Below level 9,  *)
+(* the scheduler does so while the node's worker has a record and a lease. *)
+PlacesOnMembers(i, changes) ==
+    \A m \in {n \in 1..Len(changes) : HasActions(changes[n].index)} : \A w \in PlacesOf(changes[m]) :
+        IsRemovedBefore(changes[m].index, w) => w \in FormerPlaces(i, changes, m)
+
 (* MayRun and HoldsLease ask nothing of a node that never had a lease.     *)
 (* Only a simulated cluster `mayLackLeases`, and then no node has one.     *)
 HasHadLease(i, mayLackLeases) == IF mayLackLeases THEN DOMAIN leases[i] = {} ELSE Has(leases[i], i)

@@ -14,7 +14,7 @@ import type { TracedImageChange, TracedPoolChange } from "../trace/lines/traced-
 import type { TracedQuotaChange } from "../trace/lines/traced-quota.ts";
 import { CauseLines } from "./cause-lines.ts";
 import type { CephChanges } from "./image-lines.ts";
-import { tracesEvidence } from "./level-lines.ts";
+import { tracesActions, tracesEvidence } from "./level-lines.ts";
 import { tracedRanges } from "./quota-lines.ts";
 import { tracedChange, tracedCapacityChanges } from "./traced.ts";
 
@@ -31,13 +31,16 @@ export class AppliedLine {
   readonly #poolChanges: TracedPoolChange[] = [];
   readonly #quotaChanges: TracedQuotaChange[] = [];
   readonly #causes: CauseLines;
-  #hasEvidence: boolean;
+  readonly #hasEvidence: boolean;
   #evidenceSince: number | undefined;
+  readonly #hasActions: boolean;
+  #actionsSince: number | undefined;
 
   /** `machine` is the state before the first entry. */
   constructor(machine: MachineState) {
     this.#causes = new CauseLines(machine);
     this.#hasEvidence = tracesEvidence(machine);
+    this.#hasActions = tracesActions(machine);
   }
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
@@ -68,11 +71,10 @@ export class AppliedLine {
     this.#causes.add(entry, applied, machine);
   }
 
-  /** Notes whether the entry at `index` has brought `machine` to level 8. */
+  /** Notes whether the entry at `index` has brought `machine` to level 8 or 9. */
   addLevel(index: number, machine: MachineState): void {
-    if (this.#hasEvidence || !tracesEvidence(machine)) return;
-    this.#hasEvidence = true;
-    this.#evidenceSince = index;
+    if (!this.#hasEvidence && tracesEvidence(machine)) this.#evidenceSince ??= index;
+    if (!this.#hasActions && tracesActions(machine)) this.#actionsSince ??= index;
   }
 
   addQuotas(changes: readonly TracedQuotaChange[]): void {
@@ -110,6 +112,7 @@ export class AppliedLine {
       ...(this.#quotaChanges.length === 0 ? {} : { quotaChanges: this.#quotaChanges }),
       ...this.#causes.fields,
       ...(this.#evidenceSince === undefined ? {} : { evidenceSince: this.#evidenceSince }),
+      ...(this.#actionsSince === undefined ? {} : { actionsSince: this.#actionsSince }),
       configurations,
     };
   }

@@ -339,6 +339,8 @@ export type TracedClusterStep =
       readonly leaseTerms?: readonly TracedTerms[];
       /** Index of the entry that raised the group to level 8. */
       readonly evidenceSince?: number;
+      /** Index of the entry that raised the group to level 9. */
+      readonly actionsSince?: number;
       /** The configurations that the applied entries have set, as consensus has them. */
       readonly configurations: readonly TracedMembers[];
     }

@@ -537,6 +537,12 @@ export const shutdownLevel = 7;
 /** From this level on, traces have the terms of leases, and the reason for each kill and refusal. */
 export const causeTraceLevel = 7;
 
+/** From this level on, traces have the requests to drivers, and the clock readings of leases (`spec/Processes.tla`). */
+export const actionTraceLevel = 9;
+
+/** From this level on, no VM is placed on a worker whose node was removed from the cluster. */
+export const memberPlacementLevel = 9;
+
 /** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
 export const eventLogLevel = 7;
 

@@ -20,6 +20,7 @@ export const placementWordings = {
   "is-owner": () => "is where it is now",
   "not-active": (admin: string) => `is ${admin}`,
   "without-lease": () => "has lost its lease",
+  "no-member": () => "was removed from the cluster",
   "without-driver": (driver: string) => `lacks the driver ${driver}`,
   "without-bridge": (bridge: string) => `has no bridge ${bridge}`,
   "without-label": (label: string) => `lacks the label ${label}`,

@@ -17,15 +17,15 @@ import { Facts, field, items } from "./state-facts.ts";
  * `conjunct` is the false conjunct of the branch that got furthest.
  */
 export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): BrokenInvariant | undefined {
+  const facts = new Facts(state);
   const ofGuard =
-    brokenMembership(line, conjunct) ??
+    brokenMembership(line, facts, conjunct) ??
     brokenImageInvariant(line, conjunct) ??
     brokenDiskInvariant(line, conjunct) ??
-    brokenGuard(line, new Facts(state), conjunct);
+    brokenGuard(line, facts, conjunct);
   // The state of a shard counts indexes from its founding, so its facts do not fit those of the line.
   if (ofGuard !== undefined || isShard(line.group)) return ofGuard;
   const noQuorum = conjunct.includes("IsQuorum(");
-  const facts = new Facts(state);
   const disagreement = brokenAgreement(line, facts, conjunct);
   if (disagreement !== undefined) return disagreement;
   switch (line.event) {

@@ -3,6 +3,7 @@ import type { TraceLine } from "../../trace/event.ts";
 import type { PlacedLine } from "../../trace/reading/reader.ts";
 import type { TraceGap } from "../../trace/transfer/trace-period.ts";
 import { Coverage } from "../coverage.ts";
+import { LatePlacements } from "../late-placements.ts";
 import { OpenRequests } from "../open-requests.ts";
 import { OverdueGuests } from "../overdue-guests.ts";
 import {
@@ -42,6 +43,7 @@ export class Examination {
   readonly #events = new Map<string, number>();
   readonly #overdue = new OverdueGuests();
   readonly #requests = new OpenRequests();
+  readonly #placements = new LatePlacements();
   readonly #recent = new Ring<PlacedLine>(contextLines);
   readonly #states: Ring<RememberedState>;
 
@@ -57,7 +59,7 @@ export class Examination {
 
   /** Warns of a gap in the trace of a node. Returns the warning. */
   addGap(node: string, why: string, gap?: TraceGap): string {
-    const text = `gap in the trace of ${this.#nodes.get(node)?.name ?? node}: ${why}`;
+    const text = `gap in the trace of ${this.#nameOf(node)}: ${why}`;
     this.warnings.push(text);
     if (gap !== undefined) this.gaps.push(gap);
     return text;
@@ -82,10 +84,14 @@ export class Examination {
     this.steps++;
     this.#groups.set(line.group, (this.#groups.get(line.group) ?? 0) + 1);
     this.#events.set(line.event, (this.#events.get(line.event) ?? 0) + 1);
-    const name = this.#nodes.get(line.node)?.name ?? line.node;
+    const name = this.#nameOf(line.node);
     if (line.event === "FindOverdueVm") this.#overdue.add(line, name);
     for (const warning of this.#requests.add(line, name)) this.warnings.push(warning);
+    if (line.event !== "Apply") return;
+    for (const warning of this.#placements.add(line, this.#nameOf)) this.warnings.push(warning);
   }
+
+  readonly #nameOf = (node: string): string => this.#nodes.get(node)?.name ?? node;
 
   /** Remembers a line for `context`, and the state before it, if given, for `states`. */
   remember(placed: PlacedLine, before: State | undefined): void {

@@ -34,6 +34,12 @@ export class Facts {
     return table instanceof FunctionValue ? table.get(index) : undefined;
   }
 
+  /** Returns the indices of a variable that is a table by index. */
+  indices(variable: string): readonly number[] {
+    const table = this.variable(variable);
+    return table instanceof FunctionValue ? table.keys().map(Number) : [];
+  }
+
   entry(node: string, index: number): Value | undefined {
     const log = this.at("log", node);
     return log instanceof FunctionValue ? log.get(index) : undefined;

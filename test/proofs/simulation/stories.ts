@@ -173,6 +173,7 @@ function* longLease(it: Narrator): Steps {
   yield* it.start();
   yield* it.order({ kind: "cluster-level", level: 7 });
   yield* it.order({ kind: "cluster-level", level: 8 });
+  yield* it.order({ kind: "cluster-level", level: 9 });
   yield* it.order({ kind: "failover-set", afterMs: 13_500 });
   yield* it.until(() => it.machine.leases.get(it.owner.id)?.leaseMs === 9_000);
   yield 500;

@@ -259,9 +259,11 @@ export const reasons: Readonly<Record<string, string>> = {
     "omit Recover.leaseTerms",
   ),
   ...because(
-    "cannot be seen until a line with the whole state shows the level; the rules of level 8 hold from there on",
+    "cannot be seen until a line with the whole state shows the level; the rules of that level hold from there on",
     "all omit Apply.evidenceSince",
+    "all omit Apply.actionsSince",
     "omit Recover.level",
+    "field Recover.level",
   ),
   "hidden drop SuspendVm":
     "the migration has failed, and the guest then counts as running all the time; without the line, no target has its memory",

@@ -27,7 +27,9 @@ test.each(["kills", "recovery", "members", "without-leases"] as const)(
   async (name) => {
     const story = stories[name];
     const files = play({ ...story, options: { ...("options" in story && story.options), level: 7 } });
-    expect(JSON.stringify(linesOf(files))).not.toMatch(/"level"|evidenceSince|"members"|"former"|withoutLeases/);
+    expect(JSON.stringify(linesOf(files))).not.toMatch(
+      /"level"|evidenceSince|actionsSince|"members"|"former"|withoutLeases/,
+    );
     expect(await invariantBrokenBy(files)).toBe("accepted");
   },
 );
@@ -35,6 +37,9 @@ test.each(["kills", "recovery", "members", "without-leases"] as const)(
 test.each<[string, string, (line: Line) => void]>([
   ["passes the raise and says nothing", "evidenceSince", (line) => delete line["evidenceSince"]],
   ["names another entry for the raise", "evidenceSince", (line) => (line["evidenceSince"] = 1)],
+  ["passes the raise to level 9 and says nothing", "actionsSince", (line) => delete line["actionsSince"]],
+  ["names another entry for the raise to level 9", "actionsSince", (line) => (line["actionsSince"] = 1)],
+  ["states a lower level than it has", "level", (line) => (line["level"] = 8)],
   ["leaves the level out of its state", "level", (line) => delete line["level"]],
 ])("a node that %s is rejected", async (_what, field, change) => {
   const files = structuredClone(raised);

@@ -1,7 +1,13 @@
 /** The members that a node uses, and what only members and workers may do (`spec/Members.tla`). */
 
 import { describe, expect, test } from "vitest";
-import type { Line, NewLine } from "../../conformance/sample-files.ts";
+import type { Name } from "../../../src/machine/model/records.ts";
+import type { TraceLine } from "../../../src/trace/event.ts";
+import { verifyLines } from "../../../src/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import type { Files, Line, NewLine } from "../../conformance/sample-files.ts";
+import { play } from "../simulation/stories.ts";
+import { applied } from "./changed-run.ts";
 import { again, consensusOf, RecordedRun } from "./recorded-run.ts";
 
 const invariant = "MembershipAgreedAfterRemove";
@@ -129,5 +135,46 @@ describe("the writer of a guest in Ceph has not closed its image", () => {
       ),
     );
     expect(await run.outcome()).toEqual(rejected);
+  });
+});
+
+describe("a VM for a worker that was removed, and still has its record and its lease", () => {
+  function runAt(level: number, place: "there" | "anywhere" = "there"): Files {
+    return play({
+      options: { level },
+      *steps(it) {
+        yield* it.start();
+        it.parts.operator.enqueueRemoval(it.owner.id);
+        yield* it.until(() => it.parts.operator.idle);
+        const spec = { ...it.vm("web")!.spec, name: "late" as Name };
+        const node = place === "there" ? { node: it.owner.id } : {};
+        yield* it.order({ kind: "vm-create", spec, uuid: "uuid-of-late", start: true, ...node });
+      },
+    });
+  }
+
+  const verdictOf = (files: Files) =>
+    verifyLines([...files.values()] as unknown as TraceLine[][], { specDirectory: ownSpecDirectory() });
+
+  test("is refused by the scheduler from level 9 on", async () => {
+    const files = runAt(9);
+    expect(applied(files, "refusals")).toContainEqual(expect.objectContaining({ code: "NO_CAPACITY" }));
+    expect(await verdictOf(files)).toMatchObject({ kind: "accepted", warnings: [] });
+  });
+
+  test("is placed there below level 9, with a warning", async () => {
+    const warning = /^entry \d+ places VM late on n\d, which entry \d+ has removed$/;
+    expect(await verdictOf(runAt(8))).toMatchObject({ kind: "accepted", warnings: [expect.stringMatching(warning)] });
+  });
+
+  test("is rejected if it is placed there at level 9", async () => {
+    const files = runAt(9, "anywhere");
+    const changes = applied<{ vm: string; owner: string }>(files, "vmChanges");
+    const removed = changes.find(({ vm }) => vm === "web")!.owner;
+    for (const change of changes) if (change.vm === "late") change.owner = removed;
+    for (const room of applied<{ vm: string; node: string }>(files, "roomChanges"))
+      if (room.vm === "late") room.node = removed;
+    const sentence = /^MembershipAgreedAfterRemove: n\d applies entry \d+, and places `late` on n\d, which was removed/;
+    expect(await verdictOf(files)).toMatchObject({ explanation: { sentence: expect.stringMatching(sentence) } });
   });
 });

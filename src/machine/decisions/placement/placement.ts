@@ -7,7 +7,7 @@
 import { Affinity } from "./affinity.ts";
 import { refuse, type Refused, type Write } from "../../model/decision.ts";
 import { FailoverRisk } from "../failover/failover-risk.ts";
-import { failoverRiskLevel, levelOf, takeoverLevel } from "../../model/level.ts";
+import { failoverRiskLevel, levelOf, memberPlacementLevel, takeoverLevel } from "../../model/level.ts";
 import { portsKept, portsTaken } from "../../state/ports.ts";
 import { listCopies, copyInSync } from "../../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
@@ -298,6 +298,7 @@ function unfitReason(state: MachineState, worker: WorkerRecord, wanted: VmSpec):
   if (worker.admin !== "active" && !admitsTestGuest(state, worker, spec)) return phrase("not-active", worker.admin);
   if (spec.validation === undefined && awaitsPowerCut(state, worker.node)) return phrase("awaits-power-cut");
   if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
+  if (levelOf(state) >= memberPlacementLevel && state.former.has(worker.node)) return phrase("no-member");
   return (
     equipmentMissing(state, worker, spec) ??
     (levelOf(state) < takeoverLevel ? null : firmwareMissing(state, worker, spec)) ??
