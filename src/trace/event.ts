@@ -137,6 +137,10 @@ export interface TraceHeader extends TraceStamp {
   readonly timeMs: number;
   /** The machine has lost the end of the previous file, as in a power cut. From level 8 on. */
   readonly afterLoss?: true;
+  /** The id that the kernel has drawn at its boot. From level 9 on. */
+  readonly bootId?: string;
+  /** In the first header of an incarnation: the `bootId` of the file before it. If it differs, the machine has rebooted. */
+  readonly formerBootId?: string;
 }
 
 /** State of consensus after the step. */

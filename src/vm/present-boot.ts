@@ -9,8 +9,13 @@ import { processState, startedMs } from "./vm-process.ts";
  * because a container that restarts keeps it. Process 1 of the container is then another one.
  */
 export function presentBoot(): string {
-  boot ??= `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${processState(1)?.startTime ?? ""}`;
+  boot ??= `${kernelBootId()} ${processState(1)?.startTime ?? ""}`;
   return boot;
+}
+
+/** Returns the id that the kernel has drawn at its boot. The page cache lives as long as this id. */
+export function kernelBootId(): string {
+  return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
 }
 
 /** Returns when that time began, by the wall clock. A container starts later than its kernel. */

@@ -2,7 +2,7 @@
  * After a power cut, `verify`, the permanent check and the signed export name the same gap, and accuse nobody (row T4).
  */
 
-import { appendFileSync, statSync, truncateSync } from "node:fs";
+import { appendFileSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { steadyLeader } from "./cluster.ts";
@@ -61,4 +61,33 @@ test("the leader loses whole lines, and later a follower has NUL bytes at the en
   expect(exported.stderr).toContain(`from ${first} on of ${leader.name}: the node has lost them, as after a power cut`);
   const page = succeeded(await run.cli(["trace", "check-export", file, "--html", `${file}.html`, "--json"])).json;
   expect(page).toMatchObject({ gaps: 2, check: { conclusion: expect.stringMatching(/^Only partly checked/) } });
+});
+
+test("a follower loses lines that have changed no disk: only a reboot explains that", async () => {
+  const cluster = await run.cluster(3, steadyLeader);
+  const leader = await cluster.leader();
+  const [follower, third] = (await cluster.followers()) as [TestNode, TestNode];
+  await leader.json(["kv", "put", "/a", "0"]);
+  await cluster.converged();
+  const path = traceFiles(follower.traces).at(-1)!;
+  const { size } = statSync(path);
+  // Without the third voter, the leader needs the acknowledgement of this follower.
+  await third.stop();
+  await leader.json(["kv", "get", "/a", "--consistent"]);
+  const fromSeq = await cutPower(follower, () => truncateSync(path, size));
+  await third.start();
+  await leader.json(["kv", "put", "/a", "1", "--timeout", "90s"]);
+  await cluster.converged();
+  for (const node of [follower, third]) await node.stop();
+  await leader.kill9();
+
+  const bootId = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+  const header = traceLines(follower.traces).find(({ seq }) => seq === fromSeq);
+  expect(header).toMatchObject({ event: "Header", bootId, formerBootId: bootId });
+  const verified = async () => (await run.cli(["verify", "--json", ...cluster.nodes.map(({ traces }) => traces)])).json;
+  expect(await verified()).toMatchObject({ kind: "rejected", event: { event: "ServeRead" } });
+
+  const file = traceFiles(follower.traces).find((one) => readFileSync(one, "latin1").includes("formerBootId"))!;
+  writeFileSync(file, readFileSync(file, "utf8").replace(`"formerBootId":"${bootId}"`, '"formerBootId":"another"'));
+  expect(await verified()).toMatchObject({ kind: "accepted", gaps: [{ node: follower.id, fromSeq }] });
 });

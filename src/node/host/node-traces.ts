@@ -14,6 +14,7 @@ import { PieceReader } from "../../trace/transfer/piece-reader.ts";
 import { storedBytes } from "../../trace/writing/removal.ts";
 import { smallFilesMs, TraceUpkeep } from "../../trace/writing/upkeep.ts";
 import { openTraceWriter, type TraceWriterOptions } from "../../trace/writing/writer.ts";
+import { kernelBootId } from "../../vm/present-boot.ts";
 import { build } from "./build.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
@@ -93,6 +94,7 @@ export function openTrace(
     version: buildText(build),
     rotateBytes: config.traceRotateBytes,
     timeMs: Date.now(),
+    bootId: kernelBootId(),
     ...ofDaemon,
   });
   return new EpochTrace(lines, identity.epoch ?? 1);

@@ -6,7 +6,7 @@
 
 import { buildText } from "../../system/build-info.ts";
 import { UserError } from "../../base/errors.ts";
-import { levelOf, levels } from "../../machine/model/level.ts";
+import { actionTraceLevel, levelOf, levels } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
@@ -48,7 +48,7 @@ export class Levels {
   constructor(options: LevelsOptions) {
     this.#options = options;
     this.#level = levelOf(options.replica.machine);
-    options.trace.useSchema(schemaOf(this.#level));
+    options.trace.useSchema(schemaOf(this.#level), this.#level >= actionTraceLevel);
     this.raise = new LevelRaise({
       ...options,
       wallClock,
@@ -154,7 +154,7 @@ export class Levels {
     if (level !== this.#level) {
       this.#level = level;
       log.info("the level of the cluster was raised", { clusterLevel: level });
-      trace.useSchema(schemaOf(level));
+      trace.useSchema(schemaOf(level), level >= actionTraceLevel);
       transport().refuseAgain();
     }
     // A member that returns or joins learns the level from its peers before it receives their entries.

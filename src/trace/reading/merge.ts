@@ -27,10 +27,10 @@ export interface RunOptions extends Omit<ReaderOptions, "gaps"> {
    */
   readonly readUpTo?: (node: string) => number;
   /**
-   * For a reader that can use no checkpoint and get past no gap: each node of a period begins after its last gap, as if
-   * it had removed the lines before. Default: no.
+   * For a reader that can use no checkpoint and get past no gap: each node begins after its last gap, as if it had
+   * removed the lines before. These are the gaps that a check has found; those of the run's period count, too.
    */
-  readonly afterLastGap?: boolean;
+  readonly afterGaps?: readonly TraceGap[];
 }
 
 /** Opens the traces of a run. Errors in single lines are thrown while `lines` is iterated. */
@@ -44,8 +44,11 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
     const { gaps = [] } = period ?? {};
     const { allowTorn, warn, readUpTo = positionsIn(period), allowLoss } = options;
     const found = groupByNode(run, allowTorn, warn, readUpTo, allowLoss);
-    const isShortened = period !== undefined && options.afterLastGap === true;
-    const nodes = isShortened ? found.map((node) => afterLastGap(node, gaps)) : found;
+    const { afterGaps } = options;
+    const nodes =
+      afterGaps === undefined
+        ? found
+        : found.map((node) => afterLastGap(node, [...gaps, ...afterGaps], period !== undefined));
     const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
     const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity, period?.lastClock ?? Infinity);
     return {
@@ -65,13 +68,19 @@ function positionsIn(period: TracePeriod | undefined): (node: string) => number 
   return (id) => checked.find(({ node }) => node === id)?.seq ?? 0;
 }
 
-function afterLastGap(trace: NodeTrace, gaps: readonly TraceGap[]): NodeTrace {
-  const first = trace.files.findLastIndex(({ header }) =>
-    gaps.some(({ node, fromSeq, toSeq }) => node === trace.node && (toSeq ?? fromSeq - 1) === header.seq - 1),
-  );
+/** `isOfPeriod`: the trace may begin at a checkpoint. */
+function afterLastGap(trace: NodeTrace, gaps: readonly TraceGap[], isOfPeriod: boolean): NodeTrace {
+  const first = Math.max(-1, ...gaps.filter(({ node }) => node === trace.node).map((gap) => fileAfter(gap, trace)));
+  if (first < 0 && !isOfPeriod) return trace;
   const files = trace.files.slice(Math.max(first, 0));
   const removedLines = first < 0 ? trace.startsAfter : (files[0]?.header.seq ?? 1) - 1;
   return { ...trace, files, startsAfter: 0, removedLines };
+}
+
+/** Returns the position of the file that follows a gap, or -1. A restart after a torn file may skip numbers. */
+function fileAfter({ fromSeq, toSeq }: TraceGap, { files }: NodeTrace): number {
+  const exact = files.findLastIndex(({ header }) => header.seq === (toSeq ?? fromSeq - 1) + 1);
+  return exact >= 0 || toSeq !== null ? exact : files.findIndex(({ header }) => header.seq > fromSeq);
 }
 
 function* readLines(

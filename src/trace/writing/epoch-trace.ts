@@ -37,8 +37,8 @@ export class EpochTrace implements TraceWriter {
   }
 
   /** Does nothing for a trace in memory, which has no schema. */
-  useSchema(schema: TraceSchema): void {
-    this.#lines.useSchema?.(schema);
+  useSchema(schema: TraceSchema, hasBootId = false): void {
+    this.#lines.useSchema?.(schema, hasBootId);
   }
 
   /** Does nothing for a trace in memory. */

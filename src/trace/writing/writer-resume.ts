@@ -1,7 +1,8 @@
 /** Finds the point at which a node's trace continues after a restart, and repairs the last file. */
 
-import { existsSync, fstatSync, ftruncateSync, readdirSync, unlinkSync } from "node:fs";
+import { existsSync, fstatSync, ftruncateSync, readdirSync, readSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
+import { parseJson } from "../../base/json.ts";
 import { withFileSync } from "../../system/open-file.ts";
 import { writeWholeSync } from "../../system/whole-file.ts";
 import type { TraceLine } from "../event.ts";
@@ -26,6 +27,8 @@ export interface TraceTail extends TraceFileName {
   readonly clock: number;
   /** True if something incomplete followed it. After a power cut, whole lines may be lost with it. */
   readonly wasTorn: boolean;
+  /** That of the header of its file. */
+  readonly bootId?: string | undefined;
 }
 
 /**
@@ -42,9 +45,10 @@ export function repairTail(directory: string): TraceTail {
   let wasTorn = false;
   for (const [path, { incarnation, part }] of [...files].sort(([, a], [, b]) => (isBefore(b, a) ? -1 : 1))) {
     decompress(path);
-    const { last, isTorn } = repairFile(path);
+    const { last, isTorn, bootId } = repairFile(path);
     wasTorn ||= isTorn;
-    if (last !== undefined) return { incarnation, part, node: last.node, seq: last.seq, clock: last.clock, wasTorn };
+    if (last !== undefined)
+      return { incarnation, part, node: last.node, seq: last.seq, clock: last.clock, wasTorn, bootId };
     unlinkSync(path);
   }
   return { incarnation: 0, part: 0, node: undefined, seq: 0, clock: 0, wasTorn };
@@ -62,13 +66,29 @@ function decompress(path: string): void {
 }
 
 /** Truncates `path` after its last complete line, and returns this line if there is one. */
-function repairFile(path: string): { readonly last?: TraceLine; readonly isTorn: boolean } {
+function repairFile(path: string): {
+  readonly last?: TraceLine;
+  readonly isTorn: boolean;
+  readonly bootId?: string | undefined;
+} {
   return withFileSync(path, "r+", (descriptor) => {
     const size = fstatSync(descriptor).size;
     let end = lineBreakBefore(descriptor, size) + 1;
     while (end > 0 && lineBefore(descriptor, end - 1).includes("\0")) end = lineBreakBefore(descriptor, end - 1) + 1;
     if (end < size) ftruncateSync(descriptor, end);
     if (end === 0) return { isTorn: true };
-    return { last: parseLine(lineBefore(descriptor, end - 1), path, 0, false), isTorn: end < size };
+    return {
+      last: parseLine(lineBefore(descriptor, end - 1), path, 0, false),
+      isTorn: end < size,
+      bootId: bootIdIn(descriptor),
+    };
   });
+}
+
+/** Returns the boot id in the header of a file. A damaged header must not keep the daemon from starting. */
+function bootIdIn(descriptor: number): string | undefined {
+  const chunk = Buffer.alloc(chunkBytes);
+  const [first = ""] = chunk.toString("utf8", 0, readSync(descriptor, chunk, 0, chunkBytes, 0)).split("\n", 1);
+  const bootId = parseJson<{ readonly bootId?: unknown } | null>(first)?.bootId;
+  return typeof bootId === "string" ? bootId : undefined;
 }

@@ -25,13 +25,15 @@ export interface TraceWriterOptions {
   readonly schema?: TraceSchema;
   /** Whether the first header may say that the previous file has lost its end. Default: no. */
   readonly marksLoss?: boolean;
+  /** The boot id of the kernel. Headers have it if the previous file has one, or `useSchema` asks for it. */
+  readonly bootId?: string;
   /** Compresses closed files and removes old ones. Default: all files stay as they are. */
   readonly upkeep?: FileUpkeep;
 }
 
 export interface TraceFiles extends TraceWriter {
-  /** Sets the schema of the following lines. A change begins a new file. */
-  useSchema(schema: TraceSchema): void;
+  /** Sets the schema of the following lines, and lets headers have the boot id for good. A change begins a new file. */
+  useSchema(schema: TraceSchema, hasBootId?: boolean): void;
   /** Sets the size after which a new file is begun. */
   useFileSize(bytes: number): void;
   /** Begins a new file, in which each group writes its state again. */
@@ -76,6 +78,7 @@ export function openTraceWriter(options: TraceWriterOptions): TraceFiles {
 class FileTraceWriter implements TraceFiles {
   readonly #options: TraceWriterOptions;
   #schema: TraceSchema;
+  #hasBootId: boolean;
   #rotateBytes: number;
   #part: number;
   #seq: number;
@@ -99,7 +102,11 @@ class FileTraceWriter implements TraceFiles {
     this.#part = tail.incarnation === options.incarnation ? tail.part : 0;
     this.#seq = tail.seq;
     this.#clock = tail.clock;
-    this.#beginFile(tail.wasTorn && options.marksLoss === true);
+    this.#hasBootId = tail.bootId !== undefined;
+    this.#beginFile({
+      ...(tail.wasTorn && options.marksLoss === true && { afterLoss: true }),
+      ...(tail.bootId !== undefined && options.bootId !== undefined && { formerBootId: tail.bootId }),
+    });
   }
 
   get clock(): number {
@@ -120,10 +127,11 @@ class FileTraceWriter implements TraceFiles {
     if (event.event === "CloseTrace") this.#rotateBytes = Infinity;
   }
 
-  useSchema(schema: TraceSchema): void {
-    if (schema === this.#schema) return;
+  useSchema(schema: TraceSchema, hasBootId = false): void {
+    if (schema === this.#schema && (this.#hasBootId || !hasBootId)) return;
     this.flush();
     this.#schema = schema;
+    this.#hasBootId ||= hasBootId;
     this.#beginFile();
   }
 
@@ -181,8 +189,8 @@ class FileTraceWriter implements TraceFiles {
   }
 
   /** Begins a new file. It gets its name when it contains the header, so that readers never see a file without one. */
-  #beginFile(afterLoss = false): void {
-    const { directory, name, cluster, version, timeMs, incarnation, upkeep } = this.#options;
+  #beginFile(ofRestart: Pick<TraceHeader, "afterLoss" | "formerBootId"> = {}): void {
+    const { directory, name, cluster, version, timeMs, incarnation, upkeep, bootId } = this.#options;
     if (this.#descriptor !== -1) closeSync(this.#descriptor);
     this.#part++;
     this.#files++;
@@ -192,7 +200,8 @@ class FileTraceWriter implements TraceFiles {
     this.#descriptor = this.#guard(() => openSync(unfinished, "wx", 0o600));
     this.#bytes = 0;
     const header = { event: "Header", schema: this.#schema, name, cluster, version, timeMs } as const;
-    this.#write(this.#stamp("node", afterLoss ? { ...header, afterLoss } : header));
+    const boot = this.#hasBootId && bootId !== undefined ? { bootId } : {};
+    this.#write(this.#stamp("node", { ...header, ...boot, ...ofRestart }));
     this.#guard(() => renameSync(unfinished, this.#path));
     upkeep?.filesClosedBefore(file);
   }

@@ -13,8 +13,9 @@
  * the node leads or follows a leader, and then checks them from the `Resume` line on.
  *
  * Otherwise the checker keeps the node's state. It accepts a refused line of another node only if the lost lines can
- * explain that line (`restarts.ts`). If the restarted node's own trace shows no sign of a gap, such a line could also
- * be a real violation, so the verdict is `undecided`.
+ * explain that line (`restarts.ts`). Lines are lost only with the page cache, so the boot ids in the header decide:
+ * after a reboot the gap is known, and without one the line is a violation. If there are no boot ids, and the node's
+ * own trace shows no sign of a gap, the verdict is `undecided`.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -142,12 +143,16 @@ export class PowerCuts {
     const [state] = checker.frontier;
     // What a worker does depends on other nodes only through the log.
     if (!this.#allowsGaps(state) || !("term" in line || line.event === "Apply")) return false;
-    const around = this.#around(line, state).filter(({ node }) => !unread.includes(node));
+    const around = this.#around(line, state).filter(
+      ({ node, loss, hasRebooted }) => !unread.includes(node) && (loss !== undefined || hasRebooted !== false),
+    );
     const allows = (restarts: readonly Restart[]): boolean =>
       checker.wouldAllow(value, (one) => restarts.reduce((all, { node }) => withRole(all, node, "Unknown"), one));
     if (around.length === 0 || !allows(around)) return false;
     let needed = around;
-    for (const restart of around.filter(({ loss }) => loss === undefined).reverse()) {
+    // If several restarts would explain the line, the one after a reboot remains.
+    const candidates = around.filter(({ loss }) => loss === undefined).reverse();
+    for (const restart of candidates.toSorted((a, b) => Number(a.hasRebooted ?? 0) - Number(b.hasRebooted ?? 0))) {
       const others = needed.filter((other) => other !== restart);
       if (allows(others)) needed = others;
     }
@@ -297,7 +302,8 @@ export class PowerCuts {
 
   /** Records that a line was accepted only because of these gaps, which may come from a checkpoint. */
   #noteExcuse({ line, file, number }: PlacedLine, gaps: readonly Restart[]): void {
-    for (const restart of gaps) this.#noteLoss(restart, restart.loss ?? "assumed");
+    for (const restart of gaps)
+      this.#noteLoss(restart, restart.loss ?? (restart.hasRebooted === true ? "shown" : "assumed"));
     const assumed = gaps.find(({ loss }) => loss === "assumed");
     if (assumed === undefined) return;
     const what = `this ${line.event} is allowed only if ${assumed.node} has lost lines before its restart at line ${assumed.seq}, as in a power cut; all lines outside the gap are accepted`;

@@ -19,7 +19,12 @@ export interface Restart {
   readonly node: string;
   /** The number of the first line that may be lost. The new incarnation usually begins with it. */
   readonly seq: number;
-  /** `shown`: the node's own trace shows that lines are lost. `assumed`: another line is allowed only if they are. */
+  /** Whether the kernel has booted since the lines before. Absent if the headers do not say so, as below level 9. */
+  readonly hasRebooted?: boolean;
+  /**
+   * `shown`: the node's own trace shows that lines are lost, or its machine has rebooted and another line needs them.
+   * `assumed`: another line is allowed only if they are lost, and nothing shows a cause.
+   */
   loss?: "shown" | "assumed";
   /**
    * By group. Absent: the node has written no line of the group since the restart. Null: no further line of the group
@@ -47,11 +52,12 @@ export class Restarts {
   }
 
   /** Returns the restart, if the header begins an incarnation. `seq` is the first line that may be lost. */
-  add({ node, incarnation }: TraceHeader, seq: number): Restart | undefined {
+  add({ node, incarnation, bootId, formerBootId }: TraceHeader, seq: number): Restart | undefined {
     if (incarnation <= Math.max(1, this.#incarnations.get(node) ?? 1)) return undefined;
     this.#incarnations.set(node, incarnation);
     const oldest = this.#all.filter((restart) => restart.node === node).at(-keptRestarts);
-    const restart: Restart = { node, seq, groups: {} };
+    const boot = formerBootId === undefined ? {} : { hasRebooted: formerBootId !== bootId };
+    const restart: Restart = { node, seq, ...boot, groups: {} };
     this.#all = [...this.#all.filter((other) => other !== oldest), restart];
     return restart;
   }

@@ -17,7 +17,7 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { runToExport } from "../../trace/reading/cluster-runs.ts";
 import { groupInEpoch } from "../../trace/writing/epoch-trace.ts";
@@ -25,11 +25,15 @@ import { epochOf, isSelected, withoutEpoch } from "../../trace/group-names.ts";
 import { LineFile } from "../../trace/reading/line-file.ts";
 import { openRun } from "../../trace/reading/merge.ts";
 import type { TraceRun } from "../../trace/reading/trace-files.ts";
+import { parseTraceFileName } from "../../trace/trace-file-name.ts";
+import type { TraceGap } from "../../trace/transfer/trace-period.ts";
+import { checkFiles } from "../check.ts";
 import { Examination } from "../explanations/examination.ts";
 import { KnownGaps } from "../gaps/known-gaps.ts";
 import { LostSoFar, lostText } from "../gaps/lost-nodes.ts";
 import { ShardCheck, shardsModule } from "../shard-check.ts";
 import { DuplicateNames } from "../explanations/duplicate-names.ts";
+import { withPostponed } from "./postponed-lines.ts";
 import { SmallNumbers } from "./small-numbers.ts";
 import {
   chunkHead,
@@ -108,7 +112,9 @@ async function exportGroups(
 ): Promise<readonly ExportedGroup[]> {
   const { group, allowTorn, warn } = options;
   const { lastClock = Infinity } = options;
-  const reading = { schema: true, allowTorn, allowRemoved: true, afterLastGap: true, warn, lastClock };
+  const afterGaps = await lostBeforeRestarts(run, options);
+  const allowLoss = afterGaps.length > 0;
+  const reading = { schema: true, allowTorn, allowRemoved: true, allowLoss, afterGaps, warn, lastClock };
   const { nodes, lines, gaps, isPartial } = openRun(run, reading);
   const traced = nodes.map(({ node }) => node);
   const servers = [...new Set([...traced, ...gaps.map(({ node }) => node)])];
@@ -133,7 +139,8 @@ async function exportGroups(
   const shards = new ShardCheck(options, examination, addStep);
   for (const node of cut) shards.loseTrack(node);
   const names = new DuplicateNames(nodes);
-  for (const placed of lines) {
+  const restarted = new Set(afterGaps.map(({ node }) => node));
+  for (const placed of withPostponed(lines, restarted)) {
     const { line } = placed;
     // The exported lines contain no headers, so TLC cannot check the names.
     names.check(placed);
@@ -157,6 +164,17 @@ async function exportGroups(
   return [...writers.values()].map((writer) =>
     writer.finish(options.specDirectory, { servers, cut, gapTexts }, numbers),
   );
+}
+
+/** Returns the gaps that power cuts have left. Only the check finds them all, so it runs if a daemon has restarted. */
+async function lostBeforeRestarts(
+  run: TraceRun,
+  { specDirectory, allowTorn, group }: TlaExportOptions,
+): Promise<readonly TraceGap[]> {
+  const isFirstRun = (path: string): boolean => parseTraceFileName(basename(path))?.incarnation === 1;
+  if (run.files.every(isFirstRun)) return [];
+  const { gaps = [] } = await checkFiles(run, { specDirectory, allowTorn, ...(group !== undefined && { group }) });
+  return gaps;
 }
 
 function cutText(node: string, nodes: readonly TracedNode[]): string {

@@ -18,7 +18,7 @@ import { samplePath } from "../../samples/sample-path.ts";
 import { linesOf } from "../../unit/audit/page/sample-traces.ts";
 import { sampleHead, sampleText } from "../../unit/audit/sample-export.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { withLostEnds, writeRun } from "../../unit/verify/lost-ends.ts";
+import { withBoots, withLostEnds, writeRun } from "../../unit/verify/lost-ends.ts";
 import { specDirectory } from "../simulation/specification.ts";
 import { follow, seeds } from "./simulated-source.ts";
 
@@ -69,6 +69,20 @@ describe("a real cluster of which two nodes have lost lines", () => {
     expect([kind, warnings.toSorted()]).toEqual([verdict.kind, verdict.warnings.toSorted()]);
   });
 
+  test("if the headers show the reboots, both accept the rest, and name the same gaps", async () => {
+    const known = { kind: "accepted", gaps: [{ fromSeq: 167 }, { fromSeq: 67 }], lines: lines.length };
+    const verdict = await verified(withBoots(lines, true));
+    expect(verdict).toMatchObject(known);
+    expect(verdict.warnings.join()).not.toContain("seems");
+    const { kind, warnings } = await followed(withBoots(lines, true));
+    expect([kind, warnings.toSorted()]).toEqual([verdict.kind, verdict.warnings.toSorted()]);
+  });
+
+  test("if the headers show that no machine has rebooted, no gap is assumed", async () => {
+    const same = withBoots(lines, false);
+    expect([await verified(same), await followed(same)]).toMatchObject([{ kind: "rejected" }, { kind: "rejected" }]);
+  });
+
   test.each([true, false])(
     "the page of an export has each gap once, whether the export names it (%s)",
     async (isNamed) => {
@@ -102,6 +116,17 @@ describe("a real cluster of which two nodes have lost lines", () => {
       expect(continuation.next?.lines).toBe(lines.length);
     },
   );
+
+  test.each([204, 212, 230])("a checkpoint at clock %i keeps that a machine has rebooted", async (clock) => {
+    const all = withBoots(lines, true);
+    const first = new Continuation();
+    await verified(
+      all.filter((line) => line.clock <= clock),
+      { continuation: first },
+    );
+    const continuation = new Continuation(first.next && { ...first.next, number: 1, hash: "1" });
+    expect(await verified(all, { continuation })).toMatchObject({ kind: "accepted" });
+  });
 });
 
 describe("n1 leads, loses its last entries with its last lines, and restarts", () => {
@@ -137,7 +162,13 @@ describe("n1 leads, loses its last entries with its last lines, and restarts", (
   ])("a lie in %s is a violation", async (_, line) => {
     const expected = { code: "TRACE_REFUSED", event: { node: line.node, seq: line.seq } };
     const lie = changed(line, { term: 99 });
-    expect([await verified(lie), await followed(lie)]).toMatchObject([expected, expected]);
+    for (const all of [lie, withBoots(lie, true)])
+      expect([await verified(all), await followed(all)]).toMatchObject([expected, expected]);
+  });
+
+  test("a reboot that has taken no lines is no gap", async () => {
+    const verdict = await verified(withBoots(whole, true));
+    expect([verdict.kind, verdict.gaps, verdict.warnings]).toEqual(["accepted", undefined, []]);
   });
 
   /** Returns the run with a further line of n1 about a VM that it has never had. */
@@ -151,7 +182,7 @@ describe("n1 leads, loses its last entries with its last lines, and restarts", (
     const header = whole.findLast(({ node, event }) => node === n1 && event === "Header");
     const onlyShown = whole.map((line) => (line === header ? { ...line, afterLoss: true as const } : line));
     const expected = { code: "TRACE_REFUSED", event: { vm: "other" } };
-    for (const lie of [lines, onlyShown].map(withStrangeGuest))
+    for (const lie of [lines, onlyShown, withBoots(lines, true)].map(withStrangeGuest))
       expect([await verified(lie), await followed(lie)]).toMatchObject([expected, expected]);
   });
 
@@ -197,8 +228,9 @@ test.each([5, 40])(
     const moved = { ...acknowledgement, matchIndex: 28 } as TraceLine;
     expect(restart).toMatchObject({ lastLogIndex: 27 });
     expect((await verified(lines)).kind).not.toBe("rejected");
-    const verdict = await verified(lines.map((line) => (line === acknowledgement ? moved : line)));
-    expect(verdict).toMatchObject({ code: "TRACE_REFUSED", event: moved });
+    const lie = lines.map((line) => (line === acknowledgement ? moved : line));
+    for (const all of [lie, withBoots(lie, true)])
+      expect(await verified(all)).toMatchObject({ code: "TRACE_REFUSED", event: moved });
   },
 );
 
@@ -229,6 +261,18 @@ test.each([...seeds(2), 19])("no simulated node is accused, wherever its lines e
   for (const [at, most] of [3, 10, 40, 200].entries())
     warnings.push(...(await checkWithCuts(whole, seed * 100 + at, most)));
   expect(warnings.length > 0).toBe(whole.some(({ incarnation }) => incarnation > 1));
+});
+
+test.each([1, 2])("with boot ids, no simulated power cut is undecided (seed %i)", async (seed) => {
+  const whole = simulatedLines(seed, ["crash"]);
+  const gaps: unknown[] = [];
+  for (const lost of [2, 6, 15]) {
+    const lines = withLostEnds(whole, () => lost);
+    const verdict = await verified(withBoots(lines, true));
+    expect.soft(verdict.kind, `${lost} lines\n${verdictText(verdict)}`).toBe("accepted");
+    gaps.push(...(verdict.gaps ?? []));
+  }
+  expect(gaps.length).toBeGreaterThan(0);
 });
 
 test("nor if a quorum loses so many lines that its new term overtakes the lines of the third node", async () => {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -6,13 +7,14 @@ import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
 import { checkModel, type ModelResult } from "../../../src/tla/search/model.ts";
 import { loadSpecification } from "../../../src/tla/specification.ts";
 import { writeTracePeriod } from "../../../src/trace/transfer/trace-period.ts";
+import { verifyTraces } from "../../../src/verify/check.ts";
 import { loadGrammar } from "../../../src/verify/grammar.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { type ExportedGroup, exportTla, type TlaExportOptions } from "../../../src/verify/tlc/tla-export.ts";
 import { recordText } from "../../../src/verify/tlc/tla-export-text.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 import { linesOf } from "../../unit/audit/page/sample-traces.ts";
-import { writeRun } from "../../unit/verify/lost-ends.ts";
+import { withBoots, withLostEnds, writeRun } from "../../unit/verify/lost-ends.ts";
 import { RingTrace } from "../../unit/verify/ring-trace.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
@@ -131,6 +133,46 @@ test("a node without its last lines is believed only after its last one, and the
   const inGap = await upTo(3);
   expect(inGap).toMatchObject({ depth: inGap.lines + 1, violation: undefined });
 });
+
+/** Expects that the export of `run` names each gap that `verify` finds, and that every line is a step. */
+async function expectGapsInExport(run: string): Promise<void> {
+  const { kind, gaps = [] } = await verifyTraces({ paths: [run], specDirectory: ownSpecDirectory() });
+  expect([kind === "rejected", gaps.length > 0]).toEqual([false, true]);
+  const [group] = await exported([run]);
+  const readme = readFileSync(join(group!.directory, "README.md"), "utf8");
+  expect(readme.match(/^- the export lacks the lines of /gm)).toHaveLength(new Set(gaps.map(({ node }) => node)).size);
+  expect(await explore(group!.directory)).toMatchObject({ depth: group!.lines + 1, violation: undefined });
+}
+
+test("the export of a real power cut has the gaps that verify finds, although no period names them", async () => {
+  const run = join(scratch, "real-power-cut");
+  mkdirSync(run);
+  execFileSync("tar", ["-C", run, "-xzf", samplePath("gaps/power-cut.tar.gz")]);
+  await expectGapsInExport(run);
+});
+
+test.each([
+  [4, 5, false],
+  [4, 40, false],
+  [5, 30, false],
+  [5, 30, true],
+])(
+  "so has the export if incarnation %i of n1 loses %i lines (a copy has them: %s)",
+  async (incarnation, lost, isCopied) => {
+    const whole = linesOf("accepted/every-node-restarted");
+    const { node } = whole.find((line) => line.event === "Header" && line.name === "n1")!;
+    const lostOf = ([first]: typeof whole) => (first!.node === node && first!.incarnation === incarnation ? lost : 0);
+    const run = join(scratch, `lost-${++directories}`);
+    writeRun(
+      run,
+      withBoots(
+        withLostEnds(whole, lostOf, () => isCopied),
+        true,
+      ),
+    );
+    await expectGapsInExport(run);
+  },
+);
 
 test("a node that has lost lines before a restart is checked after it, and the export names the gap", async () => {
   const run = join(scratch, "restarted");

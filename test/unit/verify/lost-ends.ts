@@ -56,6 +56,19 @@ export function withLostEnds(
   });
 }
 
+/** Lets the first header of each later incarnation say whether the machine has rebooted before it. */
+export function withBoots(lines: readonly TraceLine[], hasRebooted: boolean): TraceLine[] {
+  const bootOf = (incarnation: number): string => `boot-${hasRebooted ? incarnation : 1}`;
+  const incarnations = new Map<string, number>();
+  return lines.map((line) => {
+    if (line.event !== "Header") return line;
+    const former = incarnations.get(line.node) ?? line.incarnation;
+    incarnations.set(line.node, line.incarnation);
+    const header = { ...line, bootId: bootOf(line.incarnation) };
+    return former === line.incarnation ? header : { ...header, formerBootId: bootOf(former) };
+  });
+}
+
 /** Writes the lines as daemons do, with a directory for each node. Returns the files of each node, by its name. */
 export function writeRun(directory: string, lines: readonly TraceLine[]): ReadonlyMap<string, readonly string[]> {
   rmSync(directory, { recursive: true, force: true });

@@ -20,6 +20,8 @@ const withoutRun: Readonly<Record<string, string>> = {
   ),
   "CloseTrace.event": "only a daemon writes it: see test/system/closed-traces.test.ts",
   "Header.afterLoss": "only a daemon writes it: see test/system/power-cut.test.ts",
+  "Header.bootId": "only a daemon writes it: see test/system/power-cut.test.ts",
+  "Header.formerBootId": "only a daemon writes it: see test/system/power-cut.test.ts",
   "Recover.share.locks[].batch": "a shard has locks only if it is lost during a batch; its first state is believed",
   "Recover.share.locks[].slots": "a shard has locks only if it is lost during a batch; its first state is believed",
 };

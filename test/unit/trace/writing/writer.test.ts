@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import type { TraceEvent, TraceLine } from "../../../../src/trace/event.ts";
 import { lineProblem } from "../../../../src/trace/schema.ts";
 import { openTraceWriter, type TraceWriterOptions } from "../../../../src/trace/writing/writer.ts";
@@ -189,4 +189,34 @@ test("a directory that cannot be created is an error of the user, which names th
   expect(() => openTraceWriter(options())).toThrow(
     expect.objectContaining({ code: "DISK_FAILED", message: expect.stringContaining(directory) as string }),
   );
+});
+
+test("headers have the boot id from level 9 on, and the first one of a daemon has that of the file before it", () => {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-boot-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const options = { directory, node: "a", name: "a", cluster: "", version: "1", rotateBytes: 1e6, timeMs: 0 };
+  const run = (incarnation: number, bootId: string, hasBootId: boolean): void => {
+    const writer = openTraceWriter({ ...options, incarnation, bootId });
+    writer.useSchema(2, hasBootId);
+    writer.append("meta", { event: "Trim", index: 1 });
+    writer.close();
+  };
+  run(1, "one", false);
+  run(2, "two", true);
+  // The rows of a daemon that starts may be older than the entry that has raised the level.
+  run(3, "two", false);
+  run(4, "three", true);
+  const headers = readdirSync(directory)
+    .sort()
+    .map((name) => JSON.parse(readFileSync(join(directory, name), "utf8").split("\n")[0]!));
+  expect(headers.map(({ formerBootId = "", bootId = "" }) => `${formerBootId}>${bootId}`)).toEqual([
+    ">",
+    ">",
+    ">",
+    ">two",
+    "two>two",
+    ">two",
+    "two>three",
+    ">three",
+  ]);
 });
