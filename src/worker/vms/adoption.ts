@@ -146,11 +146,14 @@ function* noteSuspension(worker: Worker, vm: VmRecord): Steps {
 
 /**
  * Whether an earlier daemon left the guest suspended for a live migration: its memory was sent, or it arrived here and
- * was not resumed.
+ * was not resumed. Further requests may have been committed since the hand-over.
  */
-function* isStill(worker: Worker, vm: VmRecord, { uuid }: Process): Steps<boolean> {
+function* isStill(worker: Worker, vm: VmRecord, { uuid, generation }: Process): Steps<boolean> {
   if (yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" })) return true;
   if (vm.owner !== worker.options.self) return isMigratingLive(vm);
+  const hasLaterRequest =
+    vm.carriedTo === generation && vm.observedGeneration < generation && generation < vm.generation;
+  if (hasLaterRequest) return yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" });
   return mustContinue(vm) && (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }));
 }
 

@@ -222,3 +222,22 @@ test("the memory of a move that was cancelled meanwhile is not confirmed, and no
   target.log.accept(keep(target));
   expect(target.succeed("fetch-memory", { stillMs: 5, bytes: 1 }).join()).not.toMatch(/ReceiveVm|hand-over/);
 });
+
+test.each([
+  { kind: "vm-delete", name: name("web") },
+  { kind: "vm-stop", name: name("web"), force: false },
+  { kind: "vm-restart", name: name("web"), force: false },
+  { kind: "vm-pause", name: name("web") },
+] as const)("a target that restarts, and finds $kind after the hand-over, kills the suspended guest", (command) => {
+  const run = moving("n2");
+  run.ask(begin);
+  const move = migratingVmOf(run);
+  run.log.accept({ kind: "vm-hand-over", name: name("web"), uuid: uuidFor("web"), node: "n2", generation: 1, move });
+  run.log.accept(command);
+  run.deferred.add("ask-guest").add("stop");
+  run.restart("web", { kind: "running", name: "web", generation: 2, pid: 7, launchedMs: 0 });
+  const lines = [...run.succeed("ask-guest", false), ...run.succeed("ask-guest", true)];
+  expect(lines.filter((line) => /^(trace|stop|pause|resume)/.test(line))).toEqual([
+    expect.stringMatching(/^stop.*force/),
+  ]);
+});
