@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Epochs, Reads, Processes
+EXTENDS Epochs, Reads, Processes, Readings
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -221,7 +221,7 @@ StateAsTold(i, e) ==
 (* The cluster.                                                            *)
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
-                  "FindOverdueVm", "CloseTrace",
+                  "FindOverdueVm", "CloseTrace", "SetDeadline",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"}
@@ -309,7 +309,10 @@ ClusterAction(i, e) ==
       [] e.event = "AskLease"      -> AskLease(i, e.epoch)
       [] e.event = "HoldLease"     -> HoldLease(i, e.epoch)
       [] e.event = "LoseLease"     -> LoseLease(i, e.epoch)
-      [] e.event = "ExpireLease"   -> WaitedLongEnough(e) /\ ExpireLease(i, e.worker, e.epoch)
+      [] e.event = "SetDeadline"   -> DeadlineFitsLease(i, e.askedMs, e.untilMs) /\ UNCHANGED clusterVars
+      [] e.event = "ExpireLease"   -> /\ WaitedLongEnough(e)
+                                      /\ WaitedByItsClock(i, e)
+                                      /\ ExpireLease(i, e.worker, e.epoch)
       [] e.event = "LapseReservation" -> WaitedForConfirmation(i, e) /\ LapseReservation(i, e.vm, e.uuid, e.generation)
 
 (* What such a step is to a task. The launch of a task tells when it was.  *)

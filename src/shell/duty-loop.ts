@@ -6,6 +6,7 @@
 import { unreachable } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { FailoverPolicy } from "../worker/duties/lease-book.ts";
+import { actionTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -14,6 +15,7 @@ import { RenewalBatch } from "../worker/duties/renewal-batch.ts";
 import { LeaderDuties } from "../worker/duties/leader-duties.ts";
 import type { CommandAnswer, DutyEffect, DutyEvent, PendingRenewal, Submission } from "../worker/duties/duty-event.ts";
 import type { Attempt } from "./attempts.ts";
+import { LeaderReadings } from "./leader-readings.ts";
 import { OwnSession } from "./own-session.ts";
 import type { LogRequests } from "./log-requests.ts";
 import type { Clock, ShellLog } from "./ports.ts";
@@ -53,6 +55,7 @@ export class DutyLoop {
   readonly #options: DutyLoopOptions;
   readonly #duties: LeaderDuties;
   readonly #renewals = new RenewalBatch();
+  readonly #readings = new LeaderReadings();
   readonly #session: OwnSession;
   /** Requests without an answer, by id. */
   readonly #waiting = new Map<number, Waiting>();
@@ -78,7 +81,12 @@ export class DutyLoop {
 
   /** Handles the request of a worker to renew its lease. */
   renew(node: NodeId, epoch: number, timeoutMs: number, done: Done): void {
-    this.#ask(timeoutMs, done, (request) => ({ kind: "renewal-requested", request, node, epoch }));
+    const arrivedMs = this.#options.clock();
+    const answer: Done = (attempt) => {
+      if (attempt.kind === "renewed" && attempt.granted) this.#readings.noteGrant(node, arrivedMs);
+      done(attempt);
+    };
+    this.#ask(timeoutMs, answer, (request) => ({ kind: "renewal-requested", request, node, epoch }));
   }
 
   /** Handles an operator's fencing confirmation that the machine of a worker is off (row W8). */
@@ -99,15 +107,15 @@ export class DutyLoop {
 
   #step(event: DutyEvent): void {
     const { replica, clock } = this.#options;
+    this.#readings.observe(replica.raft, clock());
     for (const effect of this.#duties.step(event, replica, clock())) this.#carryOut(effect);
   }
 
   #carryOut(effect: DutyEffect): void {
-    const { trace, log, count, clock } = this.#options;
+    const { log } = this.#options;
     switch (effect.kind) {
       case "trace":
-        if (effect.step.event === "ExpireLease") count.noteExpiry(effect.step.worker, effect.step.silentMs, clock());
-        return trace(effect.step);
+        return this.#trace(effect.step);
       case "log":
         return log[effect.level](effect.message, effect.fields);
       case "submit":
@@ -121,6 +129,14 @@ export class DutyLoop {
       default:
         return unreachable(effect);
     }
+  }
+
+  #trace(step: TracedClusterStep): void {
+    const { trace, count, clock, replica } = this.#options;
+    if (step.event !== "ExpireLease") return trace(step);
+    count.noteExpiry(step.worker, step.silentMs, clock());
+    const hasReadings = levelOf(replica.machine) >= actionTraceLevel;
+    trace(hasReadings ? { ...step, ...this.#readings.atExpiry(step.worker, clock()) } : step);
   }
 
   /**

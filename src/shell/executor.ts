@@ -5,7 +5,9 @@
 
 import { assert } from "../base/assert.ts";
 import { UserError, withAdvice } from "../base/errors.ts";
+import { noDeadlineMs } from "../base/time-limits.ts";
 import type { MoveObstacle } from "../machine/decisions/migrations/planned-move.ts";
+import { actionTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
@@ -16,6 +18,7 @@ import { awaitedJob, runningJobs } from "../worker/vms/jobs.ts";
 import { moveObstacle } from "../worker/vms/memory-source.ts";
 import { step } from "../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
+import { DeadlineLines } from "./deadline-lines.ts";
 import { JobGrants } from "./job-grants.ts";
 import type { LeasedVms } from "./lease-loop.ts";
 import type { LogRequests } from "./log-requests.ts";
@@ -81,6 +84,7 @@ export class Executor {
   readonly #commands: VmCommands;
   /** Requests whose outcome is needed, by id. */
   readonly #open = new Map<number, AbortController>();
+  readonly #deadlines = new DeadlineLines();
   readonly #renewals = new Unsettled();
   /** The launches that have begun and are not complete. */
   readonly launches = new Unsettled();
@@ -152,6 +156,7 @@ export class Executor {
       const { processes, launching } = this.#worker;
       return processes.size + launching.size - countOutliving(this.#worker, this.#ports.machine());
     },
+    noteGrant: (askedMs) => this.#deadlines.noteGrant(askedMs),
     renew: (untilMs) => this.handle({ kind: "lease-renewed", untilMs }),
     endAll: () => this.handle({ kind: "lease-ended" }),
     wake: () => this.#renewals.whenSettled(() => this.wake()),
@@ -238,7 +243,20 @@ export class Executor {
     const { signal } = controller;
     if (request.kind === "catch-up") run(this.#commands.catchUp(signal), () => done(undefined), failed);
     else if (request.kind === "submit") run(this.#commands.submit(request.command, signal), done, failed);
-    else this.#ports.vms.perform(request, signal).then(done, failed);
+    else this.#perform(request, signal).then(done, failed);
+  }
+
+  /** Every request to the machine passes here, so its lines say what is really sent. */
+  #perform(request: MachineRequest, signal: AbortSignal): Pending<Result> {
+    const { machine, worker, trace, vms } = this.#ports;
+    const lease = levelOf(machine()) >= actionTraceLevel ? machine().leases.get(worker.self) : undefined;
+    const untilMs =
+      request.kind === "launch" ? request.leaseUntilMs : request.kind === "renew" ? request.untilMs : undefined;
+    if (lease !== undefined && untilMs !== undefined && untilMs !== noDeadlineMs) {
+      const line = this.#deadlines.lineFor(untilMs, lease);
+      if (line !== undefined) trace(line);
+    }
+    return vms.perform(request, signal);
   }
 
   #settle(event: Extract<VmEvent, { kind: "done" | "failed" }>): void {

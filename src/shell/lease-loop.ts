@@ -24,6 +24,8 @@ export interface LeasedVms {
   /** Whether adoption is complete, so that all running VMs are known. */
   known(): boolean;
   running(): number;
+  /** For the trace: the leader has granted the renewal that was sent at `askedMs`. */
+  noteGrant(askedMs: number): void;
   /** Gives a new deadline to the watchdogs. */
   renew(untilMs: number): void;
   endAll(): void;
@@ -210,7 +212,8 @@ export class LeaseLoop {
   }
 
   *#renew({ question }: Extract<LeaseEffect, { kind: "renew" }>): Task<void> {
-    const { requests, self, log } = this.#options;
+    const { requests, self, log, clock, vms } = this.#options;
+    const askedMs = clock();
     let isGranted = false;
     try {
       isGranted = yield* wait(
@@ -219,6 +222,7 @@ export class LeaseLoop {
     } catch (error) {
       log.warn("the lease could not be renewed", { error: String(error) });
     }
+    if (isGranted) vms.noteGrant(askedMs);
     this.#step({ kind: "renew-answered", question, isGranted });
   }
 }

@@ -491,6 +491,11 @@ export type TracedClusterStep =
   | { readonly event: "AskLease"; readonly epoch: number }
   /** The worker holds its lease, because the first renewal was acknowledged. Further renewals have no line. */
   | { readonly event: "HoldLease"; readonly epoch: number }
+  /**
+   * A watchdog gets the deadline `untilMs`. The worker has asked for its last granted renewal at `askedMs`. Both are
+   * times since the boot of the machine. From level 9 on; `shell/deadline-lines.ts` says which deadlines have a line.
+   */
+  | { readonly event: "SetDeadline"; readonly askedMs: number; readonly untilMs: number }
   /** The worker could not renew its lease in time by its own clock, and nothing runs on it any more. */
   | { readonly event: "LoseLease"; readonly epoch: number }
   /** The leader is about to propose the rollback of a start that was not confirmed for `waitedMs`. */
@@ -506,7 +511,7 @@ export type TracedClusterStep =
    * The leader is about to propose that the lease of a worker has expired. The fields contain the reasons, by its own
    * clock.
    */
-  | {
+  | ({
       readonly event: "ExpireLease";
       readonly worker: string;
       readonly epoch: number;
@@ -518,7 +523,16 @@ export type TracedClusterStep =
       readonly driftPermille: number;
       /** The operator who confirmed that the machine is off, or `""`. */
       readonly asserted: string;
-    };
+    } & Partial<TracedExpiryReadings>);
+
+/** From level 9 on: readings of the leader's clock when it calls a lease expired. */
+export interface TracedExpiryReadings {
+  /** When it began to lead in this term. */
+  readonly ledMs: number;
+  /** When the last renewal arrived that this daemon has granted to the worker. Absent if there was none. */
+  readonly renewedMs?: number;
+  readonly localMs: number;
+}
 
 export type TraceEvent = (TracedRaftStep & TracedConsensus) | TracedClusterStep | TracedShardStep;
 export type TraceLine = TraceHeader | (TraceStamp & TraceEvent);

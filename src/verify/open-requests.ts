@@ -28,7 +28,7 @@ interface OpenRequest {
 }
 
 interface Reading {
-  readonly clock: "consensus";
+  readonly clock: "consensus" | "lease";
   readonly ms: number;
 }
 
@@ -122,6 +122,7 @@ function answers(line: TraceLine, { generation }: OpenRequest): boolean {
 }
 
 function readingOf(line: TraceLine): Reading | undefined {
+  if (line.event === "SetDeadline") return { clock: "lease", ms: line.askedMs };
   if (line.event === "ReadIndex") return { clock: "consensus", ms: line.sentMs };
   return line.event === "AcknowledgeRound" ? { clock: "consensus", ms: line.localMs } : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Names the invariant behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla`, `Deadlines.tla` or
- * `Processes.tla`, or behind outdated members.
+ * Names the invariant behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla`, `Deadlines.tla`,
+ * `Readings.tla` or `Processes.tla`, or behind outdated members.
  */
 
 import type { TraceLine } from "../../trace/event.ts";
@@ -35,12 +35,28 @@ function ofLease(line: TraceLine, conjunct: string): BrokenInvariant | undefined
     const what = "vm" in line ? `runs \`${line.vm}\` under` : "holds";
     return invariant("AtMostOneOwnerRunning", `${node} ${what} a lease after it has heard that the lease has expired`);
   }
-  if (line.event !== "ExpireLease" || !conjunct.includes("WaitsByTerms")) return undefined;
+  if (line.event === "SetDeadline" && /untilMs|DeadlineFitsLease/.test(conjunct)) {
+    const deadline = `a deadline ${line.untilMs - line.askedMs} ms after it asked for its last granted renewal`;
+    return invariant("AtMostOneOwnerRunning", `${node} gives its guests ${deadline}, which its lease does not allow`);
+  }
+  if (line.event !== "ExpireLease") return undefined;
+  if (/WaitedByItsClock|sinceMs/.test(conjunct)) return expiredEarly(line);
+  if (!conjunct.includes("WaitsByTerms")) return undefined;
   const terms = `a lease of ${line.leaseMs} ms and a kill budget of ${line.killBudgetMs} ms`;
   return invariant(
     "AtMostOneOwnerRunning",
     `${node} waits for ${terms}, and the log has other terms for ${line.worker}`,
   );
+}
+
+function expiredEarly(line: Step<"ExpireLease">): BrokenInvariant {
+  const { node, worker, localMs, ledMs = 0, renewedMs = 0, failoverAfterMs } = line;
+  const expiry = `${node} calls the lease of ${worker} expired`;
+  if (localMs === undefined)
+    return invariant("AtMostOneOwnerRunning", `${expiry}, and states no readings of its clock`);
+  const since = renewedMs > ledMs ? "the last renewal that it has granted" : "it became the leader";
+  const waited = `${localMs - Math.max(ledMs, renewedMs)} ms after ${since}`;
+  return invariant("AtMostOneOwnerRunning", `${expiry} ${waited}, and must wait for ${failoverAfterMs} ms`);
 }
 
 function ofKill(line: TraceLine, facts: Facts, conjunct: string): BrokenInvariant | undefined {

@@ -84,6 +84,7 @@ const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>>
     ContinueVm: "lets {vm} continue after a migration",
     AskLease: "asks for a new lease",
     HoldLease: "holds the lease of entry {epoch}",
+    SetDeadline: "gives its guests a deadline",
     LoseLease: "gives up the lease of entry {epoch}",
     ExpireLease: "calls the lease of {worker} expired after {silentMs} ms",
   },

@@ -71,7 +71,7 @@ const limits: Readonly<Record<Kind, number>> = {
 /** More than `Remembered` and `PromoteLag`, the constants that the specification adds to indices. */
 const indexMargin = 2048;
 
-const daemonClocks = new Set(["localMs", "heardMs", "promisedMs", "sentMs"]);
+const daemonClocks = new Set(["localMs", "heardMs", "promisedMs", "sentMs", "ledMs", "renewedMs"]);
 /** Leases, moves, copies and batches are named by indices. A generation may be the epoch of a lease. */
 const indices = /index|since|^(?:leaderCommit|epoch|generation|seen|move|batch|batchesUpTo|pending|parted|opened)$/i;
 /** Durations that were measured. The specification only compares them with settings. */
@@ -81,7 +81,7 @@ const stamps = new Set(["seq", "clock"]);
 
 function kindOf(field: string): Kind | undefined {
   if (daemonClocks.has(field)) return "daemon clock";
-  if (field === "atMs") return "machine clock";
+  if (field === "atMs" || field === "askedMs" || field === "untilMs") return "machine clock";
   if (field === "round") return "round";
   return indices.test(field) ? "index" : undefined;
 }
@@ -97,8 +97,9 @@ export class SmallNumbers {
   add(line: Fields): void {
     let entries = 0;
     withNumbers(line, "", (value, field) => {
-      if (field === "electionTimeoutMs" || field === "promiseMs") this.#extend("daemon clock", value);
-      if (field === "timeoutMs") this.#extend("machine clock", value);
+      if (field === "electionTimeoutMs" || field === "promiseMs" || field === "failoverAfterMs")
+        this.#extend("daemon clock", value);
+      if (field === "timeoutMs" || field === "leaseMs") this.#extend("machine clock", value);
       if (field === "count") this.#extend("index", indexMargin + (entries += value));
       const kind = kindOf(field);
       if (kind !== undefined) this.#scaleOf(kind, line).add(value);

@@ -48,13 +48,13 @@ export const sourceMistakes: Readonly<Record<string, SourceMistake>> = {
     file: "shell/lease-loop.ts",
     right: '"renew-answered", question, isGranted }',
     wrong: '"renew-answered", question, isGranted: true }',
-    caughtBy: ["two owners", "AtMostOneOwnerRunning", "HoldLease"],
+    caughtBy: ["SetDeadline", "two owners", "AtMostOneOwnerRunning", "HoldLease"],
   },
   "watchdog-given-a-later-deadline": {
     file: "shell/lease-loop.ts",
     right: "vms.renew(effect.untilMs)",
     wrong: "vms.renew(effect.untilMs + 60_000)",
-    caughtBy: ["two owners", "AtMostOneOwnerRunning", "AdoptVm"],
+    caughtBy: ["SetDeadline"],
   },
   "line-written-after-its-action": {
     file: "shell/executor.ts",

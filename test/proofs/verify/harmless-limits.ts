@@ -187,11 +187,33 @@ function asksWhileRunning(run: RecordedRun): void {
   run.drop(...run.all(({ event }) => event === "VmEnded" || event === "LoseLease", owner));
 }
 
+/** The leader has begun, or has granted a renewal, a millisecond too late for its expiry. */
+const justBefore = (field: string) => (run: RecordedRun) => {
+  const line = run.first("ExpireLease");
+  line[field] = Number(line["localMs"]) - Number(line["failoverAfterMs"]) + 1;
+};
+
+function withoutReadings(run: RecordedRun): void {
+  for (const field of ["ledMs", "renewedMs", "localMs"]) delete run.first("ExpireLease")[field];
+}
+
+function laterDeadline(run: RecordedRun): void {
+  const line = run.last("SetDeadline");
+  line["untilMs"] = Number(line["untilMs"]) + 2;
+}
+
 const ofVms: Claims = {
   "a value with which it is not is refused": [
     ["long-lease", "ExpireLease", inFirst("ExpireLease", { silentMs: 9_000 })],
     ["long-lease", "ExpireLease", inFirst("ExpireLease", { failoverAfterMs: 9_000 })],
     ["long-lease", "ExpireLease", inFirst("ExpireLease", { driftPermille: 900 })],
+    ["long-lease", "ExpireLease", justBefore("ledMs")],
+    ["long-lease", "ExpireLease", justBefore("renewedMs")],
+    ["long-lease", "ExpireLease", withoutReadings],
+  ],
+  "after the request for the renewal; a later one is refused": [
+    ["requests", "SetDeadline", laterDeadline],
+    ["long-lease", "SetDeadline", laterDeadline],
   ],
   "a leader that waits by other terms than the listed ones is refused": [
     ["long-lease", "ExpireLease", inFirst("ExpireLease", { leaseMs: 3_000 })],

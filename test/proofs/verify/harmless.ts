@@ -169,6 +169,13 @@ export const reasons: Readonly<Record<string, string>> = {
     "no process was left under the lease, and none is launched before the worker holds it again: a worker that asks for another lease while one runs is refused",
   "field ExpireLease.silentMs": waitedEnough,
   "field ExpireLease.failoverAfterMs": waitedEnough,
+  ...because(waitedEnough, ...each("field ExpireLease", "ledMs", "renewedMs", "localMs")),
+  "omit ExpireLease.renewedMs": "cannot be seen: a leader writes no line for a renewal, so it may have granted none",
+  ...because(
+    "the deadline still lies within one lease after the request for the renewal; a later one is refused",
+    ...each("field SetDeadline", "askedMs", "untilMs"),
+  ),
+  "hidden drop SetDeadline": "cannot be seen: most deadlines have no line, and no later line rests on one",
   "field ExpireLease.leaseMs": waitedEnough,
   "field ExpireLease.killBudgetMs": waitedEnough,
   "field ExpireLease.driftPermille": waitedEnough,

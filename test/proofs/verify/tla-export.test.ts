@@ -95,6 +95,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Quotas.tla",
     "README.md",
     "Raft.tla",
+    "Readings.tla",
     "Reads.tla",
     "Tasks.tla",
     "trace.ndjson",
@@ -161,7 +162,8 @@ test.each([
   async (incarnation, lost, isCopied) => {
     const whole = linesOf("accepted/every-node-restarted");
     const { node } = whole.find((line) => line.event === "Header" && line.name === "n1")!;
-    const lostOf = ([first]: typeof whole) => (first!.node === node && first!.incarnation === incarnation ? lost : 0);
+    const lostOf = ([first]: Readonly<typeof whole>) =>
+      first!.node === node && first!.incarnation === incarnation ? lost : 0;
     const run = join(scratch, `lost-${++directories}`);
     writeRun(
       run,

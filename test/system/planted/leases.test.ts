@@ -5,6 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { shortLeases } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
@@ -63,16 +64,56 @@ plantedBug("the watchdog gets its deadline in the wrong unit", {
     },
   ],
   law: "AtMostOneOwnerRunning",
+  rejectedAt: ["SetDeadline"],
+  says: /n2 gives its guests a deadline \d+ ms after it asked for its last granted renewal/,
+  provoke: outliveLease,
+});
+
+// The line about the deadline is written before this code gets the request.
+plantedBug("the driver gets another deadline than the request has", {
+  patches: [
+    {
+      file: "node/worker/local-vms.js",
+      right: "this.#running(uuid).renew(untilMs)",
+      wrong: "this.#running(uuid).renew(untilMs * 1000)",
+    },
+  ],
+  law: "AtMostOneOwnerRunning",
   rejectedAt: ["FindOverdueVm"],
   says: /`web` still ran on n2 after another worker had started it/,
   provoke: outliveLease,
 });
 
+plantedBug("a leader that is elected again keeps the renewal times of its former term", {
+  patches: [
+    {
+      file: "worker/duties/lease-book.js",
+      right: "            renewal.ms = nowMs;",
+      wrong: "            renewal.ms ??= nowMs;",
+    },
+  ],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["ExpireLease"],
+  says: /n1 calls the lease of n3 expired \d+ ms after it became the leader, and must wait for \d+ ms/,
+  async provoke(cluster) {
+    const lease = ["--worker-lease", "15s", "--kill-budget", "1s", "--failover-after", "18s"];
+    const [n1, n2, n3] = await cluster.form({ hasBug: true, lease }, { lease }, { isLearner: true, lease });
+    await registerWorkers(n1, n2, n3);
+    const uuid = await createVm(n1, "web", "--node", "n3", "--wait");
+    await command(n1, "cluster", "transfer", "n2");
+    // Nothing happens for the failover time, while n2 renews the leases.
+    await sleep(19_000);
+    n3.pause();
+    await command(n2, "cluster", "transfer", "n1");
+    await eventually(() => cluster.guests(uuid).length === 2, waitMs, "the VM has two processes");
+  },
+});
+
 plantedBug("a worker takes the milliseconds of its lease for seconds", {
   patches: [{ file: "worker/lease/lease-keeper.js", right: "sentMs + leaseMs;", wrong: "sentMs + leaseMs * 1000;" }],
   law: "AtMostOneOwnerRunning",
-  rejectedAt: ["FindOverdueVm"],
-  says: /`web` still ran on n2 after another worker had started it/,
+  rejectedAt: ["SetDeadline"],
+  says: /n2 gives its guests a deadline \d+ ms after it asked for its last granted renewal/,
   provoke: outliveLease,
 });
 

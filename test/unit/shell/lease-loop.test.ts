@@ -49,6 +49,7 @@ beforeEach(async () => {
   const vms = {
     known: () => true,
     running: () => 1,
+    noteGrant: () => undefined,
     renew: () => undefined,
     endAll: () => void (ended += 1),
     wake: () => undefined,

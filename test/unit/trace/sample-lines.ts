@@ -199,6 +199,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   EndBatch: { event: "EndBatch", index: 62, batch: 60 },
   HoldLease: { event: "HoldLease", epoch: 7 },
   LoseLease: { event: "LoseLease", epoch: 7 },
+  SetDeadline: { event: "SetDeadline", askedMs: 4_000, untilMs: 24_000 },
   ExpireLease: {
     event: "ExpireLease",
     worker: "n2",

@@ -47,6 +47,12 @@ test("only the clock of the owner counts", () => {
   expect(warnings(stop, { event: "ReadIndex", sentMs: 0 }, at(60))).toHaveLength(1);
 });
 
+test("a learner shows its clock in the lines about deadlines, and two clocks are never compared", () => {
+  const deadline = (seconds: number) => ({ event: "SetDeadline", askedMs: seconds * 1000 });
+  expect(warnings(stop, at(0), deadline(500), deadline(559))).toEqual([]);
+  expect(warnings(stop, deadline(500), deadline(560))).toHaveLength(1);
+});
+
 test("after a restart, the minute begins when the daemon holds its lease", () => {
   const rows = { event: "RestoreRows", vms: [{ ...web, owner: "a", desired: "stopped", observed: "running" }] };
   const restarted = [stop, at(0), { event: "Restart" }, rows, at(0), at(100), { event: "HoldLease" }, at(101)];
