@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Epochs, Reads, Processes, Readings
+EXTENDS Epochs, Reads, Requests, Readings
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -20,12 +20,12 @@ VARIABLES
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
 vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, levelVars, quotas, images, shardSteps, origin, trimmed, heard,
-          deadlineVars, processVars, removed, guestWriters, unseen>>
+          deadlineVars, processVars, guestState, removed, guestWriters, unseen>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
         /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ actionMark = NoMark
         /\ EffectsInit /\ KillsInit /\ ExpiriesInit
-        /\ DeadlinesInit /\ ProcessesInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
+        /\ DeadlinesInit /\ ProcessesInit /\ RequestsInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -221,7 +221,7 @@ StateAsTold(i, e) ==
 (* The cluster.                                                            *)
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
-                  "FindOverdueVm", "CloseTrace", "SetDeadline",
+                  "FindOverdueVm", "CloseTrace", "SetDeadline", "AskDriver",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"}
@@ -292,6 +292,7 @@ ClusterAction(i, e) ==
                                       /\ IF Process(i, e.uuid) \in overdue THEN Adopt(i, e.uuid)
                                          ELSE AdoptVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "FindOverdueVm" -> NameAsTold(i, e) /\ UNCHANGED clusterVars
+      [] e.event = "AskDriver"     -> NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
@@ -679,6 +680,21 @@ ProcessAction(i, e) ==
            [] OTHER -> (SaysItRuns(e) => IsNewAfterRestart(Process(i, e.uuid), e.generation)) /\ UNCHANGED processVars
 
 -----------------------------------------------------------------------------
+(* What a step is to the requests that a driver gets.                      *)
+
+RequestEvents == (ProcessEvents \ {"Apply", "AdoptVm"}) \cup {"AskDriver", "PauseVm", "ContinueVm"}
+
+RequestAction(i, e) ==
+    IF role[i] = Unknown \/ e.event = "LoseLines" THEN ForgetRequests(i, FALSE)
+    ELSE CASE e.event = "Restart"                 -> ForgetRequests(i, TRUE)
+           [] e.event \in {"LaunchVm", "AwaitVm"} -> SetState(Process(i, e.uuid), "announced")
+           [] e.event = "ContinueVm"              -> SetState(Process(i, e.uuid), "continuing")
+           [] e.event = "AskDriver"               -> AskDriver(i, e.vm, e.uuid, e.request, IF Has(e, "generation") THEN e.generation ELSE 0)
+           [] e.event = "PauseVm"                 -> NotePause(Process(i, e.uuid))
+           [] e.event = "VmEnded"                 -> guestState' = Without(guestState, Process(i, e.uuid))
+           [] OTHER -> (SaysItRuns(e) => WasLetRun(Process(i, e.uuid))) /\ UNCHANGED guestState
+
+-----------------------------------------------------------------------------
 (* The members that a node uses, and the steps that only a member takes.   *)
 
 (* From level 8 on, these lines have the configuration in force.  A node   *)
@@ -799,6 +815,7 @@ Step(line) ==
     /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED levelVars
     /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
     /\ IF e.event \in ProcessEvents THEN ProcessAction(e.node, e) ELSE UNCHANGED processVars
+    /\ IF e.event \in RequestEvents THEN RequestAction(e.node, e) ELSE UNCHANGED guestState
     /\ IF e.event \in CephEvents THEN CephAction(e.node, e) /\ WriterAction(e.node, e) ELSE UNCHANGED <<images, guestWriters>>
     /\ IF e.event \in MembershipEvents THEN MembershipAction(e.node, e) ELSE UNCHANGED removed
 
@@ -869,7 +886,7 @@ DropHistory ==
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
-                   removed, guestWriters, levelVars, unseen, launchedFor>>
+                   removed, guestWriters, levelVars, unseen, launchedFor, guestState>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -1,5 +1,5 @@
 /**
- * Makes the lines about the deadlines that watchdogs get (`spec/Readings.tla`), from the requests that go to the driver.
+ * Makes the lines about the deadlines of watchdogs (`spec/Readings.tla`), from the requests that go to the driver.
  *
  * The specification only asks how far a deadline lies after the request for the renewal. A line for each renewal would
  * repeat the same distance every two seconds. So a deadline gets a line if it lies further than all earlier ones under

@@ -5,31 +5,28 @@
 
 import { assert } from "../base/assert.ts";
 import { UserError, withAdvice } from "../base/errors.ts";
-import { noDeadlineMs } from "../base/time-limits.ts";
 import type { MoveObstacle } from "../machine/decisions/migrations/planned-move.ts";
-import { actionTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
-import type { Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
+import type { MachineRequest, Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
 import { countOutliving } from "../worker/vms/free-process.ts";
 import { type JobKind, jobText } from "../worker/vms/job-table.ts";
 import { awaitedJob, runningJobs } from "../worker/vms/jobs.ts";
 import { moveObstacle } from "../worker/vms/memory-source.ts";
 import { step } from "../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
-import { DeadlineLines } from "./deadline-lines.ts";
 import { JobGrants } from "./job-grants.ts";
 import type { LeasedVms } from "./lease-loop.ts";
 import type { LogRequests } from "./log-requests.ts";
 import type { Cancel, Clock, Pending, ShellLog, Timers } from "./ports.ts";
+import { RequestLines } from "./request-lines.ts";
 import { run } from "./task.ts";
 import { Unsettled } from "./unsettled.ts";
 import { VmCommands } from "./vm-commands.ts";
 import { VolumeWriters } from "./volume-writers.ts";
 
-/** Requests that do not go to the log. */
-export type MachineRequest = Exclude<Request, { readonly kind: "catch-up" | "submit" }>;
+export type { MachineRequest };
 
 /** The processes, disks and images of a machine. What happens to them by itself must be passed to `Executor.handle`. */
 export interface MachineVms {
@@ -84,7 +81,7 @@ export class Executor {
   readonly #commands: VmCommands;
   /** Requests whose outcome is needed, by id. */
   readonly #open = new Map<number, AbortController>();
-  readonly #deadlines = new DeadlineLines();
+  readonly #lines: RequestLines;
   readonly #renewals = new Unsettled();
   /** The launches that have begun and are not complete. */
   readonly launches = new Unsettled();
@@ -97,6 +94,7 @@ export class Executor {
 
   constructor(ports: ExecutorPorts) {
     this.#ports = ports;
+    this.#lines = new RequestLines(ports.worker.self);
     this.#commands = new VmCommands(ports.requests, ports.sessionId, ports.log);
     this.writers = new VolumeWriters((event) => this.handle(event), ports.timers);
     this.#worker = newWorker(ports.worker, { machine: ports.machine(), nowMs: ports.clock(), mayRun: false });
@@ -156,7 +154,7 @@ export class Executor {
       const { processes, launching } = this.#worker;
       return processes.size + launching.size - countOutliving(this.#worker, this.#ports.machine());
     },
-    noteGrant: (askedMs) => this.#deadlines.noteGrant(askedMs),
+    noteGrant: (askedMs) => this.#lines.deadlines.noteGrant(askedMs),
     renew: (untilMs) => this.handle({ kind: "lease-renewed", untilMs }),
     endAll: () => this.handle({ kind: "lease-ended" }),
     wake: () => this.#renewals.whenSettled(() => this.wake()),
@@ -166,6 +164,7 @@ export class Executor {
   /** Handles an event. Events that occur while effects are carried out are handled after them. */
   handle(event: VmEvent): void {
     if (this.#stopped) return;
+    if (event.kind === "ended") this.#lines.forget(event.uuid);
     this.#events.push(event);
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -248,14 +247,8 @@ export class Executor {
 
   /** Every request to the machine passes here, so its lines say what is really sent. */
   #perform(request: MachineRequest, signal: AbortSignal): Pending<Result> {
-    const { machine, worker, trace, vms } = this.#ports;
-    const lease = levelOf(machine()) >= actionTraceLevel ? machine().leases.get(worker.self) : undefined;
-    const untilMs =
-      request.kind === "launch" ? request.leaseUntilMs : request.kind === "renew" ? request.untilMs : undefined;
-    if (lease !== undefined && untilMs !== undefined && untilMs !== noDeadlineMs) {
-      const line = this.#deadlines.lineFor(untilMs, lease);
-      if (line !== undefined) trace(line);
-    }
+    const { machine, trace, vms } = this.#ports;
+    for (const line of this.#lines.linesFor(request, machine())) trace(line);
     return vms.perform(request, signal);
   }
 

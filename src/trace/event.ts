@@ -139,7 +139,7 @@ export interface TraceHeader extends TraceStamp {
   readonly afterLoss?: true;
   /** The id that the kernel has drawn at its boot. From level 9 on. */
   readonly bootId?: string;
-  /** In the first header of an incarnation: the `bootId` of the file before it. If it differs, the machine has rebooted. */
+  /** In the first header of an incarnation: the `bootId` of the file before it. A reboot makes them differ. */
   readonly formerBootId?: string;
 }
 
@@ -313,6 +313,18 @@ export type TracedRaftStep =
     } & MembersInUse)
   | { readonly event: "Removed"; readonly configurationIndex: number };
 
+/** `launch-waiting` starts a process that waits for its memory. */
+export type TracedDriverRequest =
+  | "launch"
+  | "launch-waiting"
+  | "pause"
+  | "resume"
+  | "stop"
+  | "remove-deadline"
+  | "send-memory"
+  | "fetch-memory"
+  | "fit-disks";
+
 /** The steps of `spec/Cluster.tla`: what a node applies, and what its executor does with VMs. */
 export type TracedClusterStep =
   | TracedDiskStep
@@ -408,6 +420,17 @@ export type TracedClusterStep =
   | { readonly event: "FreeVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** The executor is about to end a pinned process whose VM has failed over after a false fencing confirmation. */
   | { readonly event: "EndSurvivor"; readonly vm: string; readonly uuid: string; readonly asserted: string }
+  /**
+   * The executor is about to send a request that changes a guest to its driver. A launch has the `generation` of its
+   * process. From level 9 on.
+   */
+  | {
+      readonly event: "AskDriver";
+      readonly vm: string;
+      readonly uuid: string;
+      readonly request: TracedDriverRequest;
+      readonly generation?: number;
+    }
   /** The driver has confirmed that the guest is paused. */
   | { readonly event: "PauseVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** The executor is about to stop the VM. */

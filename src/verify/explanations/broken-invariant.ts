@@ -8,6 +8,7 @@ import { brokenDiskInvariant } from "./broken-disk-invariant.ts";
 import { brokenGuard } from "./broken-guard.ts";
 import { brokenImageInvariant } from "./broken-image-invariant.ts";
 import { brokenMembership } from "./broken-membership.ts";
+import { brokenRequest } from "./broken-request.ts";
 import { Facts, field, items } from "./state-facts.ts";
 
 /**
@@ -20,6 +21,7 @@ export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): B
   const facts = new Facts(state);
   const ofGuard =
     brokenMembership(line, facts, conjunct) ??
+    brokenRequest(line, facts, conjunct) ??
     brokenImageInvariant(line, conjunct) ??
     brokenDiskInvariant(line, conjunct) ??
     brokenGuard(line, facts, conjunct);

@@ -67,6 +67,7 @@ const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>>
     Apply: "applies the entries up to {index}",
     StopVm: "stops {vm}",
     KillVm: "ends {vm} ({reason})",
+    AskDriver: "sends the request {request} to the driver of {vm}",
     PauseVm: "pauses {vm}",
     VmEnded: "sees the end of {vm} ({how})",
     ReportVm: "reports {vm} as {observed}",

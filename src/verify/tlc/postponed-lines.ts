@@ -1,7 +1,7 @@
 /**
- * Orders the lines of an export around a power cut. A node that has lost lines uses their clocks again, so its new lines
- * are merged before those that depend on the lost ones. As in the check (`gaps/power-cuts.ts`), they wait until the node
- * leads or follows a leader. Until then its state is unknown, and its messages need no line.
+ * Orders the lines of an export around a power cut. A node that has lost lines uses their clocks again, so its new
+ * lines are merged before those that depend on the lost ones. As in the check (`gaps/power-cuts.ts`), they wait until
+ * the node leads or follows a leader. Until then its state is unknown, and its messages need no line.
  */
 
 import type { TraceLine } from "../../trace/event.ts";

@@ -299,6 +299,9 @@ export type Request =
       readonly linkedSince?: number;
     };
 
+/** Requests that do not go to the log. */
+export type MachineRequest = Exclude<Request, { readonly kind: "catch-up" | "submit" }>;
+
 export type VolumeReceived =
   /** The copy is verified and durable. */
   | { readonly kind: "complete"; readonly stamps?: StampReport | undefined }

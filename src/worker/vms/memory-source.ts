@@ -81,6 +81,7 @@ function* transfer(worker: Worker, { vm, running, leaving, question, isOver }: T
       if (!movesToCopy(vm)) yield* mirrorDisk(worker, question, leaving, isOver);
     }
     const linked = copy === undefined ? {} : { linkedSince: copy.since };
+    if (isOver()) throw new RequestFailed(overText);
     yield* request(worker, { kind: "send-memory", question, ...linked }, isOver);
     if (isOver()) throw new RequestFailed(overText);
   } catch (error) {

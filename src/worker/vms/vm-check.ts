@@ -100,6 +100,7 @@ function* pauseVm(worker: Worker, vm: VmRecord): Steps {
     if (!ranLast(vm)) return yield* discard(worker, running);
     if (!worker.mayRun) return;
     yield* continueVm(worker, vm, running);
+    if (isSuperseded(worker.machine, vm)) return;
   }
   yield* request(worker, { kind: "pause", uuid });
   // The next check handles a newer request, or the end of the process.

@@ -71,9 +71,16 @@ function* processFor(worker: Worker, vm: VmRecord): Steps<Process> {
     return yield* launch(worker, vm);
   }
   if (running.pendingAdmission !== null) yield* admitAndResume(worker, vm, running);
-  else if (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))
-    yield* request(worker, { kind: "resume", uuid });
+  else yield* resumeIfPaused(worker, vm, running);
   return running;
+}
+
+function* resumeIfPaused(worker: Worker, vm: VmRecord, running: Process): Steps {
+  const { uuid } = vm;
+  if (!(yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))) return;
+  // A pause may have been committed while the driver answered.
+  if (isSuperseded(worker.machine, vm)) throw new RequestFailed("the VM has a newer request");
+  if (worker.processes.get(uuid) === running) yield* request(worker, { kind: "resume", uuid });
 }
 
 /**

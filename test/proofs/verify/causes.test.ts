@@ -204,8 +204,8 @@ describe("after a committed restart", () => {
   function withoutNewProcess(): RecordedRun {
     const run = new RecordedRun("requests");
     const stop = run.first("StopVm");
-    const next = (event: string): Line => run.first((line) => line.event === event && line.clock > stop.clock);
-    const skipped = run.all((line) => line.clock >= stop.clock && line.clock <= next("LaunchVm").clock, stop.node);
+    const launch = run.first((line) => line["request"] === "launch" && line.clock > stop.clock);
+    const skipped = run.all((line) => line.clock >= stop.clock && line.clock <= launch.clock, stop.node);
     run.drop(...skipped.filter((line) => "vm" in line));
     return run;
   }
@@ -247,5 +247,39 @@ test.each([
   expect(await verifyLines(traces, { specDirectory: ownSpecDirectory() })).toMatchObject({
     kind: "accepted",
     warnings,
+  });
+});
+
+describe("a request to a driver", () => {
+  const isAsked = (request: string) => (line: Line) => line.event === "AskDriver" && line["request"] === request;
+  const isRunning = (line: Line): boolean => line.event === "ReportVm" && line["observed"] === "running";
+  const unasked = "NoVmChangeWithoutCommit";
+  const twice = "AtMostOneOwnerRunning";
+
+  test.each<[string, string, string, (line: Line) => boolean, string]>([
+    ["pause", "for a guest that should run", "requests", isRunning, unasked],
+    ["stop", "without a reason", "requests", isRunning, unasked],
+    ["launch", "for a second process", "requests", isRunning, twice],
+    ["remove-deadline", "for a VM that is not pinned", "requests", isRunning, twice],
+    ["send-memory", "without a migration", "requests", isRunning, twice],
+    ["fetch-memory", "into a guest that runs", "requests", isRunning, twice],
+    ["resume", "for a guest that should be paused", "requests", ({ event }) => event === "PauseVm", unasked],
+    ["resume", "at the source of a migration", "live-migrations", ({ event }) => event === "SuspendVm", twice],
+    ["resume", "at the target before the hand-over", "live-migrations", ({ event }) => event === "ReceiveVm", unasked],
+  ])("%s is rejected %s", async (request, _, story, after, law) => {
+    const run = new RecordedRun(story);
+    const generation = request === "launch" ? { generation: 1 } : {};
+    run.endWith(run.first(after), { event: "AskDriver", vm: "web", uuid: "uuid-of-web", request, ...generation });
+    expect(await run.outcome()).toEqual({ kind: "rejected", event: "AskDriver", law });
+  });
+
+  test.each([
+    ["launch", "ReportVm"],
+    ["pause", "PauseVm"],
+    ["resume", "ReportVm"],
+  ])("without the request to %s, its result is rejected", async (request, event) => {
+    const run = new RecordedRun("requests");
+    run.drop(run.first(isAsked(request)));
+    expect(await run.outcome()).toEqual({ kind: "rejected", event, law: unasked });
   });
 });

@@ -211,6 +211,10 @@ const ofVms: Claims = {
     ["long-lease", "ExpireLease", justBefore("renewedMs")],
     ["long-lease", "ExpireLease", withoutReadings],
   ],
+  "a guest that runs or pauses without its request is refused": [
+    ["requests", "ReportVm", dropFirst("AskDriver")],
+    ["requests", "PauseVm", (run) => run.drop(run.first((line) => line["request"] === "pause"))],
+  ],
   "after the request for the renewal; a later one is refused": [
     ["requests", "SetDeadline", laterDeadline],
     ["long-lease", "SetDeadline", laterDeadline],
@@ -242,7 +246,10 @@ const ofVms: Claims = {
       "assertion",
       "LoseLease",
       (run) => {
-        run.drop(run.first("FreeVm"));
+        run.drop(
+          run.first("FreeVm"),
+          run.first((line) => line["request"] === "remove-deadline"),
+        );
         losesLease(run, run.first(isRunning));
       },
     ],

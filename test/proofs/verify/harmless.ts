@@ -175,6 +175,12 @@ export const reasons: Readonly<Record<string, string>> = {
     "the deadline still lies within one lease after the request for the renewal; a later one is refused",
     ...each("field SetDeadline", "askedMs", "untilMs"),
   ),
+  "hidden drop AskDriver":
+    "cannot be seen if no later line rests on the request; a guest that runs or pauses without its request is refused",
+  ...because(
+    "the worker has a reason for this request, too, or it is `fit-disks`, which needs none",
+    ...each("field AskDriver", "request", "uuid"),
+  ),
   "hidden drop SetDeadline": "cannot be seen: most deadlines have no line, and no later line rests on one",
   "field ExpireLease.leaseMs": waitedEnough,
   "field ExpireLease.killBudgetMs": waitedEnough,

@@ -34,6 +34,15 @@ test.each(["kills", "recovery", "members", "without-leases"] as const)(
   },
 );
 
+test.each(["requests", "live-migrations", "assertion"] as const)(
+  "at level 8, the story %s has no line or field of level 9",
+  async (name) => {
+    const files = play({ ...stories[name], options: { level: 8 } });
+    expect(JSON.stringify(linesOf(files))).not.toMatch(/actionsSince|AskDriver|SetDeadline|ledMs|"level":9/);
+    expect(await invariantBrokenBy(files)).toBe("accepted");
+  },
+);
+
 test.each<[string, string, (line: Line) => void]>([
   ["passes the raise and says nothing", "evidenceSince", (line) => delete line["evidenceSince"]],
   ["names another entry for the raise", "evidenceSince", (line) => (line["evidenceSince"] = 1)],

@@ -119,7 +119,12 @@ describe("the writer of a guest in Ceph has not closed its image", () => {
 
   test("if the end of its lease has killed it", async () => {
     const run = new RecordedRun("ceph-writers");
-    const killed = run.first((line) => line["how"] === "lease-expired");
+    // Whether the watchdog or the daemon kills the guest depends on the timing of the story.
+    const killed = run.first(
+      (line) => line["how"] === "lease-expired" || (line["reason"] === "lease-ended" && line.event === "VmEnded"),
+    );
+    killed["how"] = "lease-expired";
+    delete killed["reason"];
     run.endWith(killed, orderlyEnd(run, run.first("AdmitWriter", killed.node)));
     expect(await run.outcome()).toEqual(rejected);
   });

@@ -97,6 +97,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Raft.tla",
     "Readings.tla",
     "Reads.tla",
+    "Requests.tla",
     "Tasks.tla",
     "trace.ndjson",
   ]);

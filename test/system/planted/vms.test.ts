@@ -1,13 +1,13 @@
 /** Bugs in the starts and stops of VMs. `planted-bugs.ts` explains these tests. */
 
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { eventually } from "../eventually.ts";
 import { endProcessesIn } from "../own-processes.ts";
 import { catchesUp, command, createVm, registerWorkers, startStubbornService, statusWhen } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
-import { waitMs } from "./planted-cluster.ts";
+import { earlyElections, waitMs } from "./planted-cluster.ts";
 
 const plantedBug = usePlantedBugs();
 
@@ -151,8 +151,8 @@ plantedBug("a worker kills a guest after its start, and writes no reason", {
     },
   ],
   law: "NoVmChangeWithoutCommit",
-  rejectedAt: ["ReportVm"],
-  says: /n1 has killed `web` without an entry or a reason/,
+  rejectedAt: ["AskDriver"],
+  says: /n1 kills `web` without an entry or a reason/,
   async provoke(cluster) {
     const [n1] = await cluster.form({ hasBug: true });
     await registerWorkers(n1);
@@ -160,6 +160,30 @@ plantedBug("a worker kills a guest after its start, and writes no reason", {
     const isKilled = async (): Promise<boolean> => (await command(n1, "vm", "status", "web")).exit?.how === "host-kill";
     await eventually(isKilled, waitMs, "the worker has killed the guest");
     expect(cluster.guests(uuid)).toEqual([]);
+  },
+});
+
+plantedBug("a daemon that restarts resumes every guest that it adopts", {
+  patches: [
+    {
+      file: "worker/vms/adoption.js",
+      right: 'mustContinue(vm) && (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))',
+      wrong: 'mustContinue(vm) || (yield* request(worker, { kind: "resume", uuid })) === true',
+    },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["AskDriver"],
+  says: /n1 resumes `web`, although the last entry wants it paused/,
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ elections: earlyElections });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--wait");
+    await command(n1, "vm", "pause", "web", "--wait");
+    const isPaused = (): boolean => / T /.test(readFileSync(`/proc/${cluster.guests(uuid)[0]!.pid}/stat`, "utf8"));
+    expect(isPaused()).toBe(true);
+    await n1.stop();
+    await cluster.start(n1, { hasBug: true, elections: earlyElections });
+    await eventually(() => !isPaused(), waitMs, "the guest runs");
   },
 });
 

@@ -148,6 +148,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   TimeOutTask: { event: "TimeOutTask", ...vmProcess, atMs: 61_000 },
   VmReady: { event: "VmReady", ...vmProcess },
   AdoptVm: { event: "AdoptVm", ...vmProcess },
+  AskDriver: { event: "AskDriver", vm: vmProcess.vm, uuid: vmProcess.uuid, request: "resume" },
   PauseVm: { event: "PauseVm", ...vmProcess },
   FreeVm: { event: "FreeVm", ...vmProcess },
   FindOverdueVm: {
