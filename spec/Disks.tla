@@ -331,6 +331,12 @@ HasVmChange(s, vmChanges) ==
     s.before.home \notin {"", s.after.home} /\ s.op # "shared-use" =>
         \E m \in 1..Len(vmChanges) : vmChanges[m].index = s.index /\ vmChanges[m].uuid = s.uuid
 
+(* No earlier change vouches for the first one of a disk.                  *)
+BeginsWithItsVm(s, entry) ==
+    s.before.state = "none" =>
+        /\ s.before.target = ""
+        /\ s.op = "vm-create" /\ s.after.home # "" /\ entry.kind = "vm" => s.uuid = entry.command.uuid
+
 (* i applies the entries up to n, and all nodes list the same changes.     *)
 ApplyToDisks(i, n, changes, vmChanges) ==
     /\ diskSpan' = IF n > diskSpan.upTo THEN [diskSpan EXCEPT !.upTo = n] ELSE diskSpan
@@ -344,7 +350,7 @@ ApplyToDisks(i, n, changes, vmChanges) ==
                 /\ \A m \in 1..Len(changes) :
                       LET s == changes[m]
                       IN  /\ s.index \in span /\ FitsEntry(s, log[i][s.index])
-                          /\ HasVmChange(s, vmChanges)
+                          /\ HasVmChange(s, vmChanges) /\ BeginsWithItsVm(s, log[i][s.index])
                           /\ s.index \in (diskSpan.from + 1)..diskSpan.upTo =>
                                 Has(disks, s.uuid) /\ \E x \in 1..Len(disks[s.uuid].changes) : disks[s.uuid].changes[x] = s
                 /\ \A k \in span : k \in diskSteps => \E m \in 1..Len(changes) : changes[m].index = k
