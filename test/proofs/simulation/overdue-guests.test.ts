@@ -62,8 +62,12 @@ const wrongUnit: { readonly planted: PlantedBug } = {
   planted: {
     name: "deadline-in-the-wrong-unit",
     caughtBy: [],
-    vmEffects: (_node, effects) =>
-      effects.map((one) => (one.kind === "renew" ? { ...one, untilMs: one.untilMs * 1_000 } : one)),
+    // The bug is in the driver. In the worker, the line about the deadline would show it at once.
+    changeNode({ host }) {
+      const perform = host.perform.bind(host);
+      host.perform = (request, waiting) =>
+        perform(request.kind === "renew" ? { ...request, untilMs: request.untilMs * 1_000 } : request, waiting);
+    },
   },
 };
 
