@@ -14,6 +14,7 @@ import { adopt, bootMs, Fixture, forced, graceful, start, type TestVm, until } f
 import { describeExec, describeNoPause, describePause } from "./guest-contract.ts";
 import { describeSightings } from "./sighting-contract.ts";
 import { describeWatchdog } from "./watchdog-contract.ts";
+import { withRecords } from "./disk-records.ts";
 
 /** Maximum duration of a forced stop, with a margin for a busy machine. */
 const forcedEndMs = forcedEnd.quitMs + forcedEnd.terminateMs + 5_000;
@@ -69,7 +70,7 @@ function describeLifecycle(fixture: Fixture): void {
     expect(statSync(join(vm.dir.path, "disk.raw"))).toMatchObject({ size: 16 * 1024 * 1024, blocks: 0 });
     expect((await readConsole(vm.dir, { tail: 1 })).text).toMatch(/^blixard-guest: ready .*host=web/);
 
-    await expect(driver.remove(vm.dir)).rejects.toMatchObject({ code: "WRONG_STATE" });
+    await expect(driver.remove(withRecords(vm.dir))).rejects.toMatchObject({ code: "WRONG_STATE" });
     expect(await Promise.all([first.stop(graceful), first.stop(graceful)])).toEqual([hostStop, hostStop]);
     expect(await first.stop(forced)).toEqual(hostStop);
     expect([await first.ended, await first.status(1_000)]).toEqual([hostStop, "gone"]);
@@ -79,8 +80,10 @@ function describeLifecycle(fixture: Fixture): void {
       generation: expect.any(Number),
     });
 
-    await driver.remove(vm.dir);
-    await driver.remove(vm.dir);
+    // No record says that the VM is deleted.
+    await expect(driver.remove(vm.dir)).rejects.toMatchObject({ code: "CONFLICT" });
+    await driver.remove(withRecords(vm.dir));
+    await driver.remove(withRecords(vm.dir));
     expect(existsSync(vm.dir.path)).toBe(false);
     expect(await driver.adopt(vm.dir)).toEqual({ kind: "absent" });
   });
@@ -238,7 +241,7 @@ function describeForeignProcesses(fixture: Fixture): void {
       kind: "foreign",
       reason: expect.stringContaining(`process ${pid}`),
     });
-    await fixture.driver().remove(vm.dir);
+    await fixture.driver().remove(withRecords(vm.dir));
     expect(processState(pid)?.startTime).toBe(startTime);
     expect([stranger.exitCode, stranger.signalCode]).toEqual([null, null]);
   });
@@ -288,7 +291,7 @@ function describeBadInput(fixture: Fixture): void {
     const vm = fixture.vm(change);
     await expect(start(fixture.driver(), vm)).rejects.toMatchObject({ name: "UserError", code });
     expect(fixture.running(vm)).toBeNull();
-    await fixture.driver().remove(vm.dir);
+    await fixture.driver().remove(withRecords(vm.dir));
   });
 }
 

@@ -18,7 +18,6 @@ import { findVmProcess, recognize, signalVm } from "../../../src/vm/vm-process.t
 import { bundledScript } from "../../bundled-script.ts";
 import { removeWithProcesses } from "../../system/own-processes.ts";
 import { makeDriver } from "./make-driver.ts";
-import { withRecords } from "./disk-records.ts";
 
 let daemonScript: Promise<string> | undefined;
 
@@ -35,7 +34,7 @@ function leasing(driver: VmDriver, leaseMs: number): VmDriver {
     renewStart: (uuid, untilMs) => driver.renewStart(uuid, untilMs),
     makeVolume: (spec, dir) => driver.makeVolume(spec, dir),
     adopt: (dir) => driver.adopt(dir),
-    remove: (dir) => driver.remove(withRecords(dir)),
+    remove: (dir) => driver.remove(dir),
   };
 }
 
