@@ -61,7 +61,7 @@ import {
   volumeFile,
   volumeName,
 } from "./volumes/volume-directory.ts";
-import { removeTemporary, forTemporary, type Permit, removeFiles, renameOver } from "./permits/destructive-calls.ts";
+import { forTemporary, type Permit, removeTree, renameOver } from "./permits/destructive-calls.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {
@@ -178,7 +178,7 @@ export async function clearRunDirectory(dir: RunDir): Promise<void> {
   await mkdir(dir.path, { recursive: true, mode: 0o700 });
   await releaseDirectory(dir);
   await chmod(dir.path, 0o700);
-  for (const file of staleFiles) await removeTemporary(join(dir.path, file));
+  for (const file of staleFiles) await removeTree(forTemporary, join(dir.path, file));
   await renameOver(forTemporary, join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(
     recover(undefined, "ENOENT"),
   );
@@ -233,7 +233,7 @@ export async function makeRunDirectory(dir: RunDir): Promise<void> {
 export async function deleteRunDirectory(permit: Permit, dir: RunDir): Promise<void> {
   uuidOf(dir);
   for (const name of [...Object.values(otherLinks), poolLink]) await deleteLinked(permit, dir, name);
-  await removeFiles(permit, dir.path);
+  await removeTree(permit, dir.path);
 }
 
 export async function runDirectoryExists(dir: RunDir): Promise<boolean> {

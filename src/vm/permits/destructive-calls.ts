@@ -35,14 +35,20 @@ function assertCovers(permit: Permit, path: string): void {
   assert(permit !== forTemporary || !dataName.test(path), "only the gate permits a change of a disk or a snapshot");
 }
 
-/** Deletes a file or a directory, if it exists. */
-export async function removeFiles(permit: Permit, path: string): Promise<void> {
+/** Deletes a file, if it exists. Throws if a directory is in its place. */
+export async function removeFile(permit: Permit, path: string): Promise<void> {
+  assertCovers(permit, path);
+  await rm(path, { force: true });
+}
+
+/** Deletes a file, or a directory with its content, if it exists. */
+export async function removeTree(permit: Permit, path: string): Promise<void> {
   assertCovers(permit, path);
   await rm(path, { recursive: true, force: true });
 }
 
 export function removeTemporary(path: string): Promise<void> {
-  return removeFiles(forTemporary, path);
+  return removeFile(forTemporary, path);
 }
 
 export async function renameOver(permit: Permit, from: string, to: string): Promise<void> {

@@ -23,7 +23,7 @@ import { stampFile, readStampIn } from "../replicas/stamp-file.ts";
 import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volumes/volume-directory.ts";
 import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
-import { changeFile, forDraft, type Permit, removeFiles, removeTemporary } from "../permits/destructive-calls.ts";
+import { changeFile, forDraft, type Permit, removeTree, removeTemporary } from "../permits/destructive-calls.ts";
 import { admit } from "../volumes/disk-gate.ts";
 import { layoutFile } from "../volumes/layout-file.ts";
 import { isBefore, type Stamp } from "../../machine/model/disks/stamp-record.ts";
@@ -88,7 +88,7 @@ export async function endRelocation(dir: RunDir): Promise<void> {
   const own = names.filter((name) => name.startsWith(volumeFile) || name === snapshotFolderName);
   if (own.length > 0) {
     const permit = await admitLeaving(dir, dir.path);
-    for (const name of own) await removeFiles(permit, join(dir.path, name));
+    for (const name of own) await removeTree(permit, join(dir.path, name));
   }
   await syncDirectory(dir.path);
   await removeTemporary(join(dir.path, markerFile));

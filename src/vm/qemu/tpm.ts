@@ -33,7 +33,7 @@ import { blockNodes } from "./disks/block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
 import { type Qmp, QmpError } from "./qmp-commands.ts";
-import { removeTemporary } from "../permits/destructive-calls.ts";
+import { forTemporary, removeTree } from "../permits/destructive-calls.ts";
 
 /** Name of its directory in the run directory. */
 const tpmName = "tpm";
@@ -75,7 +75,7 @@ export async function withTpm(command: VmCommand, dir: RunDir, nvramMib: number,
   await mkdir(join(dir.path, tpmName), { mode: 0o700 });
   const obstacle = await appArmorObstacle(program, dirname(dirname(dir.path)), join(dir.path, tpmName));
   if (obstacle !== null) {
-    await removeTemporary(join(dir.path, tpmName));
+    await removeTree(forTemporary, join(dir.path, tpmName));
     throw new UserError("DRIVER_UNAVAILABLE", obstacle.reason, { next: obstacle.next });
   }
   const user = confinedUser(dir);
@@ -192,6 +192,6 @@ export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promis
     return true; // the volume has the former state, or a part of the new record
   } finally {
     await releaseDirectory(tpmDirectory(dir));
-    await removeTemporary(join(dir.path, tpmName));
+    await removeTree(forTemporary, join(dir.path, tpmName));
   }
 }

@@ -28,12 +28,14 @@ import { chunkBytes, zeros } from "../volumes/chunk-reader.ts";
 import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } from "./patch-files.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
 import {
-  removeTemporary,
+  forMarkedPatch,
+  forTemporary,
   openToChange,
   type Permit,
   punchCommand,
-  removeFiles,
-  forMarkedPatch,
+  removeFile,
+  removeTemporary,
+  removeTree,
 } from "../permits/destructive-calls.ts";
 
 export const patchFiles = { chunks: "chunks", blocks: "blocks.qcow2" } as const;
@@ -80,7 +82,7 @@ export function replacingVolume<T>(permit: Permit, volume: string, replace: () =
     await complete(volume).catch(async (error: unknown) => {
       if (!(await hasMarker(volume))) throw error;
       // Order matters in a crash: a half-patched file must keep its marker, and the next file must not inherit it.
-      await removeFiles(permit, volume);
+      await removeFile(permit, volume);
       await syncDirectory(dirname(volume));
       await removePatch(volume);
     });
@@ -300,5 +302,5 @@ async function removePatch(volume: string): Promise<void> {
     await removeTemporary(marker);
     await syncDirectory(directory);
   }
-  await removeTemporary(directory);
+  await removeTree(forTemporary, directory);
 }

@@ -8,7 +8,7 @@ import { constants } from "node:fs";
 import { copyFile, mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { recover } from "../../system/expected-errors.ts";
-import { removeTemporary } from "../permits/destructive-calls.ts";
+import { forTemporary, removeTree } from "../permits/destructive-calls.ts";
 
 /** Errors of file systems that support no reflinks, or none between these two paths. */
 const unable = ["ENOTSUP", "EOPNOTSUPP", "EXDEV", "ENOTTY", "ENOSYS", "EPERM"];
@@ -40,6 +40,6 @@ export async function canReflink(directory: string): Promise<boolean> {
     await writeFile(join(trial, "one"), "");
     return await reflinkFile(join(trial, "one"), join(trial, "other"));
   } finally {
-    await removeTemporary(trial);
+    await removeTree(forTemporary, trial);
   }
 }

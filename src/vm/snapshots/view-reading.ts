@@ -4,7 +4,7 @@ import { gapsOf, type Volume } from "../../machine/model/disks/volume-layout.ts"
 import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
 import type { PointInTimeView } from "./point-in-time-view.ts";
 import { isZero } from "../volumes/volume-transfer.ts";
-import { forDraft, punchRanges, removeFiles } from "../permits/destructive-calls.ts";
+import { forDraft, punchRanges, removeFile } from "../permits/destructive-calls.ts";
 
 /** Reading this many chunks of zeros is faster than searching for holes. */
 const toleratedZeroChunks = 64;
@@ -27,7 +27,7 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
   const reflinkTo = async (path: string): Promise<boolean> => {
     if ((await view.reflinkTo?.(path)) !== true) return false;
     if (await punchRanges(forDraft, path, gaps)) return true;
-    await removeFiles(forDraft, path);
+    await removeFile(forDraft, path);
     return false;
   };
   return { ...view, read, nextData, ...(view.reflinkTo && { reflinkTo }) };

@@ -40,7 +40,7 @@ import {
   forTemporary,
   openToChange,
   type Permit,
-  removeFiles,
+  removeFile,
   renameToFreeName,
 } from "../permits/destructive-calls.ts";
 import { admit } from "../volumes/disk-gate.ts";
@@ -248,7 +248,7 @@ export async function removeSnapshot(dir: RunDir, name: string, createdMs?: numb
 }
 
 export async function deleteSnapshot(permit: Permit, dir: RunDir, name: string): Promise<void> {
-  await removeFiles(permit, snapshotPath(dir, name));
+  await removeFile(permit, snapshotPath(dir, name));
   await removeTemporary(descriptionPath(dir, name));
   await syncDirectory(snapshotFolder(dir));
 }

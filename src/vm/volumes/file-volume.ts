@@ -45,7 +45,7 @@ import {
   type VolumeSnapshot,
 } from "../snapshots/volume-snapshots.ts";
 import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "./volume-store.ts";
-import { changeFile, enlargeFile, forTemporary, punchRanges, removeFiles } from "../permits/destructive-calls.ts";
+import { changeFile, enlargeFile, forTemporary, punchRanges, removeTree } from "../permits/destructive-calls.ts";
 import { admit, admitDeletion } from "./disk-gate.ts";
 import { freeUnusedRanges } from "./volume-arrangement.ts";
 import { withFile } from "../../system/open-file.ts";
@@ -116,7 +116,7 @@ export class FileVolume implements VolumeStore {
     await dropRestingBitmaps(dir);
     await removeSizeRecord(dir);
     if (linkTarget(dir) !== null) return deleteLinked(permit, dir);
-    await removeFiles(permit, snapshotFolder(dir));
+    await removeTree(permit, snapshotFolder(dir));
     await removeVolume(permit, dir);
   }
 

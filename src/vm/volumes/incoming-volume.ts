@@ -34,7 +34,7 @@ import type { PointInTimeView } from "../snapshots/point-in-time-view.ts";
 import { deleteRunDirectory, volumePath } from "../run-directory.ts";
 import { noteSize } from "./volume-integrity.ts";
 import { deleteLinked, makeVolumeDirectory, poolOf, volumeDirectory } from "./volume-directory.ts";
-import { forDraft, openToChange, removeFiles, renameToFreeName } from "../permits/destructive-calls.ts";
+import { forDraft, openToChange, removeTree, renameToFreeName } from "../permits/destructive-calls.ts";
 import { admit } from "./disk-gate.ts";
 
 const ending = ".incoming";
@@ -220,7 +220,7 @@ function draftOf(dir: RunDir): RunDir {
 /** If the pool is unavailable, the draft stays until the next start of the daemon. */
 async function removeDraft(draft: RunDir): Promise<void> {
   await deleteLinked(forDraft, draft).catch(ignore("POOL_UNAVAILABLE"));
-  if (poolOf(draft) === null) await removeFiles(forDraft, draft.path);
+  if (poolOf(draft) === null) await removeTree(forDraft, draft.path);
 }
 
 /** Deletes the incomplete volumes that an earlier daemon left in `parent`: those in `pool`, or those in none. */

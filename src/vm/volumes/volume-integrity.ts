@@ -22,7 +22,7 @@ import { makeRunDirectory, readJson, volumePath, writeJson } from "../run-direct
 import { keepingStamp, noteOwnWrite } from "../replicas/stamp-file.ts";
 import { confirmPool, volumeDirectory } from "./volume-directory.ts";
 import { completePatch, replacingVolume, hasMarkedPatch } from "../replicas/volume-patch.ts";
-import { forTemporary, openToChange, type Permit, removeFiles, renameOver } from "../permits/destructive-calls.ts";
+import { forTemporary, openToChange, type Permit, removeFile, renameOver } from "../permits/destructive-calls.ts";
 import { admit } from "./disk-gate.ts";
 import { keepingLayout, removeLayoutNote } from "./layout-file.ts";
 
@@ -150,7 +150,7 @@ export function removeSizeRecord(dir: RunDir): Promise<void> {
 }
 
 async function removeDurably(permit: Permit, path: string): Promise<void> {
-  await removeFiles(permit, path);
+  await removeFile(permit, path);
   await syncDirectory(dirname(path));
 }
 

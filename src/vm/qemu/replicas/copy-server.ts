@@ -40,7 +40,13 @@ import {
 } from "../../volumes/volume-transfer.ts";
 import { NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
 import { poolOf, volumeDirectory } from "../../volumes/volume-directory.ts";
-import { removeTemporary, enlargeFile, forTemporary, openToChange } from "../../permits/destructive-calls.ts";
+import {
+  enlargeFile,
+  forTemporary,
+  openToChange,
+  removeTemporary,
+  removeTree,
+} from "../../permits/destructive-calls.ts";
 import { admit } from "../../volumes/disk-gate.ts";
 import { allowSizeOfOwner } from "../../volumes/layout-file.ts";
 
@@ -365,9 +371,9 @@ export class CopyServer {
   async end(): Promise<void> {
     if (!existsSync(this.#own)) return;
     await this.#endProcess();
-    for (const path of [this.#part, `${this.#part}.part`]) await removeTemporary(path);
+    for (const path of [this.#part, `${this.#part}.part`]) await removeTree(forTemporary, path);
     await removeDraft(volumePath(this.#dir));
-    await removeTemporary(this.#own);
+    await removeTree(forTemporary, this.#own);
   }
 
   async #endProcess(): Promise<void> {

@@ -37,7 +37,7 @@ import { type Qmp, type QmpArguments, QmpError } from "../qmp-commands.ts";
 import { isExiting } from "../recorded-state.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "../disks/block-nodes.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
-import { removeTemporary } from "../../permits/destructive-calls.ts";
+import { forTemporary, removeTree } from "../../permits/destructive-calls.ts";
 
 /** The mtime of this file is the time of the last comparison. The file outlives links and daemons. */
 const comparedFile = "copy-compared";
@@ -547,7 +547,7 @@ export class QemuLink implements VmLink {
       this.#beganMs = Infinity;
     });
     await this.#nodes.disconnect();
-    await removeTemporary(this.#own.path);
+    await removeTree(forTemporary, this.#own.path);
     this.#pause.end("unlink"); // a resize may have begun to link it again
   }
 
