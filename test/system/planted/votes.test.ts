@@ -18,7 +18,8 @@ plantedBug("half of the votes win an election", {
     await n2.kill9();
     await n1.kill9();
     await cluster.start(n2, { hasBug: true, elections: earlyElections });
-    await leads(n2);
+    // Its status says "learner" if the kill came before it had stored that its promotion is committed.
+    await eventually(() => n2.log.includes('"role":"Leader"'), waitMs, "n2 becomes the leader");
   },
 });
 
