@@ -27,7 +27,12 @@ function put(node: SimulatedNode, file: Pick<GuestVolume, "records" | "origin" |
   volumes.swap(uuid, { ...file, durable: file.records, sinceMs: null, equalSince }, inode);
 }
 
-const fresh = ({ world }: SimulatedNode) => ({ records: 3, origin: "other", modifiedMs: world.scheduler.nowMs + 5 });
+const freshRecords = 3;
+const fresh = ({ world }: SimulatedNode) => ({
+  records: freshRecords,
+  origin: "other",
+  modifiedMs: world.scheduler.nowMs + 5,
+});
 const hourMs = 3_600_000;
 
 export const changes = {
@@ -158,6 +163,8 @@ export interface Outcome {
   readonly isRepaired: boolean;
   /** Whether the disk of the VM comes from the changed file. */
   readonly usesChanged: boolean;
+  /** Whether a guest has written to a file that was another one. */
+  readonly hasRunOnChanged: boolean;
   readonly damages: readonly Damage[];
   /** Whether the node has learned from the leader that it was rolled back. */
   readonly hasRetired: boolean;
@@ -217,6 +224,7 @@ function* steps(parts: SimulationParts, ops: CopyOperator, cell: Cell): Steps<Ou
     isEqual: !isRepaired || (own?.records === second?.records && own?.origin === second?.origin),
     isRepaired,
     usesChanged: own?.origin !== undefined,
+    hasRunOnChanged: versions.some(({ origin, records }) => origin === "other" && records > freshRecords),
     damages: ops.vm(name)?.damages?.map(({ kind, detail }) => ({ kind, detail })) ?? [],
     hasRetired,
     hasFailed: !isAlive(ops.machine!, node.id),

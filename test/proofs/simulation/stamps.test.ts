@@ -19,14 +19,27 @@ function isComparable({ moment, operation }: Cell): boolean {
   return moment === "while the VM is stopped" && operation !== "failover";
 }
 
-/** Whether the VM goes on with the changed file, or had it as its own. Then either version may be the wanted one. */
-function isOwnFile({ place, moment }: Cell): boolean {
-  return place === "owner" || moment === "while the VM is stopped";
+/** Whether a failover meets a replica in doubt. No guest may start on it, so nothing has to be kept. */
+function isBarred({ place, moment, operation }: Cell): boolean {
+  return place === "copy" && moment === "while the VM is stopped" && operation === "failover";
 }
 
-/** Without a comparison, a copied file and another one are the same to a worker. So both must have this outcome. */
-function unverifiedCost(cell: Cell) {
-  return { kinds: ["unverified"], snapshots: isOwnFile(cell) ? 1 : 0 };
+/**
+ * Without a comparison, a copied file and another one are the same to a worker. So both must have this outcome. If the
+ * VM had the changed file as its own, either version may be the wanted one.
+ */
+function unverifiedCost({ place }: Cell) {
+  return { kinds: ["unverified"], snapshots: place === "owner" ? 1 : 0 };
+}
+
+/** The time of a file that was open at a crash proves nothing. `damage.md` lists this case as not noticed. */
+function isWrittenAfterCrash({ change, moment }: Cell): boolean {
+  return change === "file is another one, written in its place" && moment !== "while the VM is stopped";
+}
+
+/** Whether the VM then continues with that file, and its replica follows it. */
+function losesNewest(cell: Cell): boolean {
+  return isWrittenAfterCrash(cell) && cell.place === "owner" && cell.moment === "in a short outage";
 }
 
 type Expectation = (outcome: Outcome, cell: Cell) => void;
@@ -38,7 +51,10 @@ function named(kind: RegExp): Expectation {
 /** What health must say in each row, and what the row may cost. */
 const expectations: Record<Cell["change"], Expectation> = {
   "file went back in time": named(/outdated|changed/),
-  "file is another one, written in its place": named(/changed/),
+  "file is another one, written in its place"(outcome, cell) {
+    if (isWrittenAfterCrash(cell)) expect.soft(costOf(outcome), titleOf(cell)).toEqual(free);
+    else named(isBarred(cell) ? /^unverified$/ : /changed/)(outcome, cell);
+  },
   "file is another one, renamed to its place"(outcome, cell) {
     if (isComparable(cell)) named(/^changed$/)(outcome, cell);
     else expect.soft(costOf(outcome), titleOf(cell)).toEqual(unverifiedCost(cell));
@@ -68,8 +84,9 @@ test.each(Object.keys(changes))("%s", { timeout: 900_000 }, async (change) => {
     const { outcome, result } = playCell(cell);
     const title = titleOf(cell);
     expect.soft(result.problems, title).toEqual([]);
-    expect.soft(outcome, title).toMatchObject({ hasNewest: true, isEqual: true });
+    expect.soft(outcome, title).toMatchObject({ hasNewest: !losesNewest(cell), isEqual: true });
     if (outcome === undefined) continue;
+    if (isBarred(cell) && change.startsWith("file is another")) expect.soft(outcome.hasRunOnChanged, title).toBe(false);
     expectations[cell.change](outcome, cell);
     if (isAboutLog(cell) || change.includes("only copied")) expect.soft(outcome.isRepaired, title).toBe(true);
     // After a failover to such a copy, the VM does not start, and has no second copy.
