@@ -89,7 +89,8 @@ describe.each([11, 12, 13])("seed %i", { timeout: timeoutMs }, (seed) => {
       );
       const what = `line ${at}, ${lines[at]!.event}.${change.field}: ${change.value}`;
       // A report about an unknown VM may concern one that was dropped. The next message contradicts it.
-      if (change.field.endsWith("command.uuid")) expect(dropping, what).toBeDefined();
+      // The same holds for the index of a dropped entry that has set the terms of a lease.
+      if (/command\.uuid$|leaseTerms\[\]\.since$/.test(change.field)) expect(dropping, what).toBeDefined();
       else expect(dropping, what).toBe(plain);
     }
   });
