@@ -61,6 +61,8 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
   const names = new Set(Object.keys({ ...refusalWordings, ...placementWordings, ...eventWordings }));
   // These are about second copies, which level 2 does not have.
   for (const name of ["port-kept", "without-image", "without-removed-image", "too-small"]) names.delete(name);
+  // This one needs level 9.
+  names.delete("no-member");
   for (const log of logs) {
     const one = secondLevelPlayer();
     const another = secondLevelPlayer(other);
