@@ -724,7 +724,8 @@ MembershipAction(i, e) ==
     /\ removed' = IF e.event = "Removed" THEN removed \cup {i} ELSE IF e.event = "Restart" THEN removed \ {i} ELSE removed
     /\ e.event \in LeaderEvents /\ role[i] = Leader => MayLead(i)
     /\ e.event \in MemberEvents /\ role'[i] # Unknown => StatesItsMembers(i, e)
-    /\ e.event = "Apply" /\ role[i] # Unknown => PlacesOnMembers(i, e.vmChanges)
+    \* "= TRUE" makes it a value: generated code leaves an action with \A to the slow interpreter.
+    /\ e.event = "Apply" /\ role[i] # Unknown => PlacesOnMembers(i, e.vmChanges) = TRUE
     /\ e.event \in StartEvents /\ role[i] # Unknown => IsNotRemoved(i)
     /\ e.event \in StartEvents /\ role[i] # Unknown => HasHadLease(i, MayLackLeases(i, e))
 
