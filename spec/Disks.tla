@@ -269,7 +269,9 @@ VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", 
 
 (* Lines do not list the commands about disks alone.                       *)
 FitsEntry(s, entry) ==
-    CASE entry.kind = "vm"      -> s.op = entry.command.op
+    CASE entry.kind = "vm"      -> /\ s.op = entry.command.op
+                                   /\ s.op = "vm-create" /\ s.before.state = "none" /\ s.after.home # "" =>
+                                         s.uuid = entry.command.uuid
       [] entry.kind = "command" -> s.op \in VolumeOps
       [] OTHER                  -> entry.kind \notin {"noop", "configuration"}
 
@@ -332,10 +334,7 @@ HasVmChange(s, vmChanges) ==
         \E m \in 1..Len(vmChanges) : vmChanges[m].index = s.index /\ vmChanges[m].uuid = s.uuid
 
 (* No earlier change vouches for the first one of a disk.                  *)
-BeginsWithItsVm(s, entry) ==
-    s.before.state = "none" =>
-        /\ s.before.target = ""
-        /\ s.op = "vm-create" /\ s.after.home # "" /\ entry.kind = "vm" => s.uuid = entry.command.uuid
+BeginsWithoutTarget(s) == s.before.state = "none" => s.before.target = ""
 
 (* i applies the entries up to n, and all nodes list the same changes.     *)
 ApplyToDisks(i, n, changes, vmChanges) ==
@@ -350,7 +349,7 @@ ApplyToDisks(i, n, changes, vmChanges) ==
                 /\ \A m \in 1..Len(changes) :
                       LET s == changes[m]
                       IN  /\ s.index \in span /\ FitsEntry(s, log[i][s.index])
-                          /\ HasVmChange(s, vmChanges) /\ BeginsWithItsVm(s, log[i][s.index])
+                          /\ HasVmChange(s, vmChanges) /\ BeginsWithoutTarget(s)
                           /\ s.index \in (diskSpan.from + 1)..diskSpan.upTo =>
                                 Has(disks, s.uuid) /\ \E x \in 1..Len(disks[s.uuid].changes) : disks[s.uuid].changes[x] = s
                 /\ \A k \in span : k \in diskSteps => \E m \in 1..Len(changes) : changes[m].index = k
