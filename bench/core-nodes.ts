@@ -1,5 +1,5 @@
 /**
- * Three replicas of one group that exchange encoded messages in one thread, on a simulated clock. They show the cost of
+ * Three members of one group that exchange encoded messages in one thread, on a simulated clock. They show the cost of
  * a write without disk and network. Trace lines are written to a file, as by a daemon.
  */
 
@@ -11,7 +11,7 @@ import { ProposalCount } from "../src/node/metrics/proposal-count.ts";
 import type { RaftEvent } from "../src/raft/event.ts";
 import { seededRandom } from "../src/raft/random.ts";
 import { defaultRaftOptions } from "../src/raft/state.ts";
-import { Replica, type Output } from "../src/replica/replica.ts";
+import { GroupMember, type Output } from "../src/member/group-member.ts";
 import { openTraceWriter } from "../src/trace/writing/writer.ts";
 import type { TraceWriter } from "../src/trace/writing/writer-contract.ts";
 import { EntryPacker, fromFrame, toFrame } from "../src/transport/peers/codec.ts";
@@ -39,13 +39,13 @@ const stored = {
 };
 
 interface CoreNode {
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly trace: TraceWriter;
   readonly packer: EntryPacker;
   messages: Extract<Output, { kind: "send" }>[];
 }
 
-/** The three replicas. The first one leads from the beginning, and every write to storage is durable at once. */
+/** The three members. The first one leads from the beginning, and every write to storage is durable at once. */
 export class CoreNodes {
   readonly #nodes: ReadonlyMap<string, CoreNode>;
   readonly #leader: CoreNode;
@@ -59,7 +59,7 @@ export class CoreNodes {
     this.#nodes = new Map(members.map(({ id }, at) => [id, openNode(join(directory, id), at, this.#nowMs)]));
     this.#leader = this.#nodes.get("node-1") as CoreNode;
     this.#nowMs += 2 * defaultRaftOptions.electionTimeoutMs;
-    while (this.#leader.replica.raft.role !== "Leader") this.#step(this.#leader, { kind: "tick" });
+    while (this.#leader.groupMember.raft.role !== "Leader") this.#step(this.#leader, { kind: "tick" });
     this.#propose([
       encodeEnvelope({
         client,
@@ -100,7 +100,7 @@ export class CoreNodes {
 
   /** Handles an event and all messages that follow from it, in turns like those of the daemon's event loop. */
   #step(node: CoreNode, event: RaftEvent): void {
-    this.#handleOutputs(node, node.replica.handle(event, this.#nowMs));
+    this.#handleOutputs(node, node.groupMember.handle(event, this.#nowMs));
     for (let busy = true; busy;) {
       busy = false;
       for (const each of this.#nodes.values()) busy = this.#runTurn(each) || busy;
@@ -108,7 +108,7 @@ export class CoreNodes {
   }
 
   #runTurn(node: CoreNode): boolean {
-    const { replica, trace, packer, messages } = node;
+    const { groupMember, trace, packer, messages } = node;
     trace.flush();
     node.messages = [];
     for (const { message, clock } of messages) {
@@ -117,11 +117,11 @@ export class CoreNodes {
       receiver.trace.observe(frame.clock);
       this.#handleOutputs(
         receiver,
-        receiver.replica.handle({ kind: "receive", message: fromFrame(frame) }, this.#nowMs),
+        receiver.groupMember.handle({ kind: "receive", message: fromFrame(frame) }, this.#nowMs),
       );
     }
-    const taken = replica.startWrite(this.#nowMs);
-    if (taken !== undefined) this.#handleOutputs(node, replica.written(taken, this.#nowMs));
+    const taken = groupMember.startWrite(this.#nowMs);
+    if (taken !== undefined) this.#handleOutputs(node, groupMember.written(taken, this.#nowMs));
     return messages.length > 0 || taken !== undefined;
   }
 
@@ -153,7 +153,7 @@ function openNode(directory: string, at: number, nowMs: number): CoreNode {
     timeMs: 0,
   });
   const rows = { maxRows: 65_536, maxDelayMs: 500 };
-  const replica = new Replica({
+  const groupMember = new GroupMember({
     group,
     self,
     raft: defaultRaftOptions,
@@ -163,5 +163,5 @@ function openNode(directory: string, at: number, nowMs: number): CoreNode {
     stored,
     nowMs,
   });
-  return { replica, trace, packer: new EntryPacker(), messages: [] };
+  return { groupMember, trace, packer: new EntryPacker(), messages: [] };
 }

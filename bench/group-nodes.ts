@@ -1,5 +1,5 @@
 /**
- * Three nodes with many groups in one process. They use the daemon's loops, storage, traces and replicas; messages are
+ * Three nodes with many groups in one process. They use the daemon's loops, storage, traces and group members; messages are
  * passed in memory.
  */
 
@@ -16,7 +16,7 @@ import type { ConfigurationChange } from "../src/raft/event.ts";
 import type { GroupId, RaftMessage } from "../src/raft/message.ts";
 import { seededRandom } from "../src/raft/random.ts";
 import { defaultRaftOptions } from "../src/raft/state.ts";
-import { Replica } from "../src/replica/replica.ts";
+import { GroupMember } from "../src/member/group-member.ts";
 import { openSqliteStorage } from "../src/storage/sqlite.ts";
 import type { Storage } from "../src/storage/storage.ts";
 import { openTraceWriter } from "../src/trace/writing/writer.ts";
@@ -46,10 +46,10 @@ function stopAll(error: unknown): never {
   process.exit(1);
 }
 
-/** The replica of one group on one node. */
-interface GroupMember {
+/** The member of one group on one node. */
+interface Seat {
   readonly loop: Loop;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly attempts: Attempts;
 }
 
@@ -58,7 +58,7 @@ interface GroupNode {
   readonly trace: TraceWriter;
   readonly storages: readonly Storage[];
   readonly loops: readonly Loop[];
-  readonly seats: ReadonlyMap<GroupId, GroupMember>;
+  readonly seats: ReadonlyMap<GroupId, Seat>;
 }
 
 /** Nodes on which every group has a leader and three voters. The leaders are distributed over the nodes. */
@@ -97,8 +97,8 @@ export class GroupNodes {
   attemptsOf(at: number): Attempts {
     const group = this.#groups[at] as GroupId;
     const seat = this.#nodes
-      .map(({ seats }) => seats.get(group) as GroupMember)
-      .find(({ replica }) => replica.raft.role === "Leader");
+      .map(({ seats }) => seats.get(group) as Seat)
+      .find(({ groupMember }) => groupMember.raft.role === "Leader");
     if (seat === undefined) throw new Error(`${group} has no leader`);
     return seat.attempts;
   }
@@ -121,10 +121,10 @@ export class GroupNodes {
   async #formGroup(at: number): Promise<void> {
     const group = this.#groups[at] as GroupId;
     const first = this.#nodes[at % nodeCount] as GroupNode;
-    const { loop, replica, attempts } = first.seats.get(group) as GroupMember;
+    const { loop, groupMember, attempts } = first.seats.get(group) as Seat;
     loop.handle(group, { kind: "bootstrap", member: first.member, timeMs: Date.now() });
     const deadline = clock() + patienceMs;
-    while (replica.raft.role !== "Leader") await waitUntil(deadline, `${group} has a leader`);
+    while (groupMember.raft.role !== "Leader") await waitUntil(deadline, `${group} has a leader`);
     for (const { member } of this.#nodes) {
       if (member.id === first.member.id) continue;
       await change(attempts, { kind: "add-learner", member }, deadline);
@@ -183,7 +183,7 @@ async function openNode(
     rotateBytes: limits.rotateBytes,
     timeMs: Date.now(),
   });
-  const seats = new Map<GroupId, GroupMember>();
+  const seats = new Map<GroupId, Seat>();
   const storages: Storage[] = [];
   const loops: Loop[] = [];
   for (const [at, together] of (kind === "shared" ? [groups] : groups.map((group) => [group])).entries()) {
@@ -201,7 +201,7 @@ function openLoop(
   groups: readonly GroupId[],
   storage: Storage,
   trace: TraceWriter,
-  seats: Map<GroupId, GroupMember>,
+  seats: Map<GroupId, Seat>,
   send: (message: RaftMessage, clock: number) => void,
 ): Loop {
   const { tickMs, diskStallMs, rows, open } = limits;
@@ -223,7 +223,7 @@ function openLoop(
   });
   for (const group of groups) {
     const random = seededRandom(number * 1_000 + seats.size + 1);
-    const replica = new Replica({
+    const groupMember = new GroupMember({
       group,
       self: member.id,
       raft,
@@ -241,9 +241,9 @@ function openLoop(
       bound: open,
       count: new ProposalCount(group),
     });
-    loop.add(replica);
+    loop.add(groupMember);
     here.push(attempts);
-    seats.set(group, { loop, replica, attempts });
+    seats.set(group, { loop, groupMember, attempts });
   }
   return loop;
 }

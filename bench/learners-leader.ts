@@ -15,7 +15,7 @@ import { Attempts } from "../src/shell/attempts.ts";
 import type { Configuration } from "../src/raft/configuration.ts";
 import { seededRandom } from "../src/raft/random.ts";
 import { defaultRaftOptions, type RaftState } from "../src/raft/state.ts";
-import { Replica } from "../src/replica/replica.ts";
+import { GroupMember } from "../src/member/group-member.ts";
 import { openSqliteStorage } from "../src/storage/sqlite.ts";
 import { openTraceWriter } from "../src/trace/writing/writer.ts";
 import { clusterId, connectTo, endOf, type LogEnd, startTransport } from "./learner.ts";
@@ -110,7 +110,7 @@ class Leader {
       bound: 1000,
       count: new ProposalCount(group),
     });
-    const replica = new Replica({
+    const groupMember = new GroupMember({
       group,
       self: self.id,
       raft: defaultRaftOptions,
@@ -120,7 +120,7 @@ class Leader {
       nowMs: 0,
       stored: undefined,
     });
-    loop.add(replica);
+    loop.add(groupMember);
     loop.start();
     // The first entry comes as if from an earlier leader.
     const payload = Buffer.from(JSON.stringify(configuration));
@@ -138,9 +138,9 @@ class Leader {
       round: 0,
     } as const;
     loop.handle(group, { kind: "receive", message });
-    const leader: Leader = new Leader(loop, attempts, replica.raft, time, 1000 / writesPerSecond);
+    const leader: Leader = new Leader(loop, attempts, groupMember.raft, time, 1000 / writesPerSecond);
     await connectTo(transport, [...voters, ...configuration.learners]);
-    for (; replica.raft.role !== "Leader"; await pause()) {
+    for (; groupMember.raft.role !== "Leader"; await pause()) {
       time.nowMs += tickMs;
       leader.#tick();
     }

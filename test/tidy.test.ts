@@ -43,15 +43,15 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   "event-log": { uses: ["machine"], types: [] },
   notify: { uses: [], types: ["machine"] },
   worker: { uses: ["machine"], types: ["raft", "trace"] },
-  replica: { uses: ["raft", "machine"], types: ["storage", "trace"] },
-  shell: { uses: ["raft", "machine", "worker", "replica", "schedule"], types: ["storage", "trace", "transport"] },
+  member: { uses: ["raft", "machine"], types: ["storage", "trace"] },
+  shell: { uses: ["raft", "machine", "worker", "member", "schedule"], types: ["storage", "trace", "transport"] },
   storage: { uses: [], types: ["raft"] },
   trace: { uses: [], types: ["raft"] },
   transport: { uses: [], types: ["raft", "machine", "storage"] },
   vm: { uses: [], types: ["machine", "usage"] },
   verify: { uses: ["tla", "trace"], types: [] },
   sim: {
-    uses: ["raft", "machine", "worker", "replica", "shell", "trace", "storage", "schedule"],
+    uses: ["raft", "machine", "worker", "member", "shell", "trace", "storage", "schedule"],
     types: ["transport"],
   },
   node: {
@@ -60,7 +60,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
       "raft",
       "machine",
       "worker",
-      "replica",
+      "member",
       "shell",
       "storage",
       "transport",
@@ -237,7 +237,7 @@ describe("folders", () => {
   });
 
   test("verify and tla import none of the code that they check", () => {
-    const checked = ["raft", "machine", "worker", "replica", "shell", "node", "storage", "transport"];
+    const checked = ["raft", "machine", "worker", "member", "shell", "node", "storage", "transport"];
     const wrong = imports.filter(
       ({ from, to }) => ["verify", "tla"].includes(folderOf(from)) && checked.includes(folderOf(to)),
     );
@@ -329,7 +329,7 @@ describe("front ends", () => {
 
 describe("pure folders", () => {
   const pure = handwritten.filter(({ path }) =>
-    ["raft", "machine", "worker", "tla", "replica", "shell", "schedule"].includes(folderOf(path)),
+    ["raft", "machine", "worker", "tla", "member", "shell", "schedule"].includes(folderOf(path)),
   );
   const banned: readonly (readonly [string, RegExp])[] = [
     ["async functions", /\basync\b|\bawait\b|\bPromise\b/],

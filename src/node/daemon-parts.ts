@@ -1,6 +1,6 @@
 /** The parts of the daemon, in the one order in which they start and close (`life-cycle.ts`). */
 
-import type { Replica } from "../replica/replica.ts";
+import type { GroupMember } from "../member/group-member.ts";
 import type { FencedStorage } from "../storage/storage.ts";
 import { logUnexpected } from "../system/expected-errors.ts";
 import type { EpochTrace } from "../trace/writing/epoch-trace.ts";
@@ -43,7 +43,7 @@ export interface RunningParts {
   readonly trace: EpochTrace;
   readonly identity: OwnIdentity;
   readonly addresses: StoredAddresses;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly loop: Loop;
   readonly shards: Shards;
   readonly levels: Levels;

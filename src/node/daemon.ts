@@ -20,7 +20,7 @@ import { dial, type DialNode, openKeys, serverCheck } from "./host/connections.t
 import { openDrivers, openImageStore, openNetworks } from "./host/drivers.ts";
 import { revokeRemoval } from "./host/false-removal.ts";
 import { identify } from "./host/identify.ts";
-import { loadGroup, openReplica } from "./host/load-group.ts";
+import { loadGroup, openGroupMember } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { lastingIndex } from "../raft/forgotten.ts";
@@ -195,10 +195,10 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     requests,
     ...executorSettings(config, confines),
     pacer: pacerOf(node, inForce, () => network.transport),
-    mayRun: () => leases.worker.mayRun() && !node.replica.isRemoved,
-    restoredIndex: node.replica.raft.log.lastIndex,
-    lastingIndex: () => lastingIndex(node.replica.raft),
-    slowestWriteMs: () => node.replica.raft.writePeak.ms,
+    mayRun: () => leases.worker.mayRun() && !node.groupMember.isRemoved,
+    restoredIndex: node.groupMember.raft.log.lastIndex,
+    lastingIndex: () => lastingIndex(node.groupMember.raft),
+    slowestWriteMs: () => node.groupMember.raft.writePeak.ms,
     log: log.for("executor", group),
     vmCount: monitoring.vmCount,
     fail,
@@ -259,16 +259,16 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   const stored = await identify(storage, config);
   const loaded = await loadGroup(storage, group);
   const { trace, notices } = openTraceWithUpkeep(config, stored, levelOf(loaded.machine), log.for("trace"));
-  const replica = openReplica(group, loaded, config, stored.nodeId, trace);
-  replica.dateOwnEntries(wallClock);
+  const groupMember = openGroupMember(group, loaded, config, stored.nodeId, trace);
+  groupMember.dateOwnEntries(wallClock);
   const identity = new OwnIdentity(storage, trace, stored);
   const keys = await openKeys(config.dataDir, stored.nodeId);
   const introduced: IntroducedKeys = new Map();
   const security = {
-    ...nodeSecurity(stored.nodeId, keys, () => identity.clusterId, replica, introduced),
+    ...nodeSecurity(stored.nodeId, keys, () => identity.clusterId, groupMember, introduced),
     checkServer: serverCheck(config),
   };
-  const addresses = new StoredAddresses(identity, replica);
+  const addresses = new StoredAddresses(identity, groupMember);
   const addressOf = (node: NodeId): string | null => addresses.members().find(({ id }) => id === node)?.address ?? null;
   const dialNode: DialNode = (node, timeoutMs, client) => {
     const address = addressOf(node);
@@ -292,13 +292,13 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     security,
     introduced,
     broughtFile,
-    replica,
+    groupMember,
     traceReading: new TraceReading(stored.nodeId, openPieceReader(config), dialNode),
     checkpointStore: openCheckpointStore(config),
     clock: monotonicClock,
     wallClock,
     timers,
-    machine: () => replica.machine,
+    machine: () => groupMember.machine,
     listen,
     addresses,
     addressOf,

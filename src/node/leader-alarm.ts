@@ -21,7 +21,7 @@ import type { DaemonConfig } from "./host/config.ts";
 import type { Ports } from "./host/daemon-ports.ts";
 import { deliverBy } from "./host/notify-process.ts";
 
-export interface LeaderAlarmParts extends Ports<"replica" | "clock" | "wallClock" | "log"> {
+export interface LeaderAlarmParts extends Ports<"groupMember" | "clock" | "wallClock" | "log"> {
   readonly config: Pick<DaemonConfig, "notifyCommand" | "dataDir" | "name">;
   readonly identity: { readonly clusterId: string; readonly epoch: number };
   readonly loop: Pick<Loop, "writeRowsNow">;
@@ -57,8 +57,8 @@ export class LeaderAlarm {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { replica, clock } = this.#parts;
-    const { machine, raft } = replica;
+    const { groupMember, clock } = this.#parts;
+    const { machine, raft } = groupMember;
     const told = this.#told;
     if (machine.targets.size === 0) return;
     this.#watch();
@@ -73,8 +73,8 @@ export class LeaderAlarm {
   }
 
   #watch(): void {
-    const { replica, loop, config, identity, clock, wallClock } = this.#parts;
-    const { machine, raft } = replica;
+    const { groupMember, loop, config, identity, clock, wallClock } = this.#parts;
+    const { machine, raft } = groupMember;
     // Write the shutdown flag to disk now: the first machine to boot has no leader, and knows only its stored rows.
     if (isShutDown(machine) !== this.#wasShutDown) loop.writeRowsNow(raft.group);
     this.#wasShutDown = isShutDown(machine);
@@ -84,9 +84,9 @@ export class LeaderAlarm {
   }
 
   async #send(name: string, id: string, isOver: boolean): Promise<void> {
-    const { replica, config, identity, clock, wallClock, log } = this.#parts;
+    const { groupMember, config, identity, clock, wallClock, log } = this.#parts;
     const told = this.#told;
-    const { settings, sinceIndex } = replica.machine.targets.get(name) as TargetRecord;
+    const { settings, sinceIndex } = groupMember.machine.targets.get(name) as TargetRecord;
     const message = noLeaderMessage(identity.clusterId, config.name, id, isOver, wallClock());
     const outcome = await this.#attempt(name, { settings, message });
     const all = recipientsOf(settings);
@@ -100,10 +100,10 @@ export class LeaderAlarm {
   }
 
   async #sendDeferred(name: string): Promise<void> {
-    const { replica, clock } = this.#parts;
+    const { groupMember, clock } = this.#parts;
     const deferred = this.#deferred.get(name);
     if (deferred === undefined) return;
-    const { settings, sinceIndex } = replica.machine.targets.get(name) as TargetRecord;
+    const { settings, sinceIndex } = groupMember.machine.targets.get(name) as TargetRecord;
     if (sinceIndex !== deferred.sinceIndex || clock() >= deferred.untilMs) return void this.#deferred.delete(name);
     const outcome = await this.#attempt(name, { settings, message: deferred.message, only: deferred.only });
     if (outcome !== null) this.#defer(name, deferred, outcome);

@@ -43,7 +43,7 @@ export class Maintenance {
 
   constructor(given: MaintenanceParts) {
     const parts = (this.#parts = { ...given, log: given.log.for("maintenance") });
-    const { executor, leases, replica, inForce, identity } = parts;
+    const { executor, leases, groupMember, inForce, identity } = parts;
     const hasLease = (): boolean => leases.worker.mayRun() && executor.leased.known();
     const departures = (this.#departures = new DepartureLoop({
       ...parts,
@@ -58,13 +58,13 @@ export class Maintenance {
       boot: presentBoot(),
       hasLease,
       departures,
-      leadingTerm: () => (replica.raft.role === "Leader" ? replica.raft.currentTerm : null),
+      leadingTerm: () => (groupMember.raft.role === "Leader" ? groupMember.raft.currentTerm : null),
       settings: () => inForce.config,
       commands: new CommandDirectory(inForce.config.dataDir, inForce.config.name, () => identity.epoch),
       survey: () => surveyMembers(parts),
     });
     this.#bootReport = new BootReport({ ...parts, sessionId: randomUUID(), boot: presentBoot(), hasLease });
-    const isServing = (): boolean => hasLease() && replica.raft.leader !== null;
+    const isServing = (): boolean => hasLease() && groupMember.raft.leader !== null;
     this.#shutdown = new ShutdownDrain({ ...parts, sessionId: randomUUID(), isServing, departures, sleep });
   }
 
@@ -100,7 +100,7 @@ export class Maintenance {
 
   /** Delays the shutdown of this machine until neither its own guests nor those of other workers need it. */
   async prepareShutdown(): Promise<void> {
-    const { replica, executor, transport, clock, log } = this.#parts;
+    const { groupMember, executor, transport, clock, log } = this.#parts;
     const endMs = clock() + wholeShutdownMs;
     if (this.mustLeave(true))
       await this.#leave(endMs).catch((error: unknown) =>
@@ -110,7 +110,7 @@ export class Maintenance {
     executor.shutdown.begin();
     const stay = stayWhileNeeded(endMs - clock(), {
       ...this.#parts,
-      voters: () => allVoters(configurationInForce(replica.raft).configuration).map(({ id }) => id),
+      voters: () => allVoters(configurationInForce(groupMember.raft).configuration).map(({ id }) => id),
       survey: () => surveyMembers(this.#parts, briefMs),
       isReachable: (node) => transport().connected(node),
       sleep,

@@ -4,7 +4,7 @@ import { groupName } from "../machine/model/kv/shard-layout.ts";
 import { type Histogram, type Registry } from "../metrics/registry.ts";
 import type { GroupId } from "../raft/message.ts";
 import { committedConfiguration } from "../raft/state.ts";
-import type { Replica } from "../replica/replica.ts";
+import type { GroupMember } from "../member/group-member.ts";
 import type { CallObserver } from "../transport/serving/call-observer.ts";
 import { type Page, type PageServer, servePages } from "../transport/serving/pages.ts";
 import type { Ports } from "./host/daemon-ports.ts";
@@ -30,7 +30,7 @@ interface StartParts extends Omit<ReportParts, "waiting" | "failovers"> {
   readonly usage: UsageKeeper;
 }
 
-interface Options extends Ports<"replica" | "requests" | "clock"> {
+interface Options extends Ports<"groupMember" | "requests" | "clock"> {
   readonly registry: Registry;
   readonly group: GroupId;
   readonly loop: Loop;
@@ -43,23 +43,23 @@ export class Monitoring {
   readonly observer: CallObserver;
   readonly pages: readonly Page[];
   readonly #registry: Registry;
-  readonly #replica: Replica;
+  readonly #groupMember: GroupMember;
   readonly #clock: Clock;
   readonly #delays: Histogram;
-  readonly #raftCounts = new WeakMap<Replica, RaftCount>();
+  readonly #raftCounts = new WeakMap<GroupMember, RaftCount>();
   #dueMs: number | null = null;
   #isEnding: (() => boolean) | null = null;
   #server: PageServer | null = null;
 
   constructor(options: Options) {
-    const { registry, group, replica, clock, loop, requests } = options;
+    const { registry, group, groupMember, clock, loop, requests } = options;
     this.#registry = registry;
-    this.#replica = replica;
+    this.#groupMember = groupMember;
     this.#clock = clock;
     this.vmCount = new VmCount(registry);
     this.failoverCount = new FailoverCount(registry);
-    this.raftCount = new RaftCount(registry, group, committedConfiguration(replica.raft).configuration);
-    this.#raftCounts.set(replica, this.raftCount);
+    this.raftCount = new RaftCount(registry, group, committedConfiguration(groupMember.raft).configuration);
+    this.#raftCounts.set(groupMember, this.raftCount);
     this.observer = observeCalls(registry);
     this.#delays = registry.histogram("blixard_event_loop_late_seconds", {});
     this.pages = monitoringPages({
@@ -91,12 +91,12 @@ export class Monitoring {
   }
 
   /** Must be called for every change of the role, the term or the leader in a group. */
-  noteRole(replica: Replica, change: RoleChange): void {
-    const { raft } = replica;
+  noteRole(groupMember: GroupMember, change: RoleChange): void {
+    const { raft } = groupMember;
     const count =
-      this.#raftCounts.get(replica) ??
+      this.#raftCounts.get(groupMember) ??
       new RaftCount(this.#registry, groupName(raft.group), committedConfiguration(raft).configuration);
-    this.#raftCounts.set(replica, count);
+    this.#raftCounts.set(groupMember, count);
     count.noteRole(change);
   }
 
@@ -105,7 +105,7 @@ export class Monitoring {
     const nowMs = this.#clock();
     if (this.#dueMs !== null) this.#delays.observe(Math.max(0, nowMs - this.#dueMs) / 1000);
     this.#dueMs = nowMs + intervalMs;
-    this.raftCount.noteMembers(committedConfiguration(this.#replica.raft).configuration);
+    this.raftCount.noteMembers(committedConfiguration(this.#groupMember.raft).configuration);
   }
 
   /** Closes the port for metrics. */

@@ -65,7 +65,7 @@ import type { Shards } from "./shards/shards.ts";
 import { TargetReadings } from "./worker/backups/target-readings.ts";
 import type { MemberReports } from "./services/troubles/member-reports.ts";
 
-export interface NetworkParts extends Ports<"replica" | "requests" | "dialNode" | "log"> {
+export interface NetworkParts extends Ports<"groupMember" | "requests" | "dialNode" | "log"> {
   readonly config: DaemonConfig;
   readonly storage: Storage;
   readonly trace: TraceWriter;
@@ -139,14 +139,18 @@ export async function openNetwork(parts: NetworkParts): Promise<Network> {
  * port 0 the port is known only when the server listens.
  */
 async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
-  const { config, log, identity, replica, executor, security, keys, monitoring } = parts;
+  const { config, log, identity, groupMember, executor, security, keys, monitoring } = parts;
   let opened: Network | null = null;
   const network = (): Network => {
     if (opened === null) throw new Error("a call came before the node listened");
     return opened;
   };
-  const refusals = new RefusalLog({ replica, requests: parts.requests, clock: monotonicClock, log });
-  const logRefusals = new LogRefusals({ replica, clock: monotonicClock, count: (refusal) => refusals.add(refusal) });
+  const refusals = new RefusalLog({ groupMember, requests: parts.requests, clock: monotonicClock, log });
+  const logRefusals = new LogRefusals({
+    groupMember,
+    clock: monotonicClock,
+    count: (refusal) => refusals.add(refusal),
+  });
   parts.requests.filterBy((envelope, send) => logRefusals.submit(envelope, send));
   const server = await openServer(config, {
     node: identity.stored.name,
@@ -154,11 +158,11 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     pages: monitoring.pages,
     observer: monitoring.observer,
     handlers: limitWeb(paceTransfers(serviceHandlers(servicePartsOf(parts, network)), executor)),
-    identifySecret: (secret) => webCallerOf(replica.machine, secret),
+    identifySecret: (secret) => webCallerOf(groupMember.machine, secret),
     readerTimeoutMs: config.readerTimeoutMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),
     onFailure: (call) => refusals.add(refusalOfCall(call)),
-    reword: (error) => withNodeNames(error, () => members(configurationInForce(replica.raft).configuration)),
+    reword: (error) => withNodeNames(error, () => members(configurationInForce(groupMember.raft).configuration)),
   });
   const port = new DaemonPort(parts.listen, server);
   const bound = await port.start({ isMember: identity.clusterId !== "", hasKeys: keys.own !== null });
@@ -182,7 +186,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
 }
 
 function openPeers(parts: NetworkParts, address: string): Pick<Network, "transport" | "checks"> {
-  const { log, identity, replica, executor, levels, security } = parts;
+  const { log, identity, groupMember, executor, levels, security } = parts;
   const { nodeId: id, incarnation } = identity.stored;
   const checks = makeChecks(parts, () => transport);
   const transport: RunningPeerTransport = startPeerTransport({
@@ -192,7 +196,7 @@ function openPeers(parts: NetworkParts, address: string): Pick<Network, "transpo
     epoch: () => identity.epoch,
     program: () => levels.program(),
     refusalOf: (most) => levels.refusalOf(most),
-    configurationIndex: () => (parts.addresses.unrecorded(id) ? 0 : configurationInForce(replica.raft).index),
+    configurationIndex: () => (parts.addresses.unrecorded(id) ? 0 : configurationInForce(groupMember.raft).index),
     security,
     handlers: peerHandlers({
       ...parts,
@@ -236,7 +240,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     isConnected: (node) => network().transport.connected(node),
     pullSnapshot: (...asked) => network().transport.pullSnapshot(...asked),
     nodeStatus: () => nodeStatus({ ...parts, ...network(), uptimeSeconds: (monotonicClock() - startedMs) / 1000 }),
-    machineUse: () => machineUse(config.dataDir, listVms(parts.replica.machine, id), pidOf),
+    machineUse: () => machineUse(config.dataDir, listVms(parts.groupMember.machine, id), pidOf),
     runDirectory: runs.of,
     localPid: pidOf,
     consoleOf: (uuid) => executor.consoleOf(uuid),
@@ -269,9 +273,9 @@ function makeChecks(parts: NetworkParts, transport: () => RunningPeerTransport):
 }
 
 function makeMembership(parts: NetworkParts, address: string, port: DaemonPort): Membership {
-  const { identity, replica, loop, log } = parts;
+  const { identity, groupMember, loop, log } = parts;
   const { nodeId: id, name } = identity.stored;
-  const { group } = replica.raft;
+  const { group } = groupMember.raft;
   return new Membership({
     ...parts,
     self: { id, name, address },

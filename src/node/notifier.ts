@@ -62,8 +62,8 @@ export class Notifier {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { replica, executor, clock } = this.#parts;
-    const { machine, raft } = replica;
+    const { groupMember, executor, clock } = this.#parts;
+    const { machine, raft } = groupMember;
     const nowMs = clock();
     this.#alarm.maintain();
     if (machine.targets.size === 0 || nowMs < this.#lookAtMs) return;
@@ -75,8 +75,8 @@ export class Notifier {
   }
 
   #lead(nowMs: number): void {
-    const { replica, wallClock } = this.#parts;
-    const { machine, raft } = replica;
+    const { groupMember, wallClock } = this.#parts;
+    const { machine, raft } = groupMember;
     if (this.#term.number !== raft.currentTerm) this.#term = new Term(raft.currentTerm);
     const term = this.#term;
     if (nowMs >= term.surveyAtMs) this.#run("/survey", () => this.#survey(term));

@@ -167,10 +167,10 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
     peerChanged(peer, connected) {
       log.info(connected ? "peer connected" : "peer disconnected", { peer });
       if (connected) parts.rollbackCheck.noteConnected(peer);
-      else for (const group of loop.replicas.keys()) loop.handle(group, { kind: "disconnected", peer });
+      else for (const group of loop.groupMembers.keys()) loop.handle(group, { kind: "disconnected", peer });
     },
     peerGone(peer) {
-      for (const group of loop.replicas.keys()) loop.handle(group, { kind: "gone", peer });
+      for (const group of loop.groupMembers.keys()) loop.handle(group, { kind: "gone", peer });
     },
   };
 }

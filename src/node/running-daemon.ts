@@ -1,11 +1,11 @@
-/** Runs the parts of the daemon: starts them, carries out the outputs of the replica, and stops everything in order. */
+/** Starts the parts of the daemon, carries out the outputs of its group member, and stops everything in order. */
 
 import { InvariantViolation } from "../base/assert.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { committedEntryStays } from "../raft/append-entries.ts";
 import type { GroupId } from "../raft/message.ts";
-import type { Output } from "../replica/replica.ts";
+import type { Output } from "../member/group-member.ts";
 import type { Retirement } from "../storage/storage.ts";
 import { endNetworks } from "../vm/network/machine-networks.ts";
 import { endFreeVms, endOutdatedVms } from "./host/end-vms.ts";
@@ -73,15 +73,15 @@ export class RunningDaemon implements Daemon {
     log.info("listening", { address: this.address, id: this.nodeId, incarnation, pid: process.pid });
   }
 
-  /** Carries out an output of the replica that is neither a message nor a reply. */
+  /** Carries out an output of its group member that is neither a message nor a reply. */
   carryOut(group: GroupId, output: Output): void {
     const { log, storage, trace, loop, shards, levels, executor, network } = this.#parts;
-    const { requests, replica } = shards.groups.get(group) ?? {};
+    const { requests, groupMember } = shards.groups.get(group) ?? {};
     // Peers, this node and its VMs follow only `meta`.
     const isMeta = group === shards.groups.meta.id;
     switch (output.kind) {
       case "role":
-        if (replica !== undefined) this.#parts.monitoring.noteRole(replica, output);
+        if (groupMember !== undefined) this.#parts.monitoring.noteRole(groupMember, output);
         log.info("role", { group: groupName(group), role: output.role, term: output.term, leader: output.leader });
         return requests?.notifyWaiters();
       case "applied":
@@ -186,7 +186,7 @@ export class RunningDaemon implements Daemon {
     if (!(error instanceof InvariantViolation) || error.message !== committedEntryStays)
       return this.#abort(this.#report(error), { kind: "failure" });
     // After a restart, this node might not know that these entries are committed, and would remove them.
-    const { leader, commitIndex: index } = this.#parts.replica.raft;
+    const { leader, commitIndex: index } = this.#parts.groupMember.raft;
     this.#parts.log.error("the leader lacks committed entries", { error: stackOf(error) });
     this.retire({ cause: "contradicted", member: memberName(this.#parts, leader ?? "unknown"), index });
   }

@@ -15,7 +15,7 @@
 import type { Reply } from "../machine/model/commands.ts";
 import type { ConfigurationChange, Proposal, Refusal } from "../raft/event.ts";
 import type { GroupId, NodeId } from "../raft/message.ts";
-import type { Output } from "../replica/replica.ts";
+import type { Output } from "../member/group-member.ts";
 import type { Loop } from "./loop.ts";
 import type { Clock } from "./ports.ts";
 import { OpenAttempts } from "./open-attempts.ts";
@@ -188,7 +188,7 @@ export class Attempts {
    * command waits from one term of this leader until its next.
    */
   gather(busy: boolean): void {
-    const mayWait = busy && this.#loop.replicas.get(this.#group)?.raft.role !== "Candidate";
+    const mayWait = busy && this.#loop.groupMembers.get(this.#group)?.raft.role !== "Candidate";
     if (this.#proposals.length > (mayWait ? Math.max(leastBatch, this.#open.size * batchShare) : 0)) {
       const proposals = this.#proposals;
       this.#proposals = [];

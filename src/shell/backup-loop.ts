@@ -19,7 +19,7 @@ import type { Name, NodeId } from "../machine/model/records.ts";
 import type { BackupCommand, BackupRecord, ScheduleRecord } from "../machine/model/disks/schedule-record.ts";
 import { momentOf } from "../machine/state/clock.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
-import type { Replica } from "../replica/replica.ts";
+import type { GroupMember } from "../member/group-member.ts";
 import { dueRun } from "../schedule/due-runs.ts";
 import type { BackupJob, BackupOutcome } from "../schedule/job.ts";
 import { minuteMs, TimeZone } from "../schedule/time-zone.ts";
@@ -37,7 +37,7 @@ export interface RunningBackup {
 
 export interface BackupPorts {
   readonly self: NodeId;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly identity: { readonly epoch: number };
   readonly requests: Pick<LogRequests, "submit">;
   /** Unique id of the session with which commands are submitted. */
@@ -75,15 +75,15 @@ export class BackupLoop {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { replica, clock } = this.#ports;
-    if (replica.machine.schedules.size + this.#processes.size === 0) return;
+    const { groupMember, clock } = this.#ports;
+    if (groupMember.machine.schedules.size + this.#processes.size === 0) return;
     // Stop the backups at once, because they would block the live migrations of the shutdown.
     if (this.#isShuttingDown()) this.stop();
     if (clock() < this.#nextMs) return;
     this.#nextMs = clock() + everyMs;
     const reports = this.#work();
     if (this.#isSubmitting) return;
-    const commands = [...reports, ...(replica.raft.role === "Leader" ? this.#lead() : [])].filter(
+    const commands = [...reports, ...(groupMember.raft.role === "Leader" ? this.#lead() : [])].filter(
       (command) => !this.#refusals.isPaused(JSON.stringify(command), clock()),
     );
     if (commands.length > 0) spawn(this.#submit(commands));
@@ -91,13 +91,13 @@ export class BackupLoop {
 
   /** Backups stop at a shutdown, because they block live migrations. Each restarts on the next worker of its VM. */
   #isShuttingDown(): boolean {
-    const { self, replica } = this.#ports;
-    return drainOf(replica.machine.workers.get(self))?.by === "shutdown";
+    const { self, groupMember } = this.#ports;
+    return drainOf(groupMember.machine.workers.get(self))?.by === "shutdown";
   }
 
   #lead(): readonly BackupCommand[] {
-    const { replica, wallClock } = this.#ports;
-    const { machine } = replica;
+    const { groupMember, wallClock } = this.#ports;
+    const { machine } = groupMember;
     const nowMs = wallClock();
     const minute = Math.floor(nowMs / minuteMs);
     const runs = machine.schedules.keys().flatMap((name): readonly BackupCommand[] => {
@@ -117,8 +117,8 @@ export class BackupLoop {
 
   /** Starts and ends processes. Returns the reports of those that have ended. */
   #work(): readonly BackupCommand[] {
-    const { self, replica, mayRun } = this.#ports;
-    const { backups } = replica.machine;
+    const { self, groupMember, mayRun } = this.#ports;
+    const { backups } = groupMember.machine;
     const own = new Set<string>();
     const reports: BackupCommand[] = [];
     for (const key of mayRun() && !this.#isShuttingDown() ? backups.keys() : []) {
@@ -140,11 +140,11 @@ export class BackupLoop {
   }
 
   #begin(key: string, { schedule, vm, uuid, runMs, good }: BackupRecord, slot: number): RunningBackup {
-    const { begin, replica, identity, log } = this.#ports;
-    const { id, settings, isUsed = false, encryption } = replica.machine.schedules.get(schedule) as ScheduleRecord;
+    const { begin, groupMember, identity, log } = this.#ports;
+    const { id, settings, isUsed = false, encryption } = groupMember.machine.schedules.get(schedule) as ScheduleRecord;
     // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
     const scheduleId = `${id}/${identity.epoch}`;
-    const name = getVmByUuid(replica.machine, uuid)?.spec.name ?? vm;
+    const name = getVmByUuid(groupMember.machine, uuid)?.spec.name ?? vm;
     log.info("a backup begins", { schedule, vm: name, turn: slot });
     return begin({
       schedule,
@@ -155,7 +155,7 @@ export class BackupLoop {
       runMs,
       turn: slot,
       vm: uuid === "" ? null : { name, uuid },
-      level: levelOf(replica.machine),
+      level: levelOf(groupMember.machine),
       ...(encryption !== undefined && { encryption }),
       ...(good !== undefined && { lastGood: good }),
     });

@@ -19,7 +19,7 @@ import type { FailoverPolicy } from "../worker/duties/lease-book.ts";
 import { actionTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import type { Replica } from "../replica/replica.ts";
+import type { GroupMember } from "../member/group-member.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
 import { RenewalBatch } from "../worker/duties/renewal-batch.ts";
 import { LeaderDuties } from "../worker/duties/leader-duties.ts";
@@ -42,7 +42,7 @@ export interface DutyLoopOptions {
   readonly policy: FailoverPolicy;
   /** Pause before the next attempt to move a VM for which no worker had capacity. */
   readonly noCapacityPauseMs: number;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly requests: LogRequests;
   /** Unique id of the session with which commands are submitted. */
   readonly sessionId: string;
@@ -79,15 +79,15 @@ export class DutyLoop {
 
   /** Must be called periodically. */
   passTime(): void {
-    const { replica, clock, count } = this.#options;
+    const { groupMember, clock, count } = this.#options;
     this.#step({ kind: "time" });
     this.#confirmDue();
-    count.passTime(replica.machine, clock());
+    count.passTime(groupMember.machine, clock());
   }
 
   /** Returns the health of a worker as this node assesses it while it is the leader. */
   readonly health = (node: NodeId): ReturnType<LeaderDuties["healthOf"]> =>
-    this.#duties.healthOf(this.#options.replica.machine, node, this.#options.clock());
+    this.#duties.healthOf(this.#options.groupMember.machine, node, this.#options.clock());
 
   /** Handles the request of a worker to renew its lease. */
   renew(node: NodeId, epoch: number, timeoutMs: number, done: Done): void {
@@ -116,9 +116,9 @@ export class DutyLoop {
   }
 
   #step(event: DutyEvent): void {
-    const { replica, clock } = this.#options;
-    this.#readings.observe(replica.raft, clock());
-    for (const effect of this.#duties.step(event, replica, clock())) this.#carryOut(effect);
+    const { groupMember, clock } = this.#options;
+    this.#readings.observe(groupMember.raft, clock());
+    for (const effect of this.#duties.step(event, groupMember, clock())) this.#carryOut(effect);
   }
 
   #carryOut(effect: DutyEffect): void {
@@ -132,7 +132,7 @@ export class DutyLoop {
         if (effect.submission.command.kind === "lease-expire") return spawn(this.#proposeOnce(effect.submission));
         return spawn(this.#submit(effect.submission));
       case "confirm-leadership":
-        this.#renewals.add(effect.renewal, this.#options.replica.machine);
+        this.#renewals.add(effect.renewal, this.#options.groupMember.machine);
         return this.#confirmDue();
       case "answer":
         return this.#answer(effect.request, effect.answer);
@@ -142,10 +142,10 @@ export class DutyLoop {
   }
 
   #trace(step: TracedClusterStep): void {
-    const { trace, count, clock, replica } = this.#options;
+    const { trace, count, clock, groupMember } = this.#options;
     if (step.event !== "ExpireLease") return trace(step);
     count.noteExpiry(step.worker, step.silentMs, clock());
-    const hasReadings = levelOf(replica.machine) >= actionTraceLevel;
+    const hasReadings = levelOf(groupMember.machine) >= actionTraceLevel;
     trace(hasReadings ? { ...step, ...this.#readings.atExpiry(step.worker, clock()) } : step);
   }
 

@@ -9,7 +9,7 @@ import type { MachineState } from "../machine/state/state.ts";
 import { isVoter, members } from "../raft/configuration.ts";
 import { lagOf } from "../raft/learner-rotation.ts";
 import { committedConfiguration, configurationInForce } from "../raft/state.ts";
-import type { Replica } from "../replica/replica.ts";
+import type { GroupMember } from "../member/group-member.ts";
 import { hasOnlyWanted, nextMemberStep, type MemberStep } from "./member-step.ts";
 import { heardWithinMs } from "./voter-plan.ts";
 
@@ -20,8 +20,8 @@ export type KeepingStep = MemberStep | { readonly kind: "open" } | { readonly ki
 
 /** `isLate`: the leader has waited `waitsForAllMs`. */
 export function nextKeepingStep(
-  shard: Replica,
-  meta: Replica,
+  shard: GroupMember,
+  meta: GroupMember,
   record: ShardRecord,
   isLate: boolean,
 ): KeepingStep | null {

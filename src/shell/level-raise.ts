@@ -1,6 +1,6 @@
 /**
  * Raises the level of the cluster, on the leader. No program may get an entry that it does not understand, also after a
- * downgrade. `replica/raise-rules.ts` has the rules, and this file carries them out:
+ * downgrade. `member/raise-rules.ts` has the rules, and this file carries them out:
  *
  * 1. It checks that every member is connected and supports the level. An operator may name offline members to skip.
  * 2. This node, and then the other members, durably refuse older programs (the *fence*), and confirm that.
@@ -20,8 +20,8 @@ import { members } from "../raft/configuration.ts";
 import type { Refusal } from "../raft/event.ts";
 import type { NodeId } from "../raft/message.ts";
 import { configurationInForce } from "../raft/state.ts";
-import { nextRaiseStep, obstacleNow, type MemberContact, type Raise, type RaiseStep } from "../replica/raise-rules.ts";
-import type { Replica } from "../replica/replica.ts";
+import { nextRaiseStep, obstacleNow, type MemberContact, type Raise, type RaiseStep } from "../member/raise-rules.ts";
+import type { GroupMember } from "../member/group-member.ts";
 import type { ProgramLevels } from "../transport/messages.generated.ts";
 import type { Attempt } from "./attempts.ts";
 import type { LogRequests } from "./log-requests.ts";
@@ -48,7 +48,7 @@ interface Contact extends MemberContact {
 export interface LevelRaiseOptions {
   readonly self: NodeId;
   readonly config: { readonly newestLevel: number; readonly raiseLevelAfterMs: number };
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly requests: Pick<LogRequests, "attemptHere">;
   /** Puts a command into a session of its own. */
   readonly envelopeOf: (command: Command) => Envelope;
@@ -90,8 +90,8 @@ export class LevelRaise {
 
   /** Runs periodically. The leader raises the level automatically, some time after the last member was upgraded. */
   maintain(): void {
-    const { config, replica, program, wallClock } = this.#options;
-    const { machine, raft } = replica;
+    const { config, groupMember, program, wallClock } = this.#options;
+    const { machine, raft } = groupMember;
     const level = levelOf(machine) + 1;
     const nowMs = wallClock();
     if (raft.role !== "Leader" || level > config.newestLevel || this.#raising || nowMs - this.#triedMs < retryPauseMs)
@@ -111,12 +111,15 @@ export class LevelRaise {
   }
 
   *#raise(level: number, without: readonly NodeId[], timeoutMs: number): Task<Attempt> {
-    const { replica, log, carryOut, self } = this.#options;
-    const { raft } = replica;
+    const { groupMember, log, carryOut, self } = this.#options;
+    const { raft } = groupMember;
     if (raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
     // The level may have been raised already by an attempt whose response was lost.
-    if (levelOf(replica.machine) >= level)
-      return { kind: "replied", reply: { ok: true, index: replica.appliedIndex, value: { level, changed: false } } };
+    if (levelOf(groupMember.machine) >= level)
+      return {
+        kind: "replied",
+        reply: { ok: true, index: groupMember.appliedIndex, value: { level, changed: false } },
+      };
     if (this.#raising) return this.#refused("CHANGE_PENDING", "the level of the cluster is being raised already");
     this.#raising = true;
     try {
@@ -155,8 +158,8 @@ export class LevelRaise {
 
   /** Proposes one level after another up to `goal`. */
   *#propose(goal: number, timeoutMs: number): Task<Attempt> {
-    const { replica, requests, envelopeOf } = this.#options;
-    for (let level = levelOf(replica.machine) + 1; ; level += 1) {
+    const { groupMember, requests, envelopeOf } = this.#options;
+    for (let level = levelOf(groupMember.machine) + 1; ; level += 1) {
       const envelope = envelopeOf({ kind: "cluster-level", level });
       const attempt = yield* wait(requests.attemptHere({ kind: "submit", envelope }, timeoutMs));
       if (level >= goal || attempt.kind !== "replied" || !attempt.reply.ok) return attempt;
@@ -165,8 +168,8 @@ export class LevelRaise {
 
   /** Suspends the automatic raise to `level`. All members store this, so that the next leader knows it. */
   *#hold(level: number): Task<Attempt> {
-    const { replica, carryOut } = this.#options;
-    if (replica.raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
+    const { groupMember, carryOut } = this.#options;
+    if (groupMember.raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
     yield* wait(carryOut({ kind: "hold", level }));
     // An older program does not support this request. The other members inform it after its upgrade.
     const without = this.#others().filter(
@@ -177,7 +180,7 @@ export class LevelRaise {
       without.map(({ id }) => id),
       confirmWithinMs,
     );
-    return { kind: "replied", reply: { ok: true, index: replica.appliedIndex, value: { level, changed: false } } };
+    return { kind: "replied", reply: { ok: true, index: groupMember.appliedIndex, value: { level, changed: false } } };
   }
 
   /** Gives a task to all members except `without`, and returns those that confirmed it. */
@@ -188,8 +191,8 @@ export class LevelRaise {
   }
 
   #others() {
-    const { replica, self } = this.#options;
-    return members(configurationInForce(replica.raft).configuration).filter(({ id }) => id !== self);
+    const { groupMember, self } = this.#options;
+    return members(configurationInForce(groupMember.raft).configuration).filter(({ id }) => id !== self);
   }
 
   #contact(id: NodeId): Contact {
@@ -198,7 +201,7 @@ export class LevelRaise {
   }
 
   #refusal(code: ErrorCode, message: string): Refusal {
-    return { code, message, leader: this.#options.replica.raft.leader };
+    return { code, message, leader: this.#options.groupMember.raft.leader };
   }
 
   #refused(code: ErrorCode, message: string): Attempt {

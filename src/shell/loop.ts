@@ -1,5 +1,5 @@
 /**
- * Main loop of a node. It collects the events of one turn of the event loop, lets the replicas process them, and
+ * Main loop of a node. It collects the events of one turn of the event loop, lets the group members process them, and
  * carries out their effects in the order that Raft requires: first trace lines, then messages and the write of the log
  * in parallel.
  *
@@ -9,8 +9,8 @@
 
 import type { RaftEvent } from "../raft/event.ts";
 import type { GroupId, RaftMessage } from "../raft/message.ts";
-import type { FetchedSnapshot, Output, Replica } from "../replica/replica.ts";
-import type { StartedWrite } from "../replica/pending-write.ts";
+import type { FetchedSnapshot, Output, GroupMember } from "../member/group-member.ts";
+import type { StartedWrite } from "../member/pending-write.ts";
 import type { GroupWrite } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import { DiskWatch, type StallBound } from "./disk-watch.ts";
@@ -28,7 +28,7 @@ export interface LoopOptions extends StallBound {
   readonly output: (group: GroupId, output: Output) => void;
   /**
    * Called once in each turn of the event loop, before the effects are carried out, so that collected requests can be
-   * passed to the replicas. While a write is in progress (`busy`), commands may wait: they could not be written sooner,
+   * passed to the group members. While a write is in progress (`busy`), commands may wait: they could not be written sooner,
    * and form one batch.
    */
   readonly gather: (busy: boolean) => void;
@@ -39,14 +39,14 @@ export interface LoopOptions extends StallBound {
 /** Longest time without a tick. */
 const longestRestMs = 1000;
 
-type Started = readonly [GroupId, Replica, StartedWrite];
+type Started = readonly [GroupId, GroupMember, StartedWrite];
 
 export class Loop {
-  /** Time of the latest event that was passed to a replica. */
+  /** Time of the latest event that was passed to a group member. */
   nowMs = 0;
   readonly #options: LoopOptions;
   readonly #disk: DiskWatch;
-  readonly #replicas = new Map<GroupId, Replica>();
+  readonly #groupMembers = new Map<GroupId, GroupMember>();
   #messages: { message: RaftMessage; clock: number }[] = [];
   #turnAsked = false;
   #writingSinceMs: number | null = null;
@@ -64,18 +64,18 @@ export class Loop {
     this.#disk = new DiskWatch(options);
   }
 
-  get replicas(): ReadonlyMap<GroupId, Replica> {
-    return this.#replicas;
+  get groupMembers(): ReadonlyMap<GroupId, GroupMember> {
+    return this.#groupMembers;
   }
 
-  add(replica: Replica): void {
-    this.#replicas.set(replica.raft.group, replica);
+  add(groupMember: GroupMember): void {
+    this.#groupMembers.set(groupMember.raft.group, groupMember);
     if (this.#isResting) this.#tickWhenDue();
   }
 
   /** Stops a group. What it has not written or sent yet is lost, as in a crash. */
   remove(group: GroupId): void {
-    this.#replicas.delete(group);
+    this.#groupMembers.delete(group);
   }
 
   start(): void {
@@ -85,21 +85,21 @@ export class Loop {
 
   /** Passes an event to a group. Its effects are carried out at the end of this turn of the event loop. */
   handle(group: GroupId, event: RaftEvent): void {
-    const replica = this.#replicas.get(group);
-    if (replica === undefined || this.#stopped) return;
-    this.#guard(() => this.#handleOutputs(group, replica, replica.handle(event, this.#readClock())));
+    const groupMember = this.#groupMembers.get(group);
+    if (groupMember === undefined || this.#stopped) return;
+    this.#guard(() => this.#handleOutputs(group, groupMember, groupMember.handle(event, this.#readClock())));
   }
 
   /** Passes a fetched snapshot to a group. */
   install(group: GroupId, fetched: FetchedSnapshot): void {
-    const replica = this.#replicas.get(group);
-    if (replica === undefined || this.#stopped) return;
-    this.#guard(() => this.#handleOutputs(group, replica, replica.install(fetched, this.#readClock())));
+    const groupMember = this.#groupMembers.get(group);
+    if (groupMember === undefined || this.#stopped) return;
+    this.#guard(() => this.#handleOutputs(group, groupMember, groupMember.install(fetched, this.#readClock())));
   }
 
   /** Writes the rows of a group to disk without delay, because a caller waits for them. */
   writeRowsNow(group: GroupId): void {
-    this.#replicas.get(group)?.writeRowsNow();
+    this.#groupMembers.get(group)?.writeRowsNow();
     this.ask();
   }
 
@@ -138,10 +138,10 @@ export class Loop {
     for (const idle of this.#idle.splice(0)) idle();
   }
 
-  #handleOutputs(group: GroupId, replica: Replica, outputs: readonly Output[]): void {
+  #handleOutputs(group: GroupId, groupMember: GroupMember, outputs: readonly Output[]): void {
     this.#deliver(group, outputs);
-    if (outputs.length > 0 || replica.hasWork) this.ask();
-    if (this.#isResting && replica.nextTickMs < this.#tickAtMs) this.#tickWhenDue();
+    if (outputs.length > 0 || groupMember.hasWork) this.ask();
+    if (this.#isResting && groupMember.nextTickMs < this.#tickAtMs) this.#tickWhenDue();
   }
 
   /**
@@ -182,7 +182,7 @@ export class Loop {
 
   #startWrite(): void {
     const now = this.#options.clock();
-    const started = this.#startEach((replica) => replica.startWrite(now));
+    const started = this.#startEach((groupMember) => groupMember.startWrite(now));
     if (started.length === 0) return;
     this.#writingSinceMs = now;
     this.#write(started, () => {
@@ -193,7 +193,7 @@ export class Loop {
 
   #startRows(): void {
     const now = this.#options.clock();
-    const started = this.#startEach((replica) => replica.startRows(now));
+    const started = this.#startEach((groupMember) => groupMember.startRows(now));
     if (started.length === 0) return;
     this.#writesRows = true;
     this.#write(started, () => {
@@ -201,11 +201,11 @@ export class Loop {
     });
   }
 
-  #startEach(start: (replica: Replica) => StartedWrite | undefined): readonly Started[] {
+  #startEach(start: (groupMember: GroupMember) => StartedWrite | undefined): readonly Started[] {
     const started: Started[] = [];
-    for (const [group, replica] of this.#replicas) {
-      const write = start(replica);
-      if (write !== undefined) started.push([group, replica, write]);
+    for (const [group, groupMember] of this.#groupMembers) {
+      const write = start(groupMember);
+      if (write !== undefined) started.push([group, groupMember, write]);
     }
     return started;
   }
@@ -215,9 +215,9 @@ export class Loop {
       ended();
       this.#notifyIdle();
       if (this.#stopped) return;
-      for (const [group, replica, write] of started) {
-        if (this.#replicas.get(group) !== replica) continue;
-        this.#handleOutputs(group, replica, replica.written(write, this.#readClock()));
+      for (const [group, groupMember, write] of started) {
+        if (this.#groupMembers.get(group) !== groupMember) continue;
+        this.#handleOutputs(group, groupMember, groupMember.written(write, this.#readClock()));
       }
       this.#turn();
     };
@@ -235,7 +235,7 @@ export class Loop {
    */
   #tick(): void {
     const stalled = this.#disk.isStalled(this.writingMs);
-    for (const group of this.#replicas.keys()) this.handle(group, { kind: stalled ? "disk-stalled" : "tick" });
+    for (const group of this.#groupMembers.keys()) this.handle(group, { kind: stalled ? "disk-stalled" : "tick" });
     // Rows must be written after some time even without new events.
     this.ask();
     this.#guard(() => this.#options.trace.flush());
@@ -246,7 +246,7 @@ export class Loop {
   #tickWhenDue(): void {
     const { clock, tickMs } = this.#options;
     let dueMs = this.#writingSinceMs === null ? clock() + longestRestMs : 0;
-    for (const replica of this.#replicas.values()) dueMs = Math.min(dueMs, replica.nextTickMs);
+    for (const groupMember of this.#groupMembers.values()) dueMs = Math.min(dueMs, groupMember.nextTickMs);
     this.#tickAfter(Math.max(1, Math.ceil((dueMs - clock()) / tickMs)) * tickMs);
   }
 

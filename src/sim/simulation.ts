@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../raft/message.ts";
 import type { RaftOptions } from "../raft/state.ts";
-import type { RowDelayLimits } from "../replica/pending-write.ts";
+import type { RowDelayLimits } from "../member/pending-write.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { FaultKind } from "./faults/fault-kinds.ts";
 import type { ScheduledFault } from "./faults/faults.ts";

@@ -1,6 +1,6 @@
 import type { MachineState } from "../../machine/state/state.ts";
 import type { NodeId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { DialNode } from "./connections.ts";
@@ -9,7 +9,7 @@ import type { Log } from "./log.ts";
 /** What most parts of the daemon get from it. */
 interface DaemonPorts {
   readonly self: NodeId;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly machine: () => MachineState;
   readonly requests: Requests;
   readonly dialNode: DialNode;

@@ -1,11 +1,11 @@
-/** Loads a group from disk, and creates its replica. */
+/** Loads a group from disk, and creates its member on this node. */
 
 import { randomInt } from "node:crypto";
 import { apply } from "../../machine/apply.ts";
 import { StateLoader } from "../../machine/state/state.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import { seededRandom } from "../../raft/random.ts";
-import { Replica } from "../../replica/replica.ts";
+import { GroupMember } from "../../member/group-member.ts";
 import type { LoadedGroup } from "../../shell/shards/local-groups.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
@@ -19,15 +19,15 @@ export async function loadGroup(storage: Storage, group: GroupId): Promise<Loade
   return { stored, machine: loader.finish() };
 }
 
-/** Creates the replica of a group when the node starts. The initial state is in the trace when this returns. */
-export function openReplica(
+/** Creates the member of a group when the node starts. The initial state is in the trace when this returns. */
+export function openGroupMember(
   group: GroupId,
   loaded: LoadedGroup,
   { raft, watchCache, newestLevel }: DaemonConfig,
   self: NodeId,
   trace: TraceWriter,
-): Replica {
-  const replica = new Replica({
+): GroupMember {
+  const groupMember = new GroupMember({
     group,
     self,
     raft,
@@ -40,5 +40,5 @@ export function openReplica(
     apply: (state, entry) => apply(state, entry, newestLevel),
   });
   trace.flush();
-  return replica;
+  return groupMember;
 }

@@ -11,25 +11,25 @@ import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import { isMember } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 
 /** Every command that sets a key contains this. Most commands do not, and need not be decoded. */
 const marker = Buffer.from('"publicKey"');
 
 export class LoggedKeys {
-  readonly #replica: Replica;
+  readonly #groupMember: GroupMember;
   /** By subject. */
   #keys = new Map<string, string>();
   /** Identifies the range of the log from which `#keys` was read. */
   #read = "";
 
-  constructor(replica: Replica) {
-    this.#replica = replica;
+  constructor(groupMember: GroupMember) {
+    this.#groupMember = groupMember;
   }
 
   /** Returns the SHA-256 of the public keys of a member; undefined if these entries contain none. */
   keysOf(node: NodeId): readonly string[] | undefined {
-    const { raft } = this.#replica;
+    const { raft } = this.#groupMember;
     if (!isMember(configurationInForce(raft).configuration, node)) return undefined;
     this.#readLog();
     const key = this.#keys.get(nodeSubject(node));
@@ -37,7 +37,7 @@ export class LoggedKeys {
   }
 
   #readLog(): void {
-    const { raft, appliedIndex } = this.#replica;
+    const { raft, appliedIndex } = this.#groupMember;
     const { log } = raft;
     const part = `${appliedIndex} ${log.lastIndex} ${log.lastTerm}`;
     if (part === this.#read) return;

@@ -9,7 +9,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { isMember, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { type Caller, local } from "../../transport/access/caller.ts";
 import { identify as identifyCertificate, type KnownKeys, type KnownUser } from "../../transport/tls/identify.ts";
@@ -36,18 +36,18 @@ export function nodeSecurity(
   self: NodeId,
   keys: NodeKeys,
   clusterId: () => string,
-  replica: Replica,
+  groupMember: GroupMember,
   introduced: IntroducedKeys = new Map(),
 ): TlsSecurity {
-  const logged = new LoggedKeys(replica);
-  const applied = keysIn(() => replica.machine, keys);
+  const logged = new LoggedKeys(groupMember);
+  const applied = keysIn(() => groupMember.machine, keys);
   const known: KnownKeys = {
     ...applied,
     get clusterId() {
       return clusterId();
     },
     get isCurrent() {
-      return replica.machine.credentials.size > 0 && replica.raft.leader !== null;
+      return groupMember.machine.credentials.size > 0 && groupMember.raft.leader !== null;
     },
     keysOf: (node) => applied.keysOf(node) ?? logged.keysOf(node) ?? introduced.get(node),
     get authorities() {
@@ -59,13 +59,13 @@ export function nodeSecurity(
     keys: () => keys.own?.tls ?? null,
     // Unapplied entries count, too: after a restart of all nodes, none is applied before they have elected a leader.
     isPlain: (node) =>
-      !keys.isClosed && [self, node].some((one) => isMemberHere(replica, one) && known.keysOf(one) === undefined),
+      !keys.isClosed && [self, node].some((one) => isMemberHere(groupMember, one) && known.keysOf(one) === undefined),
     isOpen: () => !keys.isClosed,
     isMemberAddress: (address) =>
-      members(configurationInForce(replica.raft).configuration).some(
+      members(configurationInForce(groupMember.raft).configuration).some(
         (member) => parseAddress(member.address).host === address,
       ),
-    isRevoked: (caller) => isRevoked(replica, caller),
+    isRevoked: (caller) => isRevoked(groupMember, caller),
     identify: () => local,
     identifyCertificate: (certificate) => identifyCertificate(certificate, known, Date.now()),
   };
@@ -78,14 +78,14 @@ function userIn(machine: MachineState, name: string): KnownUser | undefined {
   return { keys: found.keys, role, number, ...projectsField(projects) };
 }
 
-function isRevoked(replica: Replica, caller: Caller): boolean {
-  if (caller.kind === "node") return replica.machine.former.has(caller.id);
+function isRevoked(groupMember: GroupMember, caller: Caller): boolean {
+  if (caller.kind === "node") return groupMember.machine.former.has(caller.id);
   if (caller.kind !== "user") return false;
-  const user = userIn(replica.machine, caller.name);
+  const user = userIn(groupMember.machine, caller.name);
   return user?.number !== caller.number || rightsInWords(user) !== rightsInWords(caller);
 }
 
-function isMemberHere({ raft }: Replica, node: NodeId): boolean {
+function isMemberHere({ raft }: GroupMember, node: NodeId): boolean {
   return isMember(configurationInForce(raft).configuration, node);
 }
 

@@ -8,7 +8,7 @@ import type { ShardRecord } from "../../machine/model/kv/shard-record.ts";
 import { getShard, holdersOf, layoutOf, listShards, shareOf } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
-import { recoveryGap, type RecoveryState } from "../../replica/recovery-state.ts";
+import { recoveryGap, type RecoveryState } from "../../member/recovery-state.ts";
 import type { Storage } from "../../storage/storage.ts";
 
 /** How far the log of a group reaches in one directory. */

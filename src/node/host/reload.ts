@@ -2,7 +2,7 @@
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { nodeSubject } from "../../machine/model/access/credential-record.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { type DaemonConfig, type DaemonOptions, parseConfig } from "./config.ts";
@@ -20,7 +20,7 @@ export interface ReloadParts {
   readonly inForce: InForce;
   readonly log: Log;
   readonly keys: NodeKeys;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly trace: EpochTrace;
   readonly notices: TraceNotices;
   /** Reads the options again as at the start of the daemon. */
@@ -53,9 +53,9 @@ export class Reload {
   }
 
   async #run(): Promise<Reloaded> {
-    const { inForce, keys, replica, trace, notices, log, readOptions } = this.#parts;
+    const { inForce, keys, groupMember, trace, notices, log, readOptions } = this.#parts;
     const next = parseConfig(await readOptions());
-    const known = replica.machine.credentials.get(nodeSubject(replica.raft.self))?.keys ?? [];
+    const known = groupMember.machine.credentials.get(nodeSubject(groupMember.raft.self))?.keys ?? [];
     const changes = changesBetween(inForce.config, next);
     const config = takenOver(inForce.config, next);
     const { rotateBytes, mostBytes } = traceSizesOf(config);
@@ -63,7 +63,7 @@ export class Reload {
     // This is the last step that can fail, and then it changes nothing.
     const certificatesChanged = await keys.reload((hash) => known.includes(hash));
     inForce.config = config;
-    replica.watchCache.limitTo(config.watchCache);
+    groupMember.watchCache.limitTo(config.watchCache);
     trace.useFileSize(rotateBytes);
     notices.limitTo(mostBytes, config.traceFull);
     notices.keeping = keeping;

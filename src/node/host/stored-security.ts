@@ -1,4 +1,4 @@
-/** Security of a node whose replica does not run. It knows the keys that its data directory has. */
+/** Security of a node whose group member does not run. It knows the keys that its data directory has. */
 
 import type { MachineState } from "../../machine/state/state.ts";
 import { local } from "../../transport/access/caller.ts";

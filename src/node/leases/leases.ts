@@ -14,7 +14,7 @@ import type { Log } from "../host/log.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { timers } from "../host/timers.ts";
 
-export interface LeasesOptions extends Ports<"self" | "replica" | "requests" | "log"> {
+export interface LeasesOptions extends Ports<"self" | "groupMember" | "requests" | "log"> {
   readonly config: DaemonConfig;
   readonly executor: LocalExecutor;
   readonly trace: TraceWriter;
@@ -32,47 +32,47 @@ export class Leases {
   readonly worker: LeaseLoop;
   readonly #executor: LocalExecutor;
   readonly #log: Log;
-  readonly #replica: LeasesOptions["replica"];
+  readonly #groupMember: LeasesOptions["groupMember"];
   #stopped = false;
 
   constructor(options: LeasesOptions) {
-    const { self, config, replica, requests, executor, log, failoverCount } = options;
+    const { self, config, groupMember, requests, executor, log, failoverCount } = options;
     this.#executor = executor;
     this.#log = log;
-    this.#replica = replica;
+    this.#groupMember = groupMember;
     const trace = (step: TracedClusterStep): void => {
       if (this.#stopped) return;
-      options.trace.append(replica.raft.group, step);
+      options.trace.append(groupMember.raft.group, step);
       options.trace.flush();
     };
     this.duties = new DutyLoop({
       policy: config.failover,
       noCapacityPauseMs,
-      replica,
+      groupMember,
       requests,
       trace,
       sessionId: randomUUID(),
       clock: monotonicClock,
-      log: log.for("failover", replica.raft.group),
+      log: log.for("failover", groupMember.raft.group),
       count: failoverCount,
     });
     this.worker = new LeaseLoop({
       self,
       terms: config.lease,
-      machine: () => replica.machine,
+      machine: () => groupMember.machine,
       requests,
       trace,
       timers,
       sessionId: randomUUID(),
       clock: leaseClock,
       vms: executor.leased,
-      log: log.for("lease", replica.raft.group),
+      log: log.for("lease", groupMember.raft.group),
     });
   }
 
   /** Gets a lease that lasts until this daemon has started again. */
   async prepareRestart(): Promise<void> {
-    const spareMs = this.#replica.raft.leader === null ? 0 : (this.worker.leftMs() ?? 0) / 2;
+    const spareMs = this.#groupMember.raft.leader === null ? 0 : (this.worker.leftMs() ?? 0) / 2;
     const waitMs = Math.max(leastRestartWaitMs, Math.min(longestRestartWaitMs, spareMs));
     if (await promiseOf(this.worker.prepareRestart(waitMs))) return;
     const leftMs = this.worker.leftMs();

@@ -12,7 +12,7 @@ import { type AddressChange, type Configuration, type Member, members } from "..
 import type { NodeId } from "../../raft/message.ts";
 import { nextConfiguration } from "../../raft/next-configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { formatAddress, isSameAddress, parseAddress } from "../../transport/address.ts";
 import { insecure } from "../../transport/access/credentials.ts";
 import { knock } from "../../transport/knock.ts";
@@ -100,16 +100,16 @@ export function stillThere(name: string, reason: string): UserError {
  */
 export class StoredAddresses {
   readonly #identity: OwnIdentity;
-  readonly #replica: Replica;
+  readonly #groupMember: GroupMember;
   #isRecording = false;
 
-  constructor(identity: OwnIdentity, replica: Replica) {
+  constructor(identity: OwnIdentity, groupMember: GroupMember) {
     this.#identity = identity;
-    this.#replica = replica;
+    this.#groupMember = groupMember;
   }
 
   /** Returns the members with the addresses at which this node looks for them. */
-  members(configuration = configurationInForce(this.#replica.raft).configuration): readonly Member[] {
+  members(configuration = configurationInForce(this.#groupMember.raft).configuration): readonly Member[] {
     if (this.#identity.stored.addressChanges === undefined) return members(configuration);
     return members(configuration).map((member) => {
       const change = this.unrecorded(member.id, configuration);
@@ -120,17 +120,21 @@ export class StoredAddresses {
   /** Returns the stored change for this member, unless the configuration has it already. */
   unrecorded(
     node: NodeId,
-    configuration = configurationInForce(this.#replica.raft).configuration,
+    configuration = configurationInForce(this.#groupMember.raft).configuration,
   ): AddressChange | undefined {
     return this.#open(configuration).find(({ id }) => id === node);
   }
 
   /** Must be called periodically. Records the stored changes in the log, and then forgets them. */
   maintain(requests: Requests, log: Log): void {
-    const { machine, raft } = this.#replica;
+    const { machine, raft } = this.#groupMember;
     if (this.#identity.stored.addressChanges === undefined || this.#isRecording || raft.leader === null) return;
     // Below `addressLevel`, the leader may run an older release that does not support this change.
-    if (raft.role !== "Leader" && levelOf(machine) < addressLevel && this.#open(committedOf(this.#replica)).length > 0)
+    if (
+      raft.role !== "Leader" &&
+      levelOf(machine) < addressLevel &&
+      this.#open(committedOf(this.#groupMember)).length > 0
+    )
       return;
     this.#isRecording = true;
     this.#record(requests)
@@ -140,7 +144,7 @@ export class StoredAddresses {
 
   async #record(requests: Requests): Promise<void> {
     await requests.linearize(ownCommitMs);
-    const changes = this.#open(committedOf(this.#replica));
+    const changes = this.#open(committedOf(this.#groupMember));
     if (changes.length > 0) await requests.change({ kind: "readdress", changes }, ownCommitMs);
     await requests.linearize(ownCommitMs);
     await this.#identity.change({ addressChanges: undefined });
@@ -152,4 +156,4 @@ export class StoredAddresses {
   }
 }
 
-const committedOf = ({ raft }: Replica): Configuration => committedConfiguration(raft).configuration;
+const committedOf = ({ raft }: GroupMember): Configuration => committedConfiguration(raft).configuration;

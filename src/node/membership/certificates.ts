@@ -53,7 +53,7 @@ export interface Certified {
   readonly authorities: readonly string[];
 }
 
-export interface CertificatesOptions extends Ports<"self" | "replica" | "requests" | "clock" | "log"> {
+export interface CertificatesOptions extends Ports<"self" | "groupMember" | "requests" | "clock" | "log"> {
   readonly keys: NodeKeys;
   readonly identity: Pick<OwnIdentity, "clusterId">;
   readonly trace: Pick<TraceWriter, "clock" | "flush" | "observe">;
@@ -103,15 +103,15 @@ export class Certificates {
    * that have none yet because they are off.
    */
   async secure(timeoutMs: number): Promise<readonly Member[]> {
-    const { replica, requests, transport, clock, self } = this.#options;
+    const { groupMember, requests, transport, clock, self } = this.#options;
     const deadline = clock() + timeoutMs;
-    if (levelOf(replica.machine) < credentialLevel)
+    if (levelOf(groupMember.machine) < credentialLevel)
       throw new UserError("WRONG_STATE", `the cluster must be at level ${credentialLevel} before its nodes get keys`, {
         node: self,
         next: "See `blixard cluster upgrade`.",
       });
     await requests.linearize(timeoutMs);
-    const { leader, role } = replica.raft;
+    const { leader, role } = groupMember.raft;
     if (role === "Leader" || leader === null) await this.found(deadline - clock());
     else await this.#ask(leader, { kind: "found" });
     for (;;) {
@@ -127,9 +127,9 @@ export class Certificates {
    * earlier ones.
    */
   async rotate(finish: boolean, timeoutMs: number): Promise<void> {
-    const { replica, requests } = this.#options;
+    const { groupMember, requests } = this.#options;
     await requests.linearize(timeoutMs);
-    const { leader, role } = replica.raft;
+    const { leader, role } = groupMember.raft;
     if (role !== "Leader" && leader !== null) await this.#ask(leader, { kind: "rotate", finish });
     else {
       // Wait for the running step, which would consider the new seal key wrong and fetch the old one again.
@@ -139,11 +139,11 @@ export class Certificates {
   }
 
   async #addSecondAuthority(): Promise<void> {
-    const { replica, self, keys } = this.#options;
+    const { groupMember, self, keys } = this.#options;
     const refuse = (message: string, next: string): never => {
       throw new UserError("WRONG_STATE", message, { node: self, next });
     };
-    const [known] = listAuthorities(replica.machine);
+    const [known] = listAuthorities(groupMember.machine);
     if (known === undefined) return refuse("the nodes of this cluster have no keys", "Run `blixard cluster secure`.");
     const [signing, former] = await this.#currentAuthorities(known);
     // If no voter has the seal key, the authority cannot sign any more and must be replaced in any case.
@@ -156,13 +156,13 @@ export class Certificates {
   }
 
   async #removeFormer(): Promise<void> {
-    const [, ...former] = listAuthorities(this.#options.replica.machine);
+    const [, ...former] = listAuthorities(this.#options.groupMember.machine);
     for (const { pin } of former) await this.#execute({ kind: "authority-remove", pin });
   }
 
   /** Whether this node can sign certificates of the latest authority. Null: it knows none. */
   get canSign(): boolean | null {
-    const [signing] = listAuthorities(this.#options.replica.machine);
+    const [signing] = listAuthorities(this.#options.groupMember.machine);
     return signing === undefined ? null : this.#signingKey(signing) !== null;
   }
 
@@ -194,8 +194,8 @@ export class Certificates {
       const key = Buffer.from(question.publicKey, "base64");
       return this.#certify(from, createPublicKey({ key, format: "der", type: "spki" }));
     }
-    const { keys, replica } = this.#options;
-    const mayHave = isVoter(committedConfiguration(replica.raft).configuration, from) && keys.isClosed;
+    const { keys, groupMember } = this.#options;
+    const mayHave = isVoter(committedConfiguration(groupMember.raft).configuration, from) && keys.isClosed;
     return { sealKey: mayHave ? (keys.sealKey?.toString("base64") ?? null) : null };
   }
 
@@ -219,15 +219,15 @@ export class Certificates {
   }
 
   get #isUncertified(): boolean {
-    const { replica, keys } = this.#options;
-    const [signing] = listAuthorities(replica.machine);
+    const { groupMember, keys } = this.#options;
+    const [signing] = listAuthorities(groupMember.machine);
     return signing === undefined ? keys.sealKey !== null : !this.#isCertified(signing);
   }
 
   /** Returns the next step toward the keys and certificates that the replicated state requires. */
   #missing(): (() => Promise<void>) | null {
-    const { replica, keys, self } = this.#options;
-    const { raft, machine } = replica;
+    const { groupMember, keys, self } = this.#options;
+    const { raft, machine } = groupMember;
     if (clusterOf(machine) === undefined || levelOf(machine) < credentialLevel) return null;
     const { configuration } = committedConfiguration(raft);
     const [signing] = listAuthorities(machine);
@@ -249,13 +249,13 @@ export class Certificates {
   }
 
   async #addAuthority(): Promise<void> {
-    const { replica, keys, identity, self, log } = this.#options;
+    const { groupMember, keys, identity, self, log } = this.#options;
     const { own, sealKey } = await keys.requireFounderKeys();
     const pair = createKeyPair();
     const pin = hashOfKey(pair.publicKey);
     const certificate = certifyAuthority(identity.clusterId, pair, Date.now()).raw.toString("base64");
     const sealedKey = seal(pair.privateKey, pin, sealKey);
-    const after = signingPin(replica.machine);
+    const after = signingPin(groupMember.machine);
     await Promise.all([
       this.#execute({ kind: "authority-add", pin, certificate, sealedKey, after }),
       this.#execute({ kind: "credential-set", subject: nodeSubject(self), publicKey: own.hash }),
@@ -273,17 +273,17 @@ export class Certificates {
    * need the seal key of this node before it can sign.
    */
   async #trustAuthorities(): Promise<void> {
-    const { replica, keys, transport } = this.#options;
-    await keys.trust(listAuthorities(replica.machine).map(certificateOf), true);
+    const { groupMember, keys, transport } = this.#options;
+    await keys.trust(listAuthorities(groupMember.machine).map(certificateOf), true);
     transport().refuseAgain();
   }
 
   async #renew(signing: Authority): Promise<void> {
-    const { replica, keys, self, transport, clock } = this.#options;
-    const { leader, role } = replica.raft;
+    const { groupMember, keys, self, transport, clock } = this.#options;
+    const { leader, role } = groupMember.raft;
     const { pair } = await keys.requireOwn();
     // From now on, others may connect by TLS. So remember the authority, also for the time after a crash.
-    const [present] = listAuthorities(replica.machine).map(certificateOf);
+    const [present] = listAuthorities(groupMember.machine).map(certificateOf);
     if (keys.authorities.length === 0 && present !== undefined && this.#hasOthers) await keys.trust([present], false);
     const publicKey = pair.publicKey.export({ type: "spki", format: "der" }).toString("base64");
     const { chain, authorities } =
@@ -308,8 +308,8 @@ export class Certificates {
 
   /** On the leader: certifies a key that the cluster knows. */
   async #certify(node: NodeId, publicKey: KeyObject): Promise<Certified> {
-    const { replica, identity } = this.#options;
-    const { machine, raft } = replica;
+    const { groupMember, identity } = this.#options;
+    const { machine, raft } = groupMember;
     const { configuration } = committedConfiguration(raft);
     const known = machine.credentials.get(nodeSubject(node))?.keys;
     const hash = hashOfKey(publicKey);
@@ -334,18 +334,18 @@ export class Certificates {
   }
 
   get #hasOthers(): boolean {
-    return members(committedConfiguration(this.#options.replica.raft).configuration).length > 1;
+    return members(committedConfiguration(this.#options.groupMember.raft).configuration).length > 1;
   }
 
   #membersWithoutKey(): readonly Member[] {
-    const { machine, raft } = this.#options.replica;
+    const { machine, raft } = this.#options.groupMember;
     const { configuration } = committedConfiguration(raft);
     return members(configuration).filter(({ id }) => !machine.credentials.has(nodeSubject(id)));
   }
 
   async #fetchSealKey(signing: Authority): Promise<void> {
-    const { replica, keys, self, clock, log } = this.#options;
-    for (const { id } of committedConfiguration(replica.raft).configuration.voters) {
+    const { groupMember, keys, self, clock, log } = this.#options;
+    for (const { id } of committedConfiguration(groupMember.raft).configuration.voters) {
       if (id === self) continue;
       const answer = await this.#ask<{ readonly sealKey: string | null }>(id, { kind: "seal-key" }).catch(
         fallBack(null, "UserError"),
@@ -382,12 +382,12 @@ export class Certificates {
    * the log, but not applied, and the present seal key may be the only one that opens it.
    */
   async #currentAuthorities(known: Authority): Promise<readonly [Authority, ...Authority[]]> {
-    const { replica, requests } = this.#options;
+    const { groupMember, requests } = this.#options;
     const { pin, certificate, sealedKey } = known;
     // This authority is there already, so the entry changes nothing. A read would not wait for uncommitted entries.
     await this.#execute({ kind: "authority-add", pin, certificate, sealedKey, after: pin });
     await requests.linearize(ownCommitMs);
-    const [signing = known, ...former] = listAuthorities(replica.machine);
+    const [signing = known, ...former] = listAuthorities(groupMember.machine);
     return [signing, ...former];
   }
 
@@ -407,8 +407,8 @@ export class Certificates {
 
   /** Returns whether this node trusts the authorities in the replicated state, and no others. */
   get #isTrustComplete(): boolean {
-    const { keys, replica } = this.#options;
-    const { authorities } = replica.machine;
+    const { keys, groupMember } = this.#options;
+    const { authorities } = groupMember.machine;
     return keys.isClosed && keys.pins.length === authorities.size && keys.pins.every((pin) => authorities.has(pin));
   }
 
@@ -422,7 +422,7 @@ export class Certificates {
   }
 
   #issuer(): Issuer {
-    const [signing] = listAuthorities(this.#options.replica.machine);
+    const [signing] = listAuthorities(this.#options.groupMember.machine);
     const privateKey = signing === undefined ? null : this.#signingKey(signing);
     if (signing === undefined || privateKey === null) throw this.#noSealKey(signing);
     return { certificate: certificateOf(signing), privateKey };

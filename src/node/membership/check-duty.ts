@@ -19,7 +19,7 @@ import { checkCandidates, checkerAction } from "./checker-choice.ts";
 import { TraceArchive, type TraceArchiveOptions } from "./trace-archive.ts";
 
 export interface CheckDutyOptions
-  extends TraceArchiveOptions, Ports<"self" | "replica" | "dialNode" | "clock" | "log"> {
+  extends TraceArchiveOptions, Ports<"self" | "groupMember" | "dialNode" | "clock" | "log"> {
   readonly config: Pick<DaemonConfig, "traceCheck" | "checkCommand" | "checkAfterMs">;
   readonly checkpointStore: CheckpointStore;
 }
@@ -67,13 +67,13 @@ export class CheckDuty {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { config, replica, clock, log } = this.#options;
+    const { config, groupMember, clock, log } = this.#options;
     if (this.#stopped.signal.aborted) return;
     this.archive.maintain();
     const violation = this.status?.violation ?? null;
-    if (violation !== null && isAcknowledged(replica.machine, violation)) this.#check?.goOn();
+    if (violation !== null && isAcknowledged(groupMember.machine, violation)) this.#check?.goOn();
     if (config.traceCheck !== null) return;
-    if (!isCheckOn(replica.machine)) return this.#end();
+    if (!isCheckOn(groupMember.machine)) return this.#end();
     if (this.#isLooking || clock() < this.#nextLookMs) return;
     this.#isLooking = true;
     void this.#look()
@@ -92,12 +92,12 @@ export class CheckDuty {
   }
 
   async #look(): Promise<void> {
-    const { self, config, replica } = this.#options;
-    const { leader } = replica.raft;
+    const { self, config, groupMember } = this.#options;
+    const { leader } = groupMember.raft;
     // Keep a check that has found a violation, so that it stays visible. Without a leader, change nothing: this node
     // may be partitioned.
     if (leader === null || this.status?.state === "violation") return;
-    const { configuration } = committedConfiguration(replica.raft);
+    const { configuration } = committedConfiguration(groupMember.raft);
     const candidates = checkCandidates(configuration, leader);
     const rank = candidates.indexOf(self);
     const action = checkerAction({
@@ -111,7 +111,8 @@ export class CheckDuty {
     await this.#ending;
     if (action === "run") this.#soughtHash = "";
     await this.#fetchCheckpoint([...candidates, ...allVoters(configuration).map(({ id }) => id)]);
-    if (action === "run" && config.checkCommand !== null && isCheckOn(replica.machine)) this.#run(config.checkCommand);
+    if (action === "run" && config.checkCommand !== null && isCheckOn(groupMember.machine))
+      this.#run(config.checkCommand);
   }
 
   /** Queries the nodes in order, and stops at the first one whose check is running. */
@@ -129,8 +130,8 @@ export class CheckDuty {
    * Fetches the latest recorded checkpoint. If no member has it, as when a user recorded it, the previous one stays.
    */
   async #fetchCheckpoint(holders: readonly NodeId[]): Promise<void> {
-    const { self, replica, checkpointStore } = this.#options;
-    const hash = listCheckpoints(replica.machine).at(-1)?.hash;
+    const { self, groupMember, checkpointStore } = this.#options;
+    const hash = listCheckpoints(groupMember.machine).at(-1)?.hash;
     if (hash === undefined || hash === this.#soughtHash) return;
     this.#soughtHash = hash;
     const { signal } = this.#stopped;

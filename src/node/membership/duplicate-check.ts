@@ -74,11 +74,11 @@ export class DuplicateCheck {
 
   /** `from` is the address of its connection, if that is known. */
   noteDuplicate(node: NodeId, from: string): void {
-    const { replica, requests, clock, log } = this.#parts;
+    const { groupMember, requests, clock, log } = this.#parts;
     const subject = memberName(this.#parts, node);
     this.#seenMs.set(node, clock());
     log.error("a second daemon runs with a copy of the data directory of a node", { member: subject, from });
-    if (replica.machine.targets.size === 0 || levelOf(replica.machine) < formerDiskLevel) return;
+    if (groupMember.machine.targets.size === 0 || levelOf(groupMember.machine) < formerDiskLevel) return;
     const begun = [{ kind: "node-duplicated", about: node, subject, detail: from && `from ${from}` } as const];
     requests
       .execute(oneTimeEnvelope({ kind: "notify-report", begun }), ownCommitMs)

@@ -5,20 +5,20 @@ import { type CopyObjection, copyObjection, type Sacrifice } from "../../machine
 import { levelOf } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { callRoll, type RollCallParts } from "./roll-call.ts";
 
 /** Throws `WRONG_STATE`. The workers on which the command relies get `timeoutMs` to answer. */
 export async function guardCopies(
-  parts: RollCallParts & { readonly replica: Pick<Replica, "machine"> },
+  parts: RollCallParts & { readonly groupMember: Pick<GroupMember, "machine"> },
   sacrifice: Sacrifice,
   timeoutMs: number,
 ): Promise<void> {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const objection =
-    copyObjection(replica.machine, sacrifice) ??
-    (await callRoll(parts, timeoutMs, (hasAnswered) => copyObjection(replica.machine, sacrifice, hasAnswered)));
-  if (objection !== null) throw errorOf(replica.machine, sacrifice, objection);
+    copyObjection(groupMember.machine, sacrifice) ??
+    (await callRoll(parts, timeoutMs, (hasAnswered) => copyObjection(groupMember.machine, sacrifice, hasAnswered)));
+  if (objection !== null) throw errorOf(groupMember.machine, sacrifice, objection);
 }
 
 export function errorOf(

@@ -11,7 +11,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import { levelOfMessage } from "../../replica/entry-level.ts";
+import { levelOfMessage } from "../../member/entry-level.ts";
 import type { FencedStorage } from "../../storage/storage.ts";
 import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
 import type { TraceSchema } from "../../trace/event.ts";
@@ -26,7 +26,7 @@ import type { OwnIdentity } from "../host/own-identity.ts";
 import { LevelRaise, type LevelTask } from "../../shell/level-raise.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 
-export interface LevelsOptions extends Ports<"self" | "replica" | "requests" | "log"> {
+export interface LevelsOptions extends Ports<"self" | "groupMember" | "requests" | "log"> {
   readonly config: Pick<DaemonConfig, "newestLevel" | "raiseLevelAfterMs">;
   readonly storage: FencedStorage;
   readonly identity: OwnIdentity;
@@ -47,7 +47,7 @@ export class Levels {
 
   constructor(options: LevelsOptions) {
     this.#options = options;
-    this.#level = levelOf(options.replica.machine);
+    this.#level = levelOf(options.groupMember.machine);
     options.trace.useSchema(schemaOf(this.#level), this.#level >= actionTraceLevel);
     this.raise = new LevelRaise({
       ...options,
@@ -61,13 +61,13 @@ export class Levels {
 
   /** The levels and the version of this node, for peers and for status commands. */
   program(): ProgramLevels {
-    const { config, identity, replica } = this.#options;
+    const { config, identity, groupMember } = this.#options;
     const { program, heldLevel = 0 } = identity.stored;
     return {
       least,
       most: config.newestLevel,
       version: buildText(build),
-      level: levelOf(replica.machine),
+      level: levelOf(groupMember.machine),
       sinceMs: program?.sinceMs ?? 0,
       held: heldLevel,
     };
@@ -79,9 +79,9 @@ export class Levels {
    * lost.
    */
   targetLevel(without: readonly NodeId[]): number {
-    const { config, replica, self, transport } = this.#options;
-    const level = levelOf(replica.machine);
-    const others = members(configurationInForce(replica.raft).configuration)
+    const { config, groupMember, self, transport } = this.#options;
+    const level = levelOf(groupMember.machine);
+    const others = members(configurationInForce(groupMember.raft).configuration)
       .filter(({ id }) => id !== self)
       .map(({ id }) => ({ id, most: transport().contact(id).program?.most ?? 1 }));
     if (level > 1 && level === Math.max(config.newestLevel, ...others.map(({ most }) => most))) return level;
@@ -91,8 +91,8 @@ export class Levels {
 
   /** The next level. Throws `UserError` if this program or the leader's does not support it. */
   next(): number {
-    const { config, replica, self, transport } = this.#options;
-    const { raft, machine } = replica;
+    const { config, groupMember, self, transport } = this.#options;
+    const { raft, machine } = groupMember;
     const level = levelOf(machine) + 1;
     if (level > config.newestLevel) {
       throw new UserError(
@@ -111,13 +111,13 @@ export class Levels {
 
   /** What the next level adds; empty if the program supports no next one. */
   get nextSummary(): string {
-    const next = levelOf(this.#options.replica.machine) + 1;
+    const next = levelOf(this.#options.groupMember.machine) + 1;
     return next > this.#options.config.newestLevel ? "" : (levels[next]?.summary ?? "");
   }
 
   /** Returns the reason why a node whose program supports levels up to `most` is refused, or null to accept it. */
   refusalOf(most: number): string | null {
-    return levelRefusal(this.#options.replica.machine, most, build.version);
+    return levelRefusal(this.#options.groupMember.machine, most, build.version);
   }
 
   /**
@@ -148,9 +148,9 @@ export class Levels {
 
   /** Runs periodically and prepares this node for a new level. */
   maintain(): void {
-    const { config, replica, transport, trace, log } = this.#options;
+    const { config, groupMember, transport, trace, log } = this.#options;
     if (config.newestLevel === least) return;
-    const level = levelOf(replica.machine);
+    const level = levelOf(groupMember.machine);
     if (level !== this.#level) {
       this.#level = level;
       log.info("the level of the cluster was raised", { clusterLevel: level });
@@ -158,7 +158,7 @@ export class Levels {
       transport().refuseAgain();
     }
     // A member that returns or joins learns the level from its peers before it receives their entries.
-    const known = members(configurationInForce(replica.raft).configuration).map(
+    const known = members(configurationInForce(groupMember.raft).configuration).map(
       ({ id }) => transport().contact(id).program?.level ?? 1,
     );
     this.#fenceSoon(Math.min(config.newestLevel, Math.max(level, ...known)));

@@ -13,7 +13,7 @@ import type { NodeId } from "../../raft/message.ts";
 import { nextConfiguration } from "../../raft/next-configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { PlacedConfiguration } from "../../raft/configuration.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { DialNode } from "../host/connections.ts";
 import { refuseOccupied, requireFailed } from "./occupied-worker.ts";
@@ -29,7 +29,7 @@ import type { TraceArchive } from "./trace-archive.ts";
 
 export interface MemberChangesOptions {
   readonly self: NodeId;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly requests: Requests;
   readonly dialNode: DialNode;
   readonly clock: Clock;
@@ -112,7 +112,7 @@ export class MemberChanges {
     keepsDisks = false,
     archive?: Archive,
   ): Promise<Changed & { readonly id: NodeId }> {
-    const { requests, replica, clock, resolve } = this.#options;
+    const { requests, groupMember, clock, resolve } = this.#options;
     const deadline = clock() + timeoutMs;
     await requests.linearize(timeoutMs);
     const { id, name } = resolve(node);
@@ -124,14 +124,14 @@ export class MemberChanges {
       });
     }
     const checkWorker = keepsDisks ? requireFailed : refuseOccupied;
-    checkWorker(replica.machine, { id, name });
+    checkWorker(groupMember.machine, { id, name });
     // This may take seconds, so it comes before the guards, whose answers must be fresh.
     await archive?.beforeRemoval([id], [], deadline - clock());
-    checkWorker(replica.machine, { id, name });
+    checkWorker(groupMember.machine, { id, name });
     await this.#guardQuorum({ kind: "remove", id }, deadline);
     if (!keepsDisks) await this.#guardCopies([id], deadline);
     await leaveShards(this.#options, [{ id, name }], deadline);
-    if (!keepsDisks && getWorker(replica.machine, id) !== undefined) {
+    if (!keepsDisks && getWorker(groupMember.machine, id) !== undefined) {
       const command: Command = { kind: "worker-remove", node: id };
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }
@@ -161,15 +161,15 @@ export class MemberChanges {
 
   /** Makes a learner a voter as soon as it has caught up. If enough members vote, this raises their wanted number. */
   async promote(node: string, timeoutMs: number): Promise<Changed & { readonly id: NodeId }> {
-    const { requests, replica, clock, resolve } = this.#options;
+    const { requests, groupMember, clock, resolve } = this.#options;
     const deadline = clock() + timeoutMs;
     await requests.linearize(timeoutMs);
     const { id, name } = resolve(node);
     if (staysVoter(this.#inForce.configuration, id))
       throw new UserError("ALREADY_EXISTS", `${name} votes already`, { node: id });
     await this.#guardQuorum({ kind: "promote", id }, deadline);
-    const { count, isHeld } = wantedVoters(replica.machine);
-    if (hasEnoughVoters(replica)) await setVoters(requests, { count: count + 1, isHeld }, deadline - clock());
+    const { count, isHeld } = wantedVoters(groupMember.machine);
+    if (hasEnoughVoters(groupMember)) await setVoters(requests, { count: count + 1, isHeld }, deadline - clock());
     const attempt = async (left: number): Promise<Changed | undefined> => {
       const { configuration, index } = this.#committed;
       if (staysVoter(configuration, id)) return { index, complete: true };
@@ -231,19 +231,19 @@ export class MemberChanges {
 
   /** Applying a configuration cannot fail, so from level 7 on a preceding `worker-leave` entry repeats this check. */
   async #guardCopies(leaving: readonly NodeId[], deadline: number): Promise<void> {
-    const { replica, requests, clock } = this.#options;
+    const { groupMember, requests, clock } = this.#options;
     for (const node of leaving)
       await guardCopies(this.#options, { kind: "remove", node, others: leaving }, (deadline - clock()) / 2);
-    if (levelOf(replica.machine) >= copyOrderLevel)
+    if (levelOf(groupMember.machine) >= copyOrderLevel)
       await requests.execute(oneTimeEnvelope({ kind: "worker-leave", nodes: leaving }), deadline - clock());
   }
 
   get #inForce(): PlacedConfiguration {
-    return configurationInForce(this.#options.replica.raft);
+    return configurationInForce(this.#options.groupMember.raft);
   }
 
   get #committed(): PlacedConfiguration {
-    return committedConfiguration(this.#options.replica.raft);
+    return committedConfiguration(this.#options.groupMember.raft);
   }
 
   #replacement(leaving: readonly string[], entering: readonly string[]): Replacement {
@@ -270,7 +270,7 @@ export class MemberChanges {
 
   /** Checks everything that is known before the leader is asked, with the same code that the leader uses. */
   #check(change: Replacement): void {
-    const { replica, resolve } = this.#options;
+    const { groupMember, resolve } = this.#options;
     const { configuration } = this.#inForce;
     if (isJoint(configuration))
       throw new UserError("CHANGE_PENDING", "another change of several members is not complete yet");
@@ -288,7 +288,7 @@ export class MemberChanges {
     }
     const next = nextConfiguration(configuration, change, () => 0, 0);
     if ("code" in next) throw new UserError(next.code, named(next.message), { next: "See `blixard cluster members`." });
-    for (const id of change.leaving) refuseOccupied(replica.machine, resolve(id));
+    for (const id of change.leaving) refuseOccupied(groupMember.machine, resolve(id));
   }
 
   /** Repeats `attempt` until it returns a result. Ignores temporary errors until the deadline. */

@@ -43,7 +43,7 @@ export interface Self {
   readonly address: string;
 }
 
-export interface MembershipOptions extends Ports<"replica" | "requests" | "dialNode" | "clock" | "log"> {
+export interface MembershipOptions extends Ports<"groupMember" | "requests" | "dialNode" | "clock" | "log"> {
   readonly self: Self;
   readonly clusterId: () => string;
   /** Epoch of the cluster; 1 if there is none. */
@@ -100,11 +100,11 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     this.#removalCheck = new RemovalCheck(options);
-    const { self, replica, requests, dialNode, clock } = options;
+    const { self, groupMember, requests, dialNode, clock } = options;
     this.#voters = new VoterKeeping(options);
     this.changes = new MemberChanges({
       self: self.id,
-      replica,
+      groupMember,
       requests,
       dialNode,
       clock,
@@ -122,11 +122,11 @@ export class Membership {
 
   /** Makes this node the first member of a new cluster. After an interruption it continues where it stopped. */
   async initialize(timeoutMs: number): Promise<string> {
-    const { self, replica, requests, clusterId, setClusterId, bootstrap, levels, clock } = this.#options;
+    const { self, groupMember, requests, clusterId, setClusterId, bootstrap, levels, clock } = this.#options;
     const { certificates, keys, openPort } = this.#options;
     const deadline = clock() + timeoutMs;
-    if (clusterOf(replica.machine) !== undefined) throw this.#alreadyMember("initialised");
-    const joining = clusterId() !== "" && replica.raft.log.lastIndex === 0 && replica.raft.currentTerm > 0;
+    if (clusterOf(groupMember.machine) !== undefined) throw this.#alreadyMember("initialised");
+    const joining = clusterId() !== "" && groupMember.raft.log.lastIndex === 0 && groupMember.raft.currentTerm > 0;
     if (joining) throw this.#alreadyMember("joined");
     // A new cluster starts at the newest level, so no older program may open its data.
     const { most: level } = levels.program();
@@ -135,7 +135,7 @@ export class Membership {
     await openPort(hasKeys);
     if (clusterId() === "") await setClusterId(randomUUID(), 1);
     await levels.fence(level);
-    if (replica.raft.log.lastIndex === 0) bootstrap({ id: self.id, name: self.name, address: self.address });
+    if (groupMember.raft.log.lastIndex === 0) bootstrap({ id: self.id, name: self.name, address: self.address });
     const command: Command = {
       kind: "cluster-init",
       clusterId: clusterId(),
@@ -161,13 +161,13 @@ export class Membership {
 
   /** Creates a join token. The secret is only in the return value; the log contains a hash. */
   async createToken(envelope: (command: Command) => Envelope, name: string, ttlMs: number, timeoutMs: number) {
-    const { requests, clock, certificates, replica } = this.#options;
+    const { requests, clock, certificates, groupMember } = this.#options;
     const deadline = clock() + timeoutMs;
     // The joining node verifies this one by the pin, so wait until it has a certificate.
     await certificates.settle(timeoutMs);
     const addresses = this.#seedAddresses();
-    const named = levelOf(replica.machine) < addressLevel ? [] : addresses;
-    const { token, command } = newToken(name, ttlMs, signingPin(replica.machine), named);
+    const named = levelOf(groupMember.machine) < addressLevel ? [] : addresses;
+    const { token, command } = newToken(name, ttlMs, signingPin(groupMember.machine), named);
     const first = envelope(command);
     const { value } = await requests.execute<TokenCreated>(first, timeoutMs);
     if (token.startsWith(value.tokenId)) return { token, addresses, expiresAtMs: value.expiresAtMs };
@@ -190,9 +190,9 @@ export class Membership {
    * members vote, it is a learner.
    */
   async join(seedAddress: string, token: string, standby: boolean, timeoutMs: number): Promise<Joined> {
-    const { self, clock, replica, log, certificates, clusterId } = this.#options;
+    const { self, clock, groupMember, log, certificates, clusterId } = this.#options;
     parseAddress(seedAddress);
-    const joined = committedConfiguration(replica.raft).configuration;
+    const joined = committedConfiguration(groupMember.raft).configuration;
     if (isVoter(joined, self.id) || (standby && isMember(joined, self.id))) throw this.#alreadyMember("joined");
     if (joined.learners.some((learner) => learner.id === self.id && learner.standby === true)) {
       throw new UserError("WRONG_STATE", "this node joined as a learner that stays one", {
@@ -233,7 +233,7 @@ export class Membership {
     deadline: number,
     timeoutMs: number,
   ): Promise<boolean> {
-    const { self, clock, requests, replica, levels, clusterId } = this.#options;
+    const { self, clock, requests, groupMember, levels, clusterId } = this.#options;
     let hasEnough = false;
     try {
       for (; ; await requests.nextChange(joinPauseMs)) {
@@ -246,7 +246,7 @@ export class Membership {
           await this.#enter(answer);
           hasEnough = answer.stage === "learner" && answer.hasEnoughVoters;
         }
-        const { configuration } = committedConfiguration(replica.raft);
+        const { configuration } = committedConfiguration(groupMember.raft);
         if (isVoter(configuration, self.id)) return false;
         if ((request.standby || hasEnough) && isMember(configuration, self.id)) return !request.standby;
       }
@@ -297,7 +297,7 @@ export class Membership {
    * progress. `most` is the newest level that the joiner's program supports.
    */
   async addMember(joiner: Member, token: string, most: number, caller: Caller, timeoutMs: number): Promise<Added> {
-    const { requests, replica, clusterId, levels } = this.#options;
+    const { requests, groupMember, clusterId, levels } = this.#options;
     if (clusterId() === "")
       throw new UserError("NOT_INITIALIZED", "this node belongs to no cluster yet", { next: "Join at a member." });
     checkMember(joiner);
@@ -305,7 +305,7 @@ export class Membership {
     const refusal = levels.refusalOf(most);
     if (refusal !== null)
       throw new UserError("CONFLICT", refusal, { next: "Upgrade the joining node, and join with the same token." });
-    const placed = committedConfiguration(replica.raft).configuration;
+    const placed = committedConfiguration(groupMember.raft).configuration;
     if (!isMember(placed, joiner.id)) {
       await this.#useToken(joiner, token, caller, timeoutMs);
       await this.#dialBack(joiner);
@@ -313,26 +313,28 @@ export class Membership {
       await addMember(requests, joiner, timeoutMs);
       await requests.linearize(timeoutMs);
     }
-    const { configuration } = committedConfiguration(replica.raft);
+    const { configuration } = committedConfiguration(groupMember.raft);
     const stage = isVoter(configuration, joiner.id) ? "voter" : "learner";
-    const authorities = listAuthorities(replica.machine).map(({ certificate }) => Buffer.from(certificate, "base64"));
-    return { clusterId: clusterId(), stage, hasEnoughVoters: hasEnoughVoters(replica), configuration, authorities };
+    const authorities = listAuthorities(groupMember.machine).map(({ certificate }) =>
+      Buffer.from(certificate, "base64"),
+    );
+    return { clusterId: clusterId(), stage, hasEnoughVoters: hasEnoughVoters(groupMember), configuration, authorities };
   }
 
   async #useToken(joiner: Member, token: string, caller: Caller, timeoutMs: number): Promise<void> {
-    const { replica, requests, self } = this.#options;
+    const { groupMember, requests, self } = this.#options;
     const publicKey = this.#keyOf(joiner, caller);
     const command = useOfToken(token, joiner, publicKey);
     // Check the token before it is proposed, so that invalid tokens cannot fill the log. Time 0 means the time of the
     // log, so a fast local clock refuses no valid token.
-    const refusal = validateCommand(replica.machine, command, 0);
+    const refusal = validateCommand(groupMember.machine, command, 0);
     if (refusal !== undefined)
       throw new UserError(refusal.code, refusal.message, {
         node: self.id,
-        group: replica.raft.group,
+        group: groupMember.raft.group,
         next: `The cluster refuses this token. Make another with \`blixard cluster token ${joiner.name}\` on a member, and join again.`,
       });
-    if (publicKey === undefined && signingPin(replica.machine) !== null)
+    if (publicKey === undefined && signingPin(groupMember.machine) !== null)
       throw new UserError("CONFLICT", "a node joins this cluster by an encrypted connection only", {
         node: self.id,
         next: "Join with a new token, and with the version of blixard that the members run.",
@@ -344,7 +346,7 @@ export class Membership {
   #keyOf({ id }: Member, caller: Caller): string | undefined {
     if (caller.kind === "stranger") return caller.publicKey;
     const isJoiner = caller.kind === "node" && caller.id === id;
-    return isJoiner ? this.#options.replica.machine.credentials.get(nodeSubject(id))?.keys[0] : undefined;
+    return isJoiner ? this.#options.groupMember.machine.credentials.get(nodeSubject(id))?.keys[0] : undefined;
   }
 
   /** Verifies that the joiner answers at its address. Otherwise nothing is proposed (row M7). */
@@ -367,7 +369,7 @@ export class Membership {
 
   /** Returns the member with this id or name. Throws if there is none. */
   resolve(node: string): Member {
-    const { configuration } = configurationInForce(this.#options.replica.raft);
+    const { configuration } = configurationInForce(this.#options.groupMember.raft);
     const found = members(configuration).find((member) => member.id === node || member.name === node);
     if (found !== undefined) return found;
     throw new UserError("NOT_FOUND", `no member has the id or name ${node}`, {
@@ -380,10 +382,10 @@ export class Membership {
    * so that operators see it.
    */
   #forgetWorkers(): void {
-    const { replica, requests, log } = this.#options;
-    const { configuration } = committedConfiguration(replica.raft);
-    if (this.#forgetting || replica.raft.role !== "Leader" || isJoint(configuration)) return;
-    const gone = listWorkers(replica.machine).find(
+    const { groupMember, requests, log } = this.#options;
+    const { configuration } = committedConfiguration(groupMember.raft);
+    if (this.#forgetting || groupMember.raft.role !== "Leader" || isJoint(configuration)) return;
+    const gone = listWorkers(groupMember.machine).find(
       ({ worker, usage }) => usage.vms === 0 && !isMember(configuration, worker.node),
     );
     if (gone === undefined) return;

@@ -2,7 +2,7 @@
 
 import { allVoters, type Configuration } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { DialNode } from "../host/connections.ts";
 import { type Call, tryCall } from "../host/member-call.ts";
 
@@ -17,11 +17,11 @@ interface Handover<Answer> {
 
 /** Asks all nodes that vote after the change at once. The answer of one that is silent or refuses is null. */
 export function askNextVoters<Answer>(
-  { replica, dialNode }: { readonly replica: Replica; readonly dialNode: DialNode },
+  { groupMember, dialNode }: { readonly groupMember: GroupMember; readonly dialNode: DialNode },
   { configuration, leaving, entering, timeoutMs, copyHere, copyThere }: Handover<Answer>,
 ): ReadonlyMap<NodeId, Promise<Answer | null>> {
   const voters = new Set([...allVoters(configuration).map(({ id }) => id), ...entering]);
   const ask = async (node: NodeId): Promise<Answer | null> =>
-    node === replica.raft.self ? copyHere() : tryCall(dialNode(node, timeoutMs), copyThere);
+    node === groupMember.raft.self ? copyHere() : tryCall(dialNode(node, timeoutMs), copyThere);
   return new Map([...voters].filter((node) => !leaving.includes(node)).map((node) => [node, ask(node)]));
 }

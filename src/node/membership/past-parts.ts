@@ -1,7 +1,7 @@
 /** Dependencies of the checks for stale nodes: nodes of a former epoch, duplicates, and rolled-back nodes. */
 
 import type { NodeId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Loop } from "../../shell/loop.ts";
 import type { Retirement } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
@@ -15,9 +15,9 @@ import type { StoredAddresses } from "./addresses.ts";
 export interface PastParts extends Ports<"self" | "requests" | "dialNode" | "clock" | "log"> {
   readonly identity: OwnIdentity;
   readonly addresses: StoredAddresses;
-  /** The replica of `meta`. `loop` has the replicas of all groups. */
-  readonly replica: Replica;
-  readonly loop: Pick<Loop, "replicas">;
+  /** The member of `meta`. `loop` has the members of all groups. */
+  readonly groupMember: GroupMember;
+  readonly loop: Pick<Loop, "groupMembers">;
   readonly keys: NodeKeys;
   readonly security: TlsSecurity;
   readonly transport: () => RunningPeerTransport;

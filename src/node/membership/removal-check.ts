@@ -55,9 +55,9 @@ export class RemovalCheck {
 
   /** Runs periodically. */
   run(): void {
-    const { replica, self, clusterId, clock } = this.#options;
-    const { configuration, index } = committedConfiguration(replica.raft);
-    const { leader, role, heardLeaderMs, options } = replica.raft;
+    const { groupMember, self, clusterId, clock } = this.#options;
+    const { configuration, index } = committedConfiguration(groupMember.raft);
+    const { leader, role, heardLeaderMs, options } = groupMember.raft;
     // A learner never forgets its leader, so check when it last heard from it.
     const isSilent = role !== "Leader" && clock() - heardLeaderMs > 2 * options.electionTimeoutMs;
     if (leader !== null && !isSilent) this.#leaderSeenMs = clock();
@@ -66,7 +66,7 @@ export class RemovalCheck {
     const { firstMs, againMs } = askingTimes(configuration, self.id);
     if (isMember(configuration, self.id) && leaderlessMs <= firstMs) return;
     this.#isAsking = true;
-    const others = membersToAsk([configuration, configurationInForce(replica.raft).configuration], self.id, leader);
+    const others = membersToAsk([configuration, configurationInForce(groupMember.raft).configuration], self.id, leader);
     this.#ask(others).finally(() => setTimeout(() => (this.#isAsking = false), againMs).unref());
   }
 
@@ -107,15 +107,15 @@ export class RemovalCheck {
    * this node can accept it only on the word of a member whose key it has.
    */
   #learnKeys({ nodeId: member, voterKeys, configurationIndex }: IdentifyResponse): void {
-    const { replica, introduced, security } = this.#options;
-    if (configurationIndex <= configurationInForce(replica.raft).index) return;
+    const { groupMember, introduced, security } = this.#options;
+    if (configurationIndex <= configurationInForce(groupMember.raft).index) return;
     if (security.kind !== "tls" || security.isPlain(member)) return;
     for (const { nodeId, keys } of voterKeys) introduced.set(nodeId, keys);
   }
 
   #checkAddress({ memberAddress, configurationIndex }: IdentifyResponse): void {
-    const { self, replica, addresses, fail } = this.#options;
-    if (configurationIndex <= configurationInForce(replica.raft).index) return;
+    const { self, groupMember, addresses, fail } = this.#options;
+    if (configurationIndex <= configurationInForce(groupMember.raft).index) return;
     if (isSameAddress(memberAddress, self.address) || addresses.unrecorded(self.id)?.from === memberAddress) return;
     const how = `run \`blixard cluster readdress ${self.name}=${self.address}\` on another member`;
     fail(wrongAddress(self.name, memberAddress, self.address, how));

@@ -7,12 +7,12 @@ import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import { answersSince, type HasAnswered, isAnswerSince } from "../../raft/change-guard.ts";
 import type { NodeId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { DialNode } from "../host/connections.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface RollCallParts {
-  readonly replica: Pick<Replica, "raft">;
+  readonly groupMember: Pick<GroupMember, "raft">;
   readonly requests: Pick<Requests, "clock" | "nextChange">;
   readonly dialNode: DialNode;
 }
@@ -45,7 +45,7 @@ export async function callRoll<Objection>(
 
 /** Uses the last-heard times in the leader's status, which every release reports, so an older leader works too. */
 async function answersAtLeader(
-  { replica: { raft }, requests, dialNode }: RollCallParts,
+  { groupMember: { raft }, requests, dialNode }: RollCallParts,
   sinceMs: number,
   timeoutMs: number,
 ): Promise<readonly NodeId[]> {

@@ -25,7 +25,7 @@ export class RollbackCheck {
 
   /** A rolled-back member always reconnects. Check it at once, before a Raft snapshot hides the lost entries. */
   noteConnected(member: NodeId): void {
-    for (const { raft } of this.#parts.loop.replicas.values()) void this.#examine(raft, member);
+    for (const { raft } of this.#parts.loop.groupMembers.values()) void this.#examine(raft, member);
   }
 
   /** Must be called periodically. A member opens its shards after it has connected, and a question may be lost. */
@@ -33,7 +33,7 @@ export class RollbackCheck {
     const { loop, clock, transport } = this.#parts;
     if (clock() < this.#askAtMs) return;
     this.#askAtMs = clock() + askAgainMs;
-    for (const { raft } of loop.replicas.values()) {
+    for (const { raft } of loop.groupMembers.values()) {
       if (raft.role !== "Leader") continue;
       for (const [member, { mode }] of raft.progress)
         if (mode === "probe" && transport().connected(member)) void this.#examine(raft, member);
@@ -42,7 +42,7 @@ export class RollbackCheck {
 
   /** Returns whether this node has lost entries that, according to the leader, it had acknowledged. */
   answer(leader: NodeId, group: GroupId, question: RollbackQuestion): boolean {
-    const raft = this.#parts.loop.replicas.get(group)?.raft;
+    const raft = this.#parts.loop.groupMembers.get(group)?.raft;
     if (raft === undefined || !hasForgotten(raft, question)) return false;
     if (question.isConfirmed === true)
       this.#parts.retire({ cause: "rolled-back", member: memberName(this.#parts, leader), index: question.index });

@@ -4,23 +4,27 @@ import { UserError } from "../../base/errors.ts";
 import { shardName } from "../../machine/model/kv/shard-layout.ts";
 import { holdersOf, listShards } from "../../machine/state/shards.ts";
 import type { Member } from "../../raft/configuration.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 
 /** Waits until the `leaving` nodes are replaced in all shards. The replacement continues if this daemon dies. */
 export async function leaveShards(
-  { replica, requests, clock }: { readonly replica: Replica; readonly requests: Requests; readonly clock: Clock },
+  {
+    groupMember,
+    requests,
+    clock,
+  }: { readonly groupMember: GroupMember; readonly requests: Requests; readonly clock: Clock },
   leaving: readonly Pick<Member, "id" | "name">[],
   deadline: number,
 ): Promise<void> {
-  if (replica.machine.layout.size === 0) return;
+  if (groupMember.machine.layout.size === 0) return;
   for (const { id: node } of leaving)
     await requests.execute(oneTimeEnvelope({ kind: "shard-retire", node, isRetiring: true }), deadline - clock());
   for (const { id, name } of leaving) {
     for (; ; await requests.nextChange(deadline - clock())) {
-      const [hosted] = listShards(replica.machine).filter((shard) => holdersOf(shard).includes(id));
+      const [hosted] = listShards(groupMember.machine).filter((shard) => holdersOf(shard).includes(id));
       if (hosted === undefined) break;
       if (clock() < deadline) continue;
       const group = shardName(hosted.shard);

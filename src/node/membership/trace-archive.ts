@@ -23,7 +23,7 @@ import { askNextVoters } from "./next-voters.ts";
 import { longestClosingMs, TraceClosing, type TraceClosingOptions } from "./trace-closing.ts";
 
 export interface TraceArchiveOptions
-  extends TraceClosingOptions, Ports<"self" | "replica" | "dialNode" | "clock" | "wallClock" | "log"> {
+  extends TraceClosingOptions, Ports<"self" | "groupMember" | "dialNode" | "clock" | "wallClock" | "log"> {
   readonly config: Pick<DaemonConfig, "checkAfterMs">;
   readonly notices: Pick<TraceNotices, "keeping">;
   readonly traceReading: { readonly store: TraceStore; readonly storedFiles: StoredFileCalls };
@@ -56,19 +56,19 @@ export class TraceArchive {
     this.closing = new TraceClosing(options);
     this.#watch = new ClosingWatch({
       ...options,
-      isMember: (node) => isMember(configurationInForce(options.replica.raft).configuration, node),
+      isMember: (node) => isMember(configurationInForce(options.groupMember.raft).configuration, node),
       fetch: (...what) => this.#keepLastLines(...what),
     });
     this.#nextRoundMs = options.clock() + options.config.checkAfterMs;
-    this.#former = options.replica.machine.former.size;
+    this.#former = options.groupMember.machine.former.size;
   }
 
   /** Must be called periodically. */
   maintain(): void {
-    const { self, config, replica, clock } = this.#options;
+    const { self, config, groupMember, clock } = this.#options;
     if (this.#watch.isBusy || this.#round !== undefined || this.#stopped.signal.aborted) return;
     const isDue = clock() >= this.#nextRoundMs;
-    const former = replica.machine.former.size;
+    const former = groupMember.machine.former.size;
     if (!isDue && former === this.#former) return;
     const isKeeper = isVoter(this.#configuration, self);
     if (!isDue && !isKeeper) return;
@@ -159,7 +159,7 @@ export class TraceArchive {
   }
 
   get #configuration(): Configuration {
-    return committedConfiguration(this.#options.replica.raft).configuration;
+    return committedConfiguration(this.#options.groupMember.raft).configuration;
   }
 
   get #members(): readonly NodeId[] {

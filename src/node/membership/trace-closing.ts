@@ -6,11 +6,11 @@
 import { once } from "node:events";
 import { settlesWithin } from "../../base/time-limits.ts";
 import { evidenceTraceLevel, levelOf } from "../../machine/model/level.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 
 export interface TraceClosingOptions {
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly trace: TraceWriter;
 }
 
@@ -32,7 +32,7 @@ export class TraceClosing {
 
   /** Below level 8, a checker of the cluster may not know the closing line. */
   get isPossible(): boolean {
-    return levelOf(this.#options.replica.machine) >= evidenceTraceLevel;
+    return levelOf(this.#options.groupMember.machine) >= evidenceTraceLevel;
   }
 
   /** Answers the call of a voter: at once, and again when the trace is closed. */
@@ -49,8 +49,8 @@ export class TraceClosing {
 
   /** Writes the closing line. All parts of the daemon that write lines must have stopped. */
   async close(): Promise<void> {
-    const { trace, replica } = this.#options;
-    trace.append(replica.raft.group, { event: "CloseTrace" });
+    const { trace, groupMember } = this.#options;
+    trace.append(groupMember.raft.group, { event: "CloseTrace" });
     trace.close();
     this.#noteClosed();
     await this.fetched;

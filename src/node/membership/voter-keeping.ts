@@ -9,7 +9,7 @@ import { isVoter, members } from "../../raft/configuration.ts";
 import { lagOf } from "../../raft/learner-rotation.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Ports } from "../host/daemon-ports.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -23,7 +23,7 @@ import {
   zoneOf,
 } from "../../shell/voter-plan.ts";
 
-export interface VoterKeepingOptions extends Ports<"replica" | "requests" | "dialNode" | "log"> {
+export interface VoterKeepingOptions extends Ports<"groupMember" | "requests" | "dialNode" | "log"> {
   readonly self: { readonly id: NodeId };
 }
 
@@ -39,8 +39,8 @@ export class VoterKeeping {
 
   /** Runs periodically. A change that fails is planned again at the next call. */
   maintain(): void {
-    const { replica, log } = this.#options;
-    if (this.#isBusy || replica.raft.role !== "Leader") return;
+    const { groupMember, log } = this.#options;
+    if (this.#isBusy || groupMember.raft.role !== "Leader") return;
     const change = this.#next();
     if (change === null) return;
     this.#isBusy = true;
@@ -52,11 +52,11 @@ export class VoterKeeping {
   }
 
   async #carryOut(change: VoterChange): Promise<void> {
-    const { replica, requests, log } = this.#options;
-    const { configuration } = committedConfiguration(replica.raft);
+    const { groupMember, requests, log } = this.#options;
+    const { configuration } = committedConfiguration(groupMember.raft);
     const { length } = configuration.voters;
     // A replacement temporarily adds a voter, so record the wanted count first. An older cluster keeps its count.
-    if (change.kind !== "prefer" && hasEnoughVoters(replica) && voterSettingOf(replica.machine) === null)
+    if (change.kind !== "prefer" && hasEnoughVoters(groupMember) && voterSettingOf(groupMember.machine) === null)
       return setVoters(requests, { count: length, isHeld: false }, ownCommitMs);
     if (!(await this.#isConfirmed(change))) return;
     await requests.change(change, ownCommitMs);
@@ -66,7 +66,7 @@ export class VoterKeeping {
 
   /** Confirms the change with a roll call and a second plan, because a member that has just died still looks alive. */
   async #isConfirmed(change: VoterChange): Promise<boolean> {
-    const { raft } = this.#options.replica;
+    const { raft } = this.#options.groupMember;
     const { voters } = configurationInForce(raft).configuration;
     const needed = change.kind === "demote" ? voters.map(({ id }) => id) : [change.id];
     const awaited = needed.filter((id) => this.#silentMs(id) < heardWithinMs);
@@ -77,14 +77,14 @@ export class VoterKeeping {
   }
 
   #silentMs(id: NodeId): number {
-    const { replica, requests } = this.#options;
-    const progress = replica.raft.progress.get(id);
+    const { groupMember, requests } = this.#options;
+    const progress = groupMember.raft.progress.get(id);
     return progress === undefined ? 0 : requests.clock() - progress.heardMs;
   }
 
   #next(): VoterChange | null {
-    const { self, replica } = this.#options;
-    const { raft, machine } = replica;
+    const { self, groupMember } = this.#options;
+    const { raft, machine } = groupMember;
     const { configuration, index } = configurationInForce(raft);
     if (index > raft.commitIndex || !isVoter(configuration, self.id)) return null;
     const isLimited = levelOf(machine) >= voterLevel;
@@ -108,7 +108,7 @@ export async function setVoters(requests: Requests, setting: VoterSetting, timeo
 }
 
 /** Returns true if another learner would not be promoted now. */
-export function hasEnoughVoters({ raft, machine }: Replica): boolean {
+export function hasEnoughVoters({ raft, machine }: GroupMember): boolean {
   const { voters } = committedConfiguration(raft).configuration;
   return levelOf(machine) >= voterLevel && voters.length >= wantedVoters(machine).count;
 }

@@ -90,8 +90,8 @@ export class WebDuty {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { replica, clock, log } = this.#parts;
-    const web = replica.machine.web.get(webKey);
+    const { groupMember, clock, log } = this.#parts;
+    const web = groupMember.machine.web.get(webKey);
     const network = this.#network;
     if (web === undefined || network === null || this.#look !== null) return;
     if (clock() < this.#lookAtMs && web.settingsIndex === this.#settingsIndex) return;
@@ -114,12 +114,12 @@ export class WebDuty {
   }
 
   async #follow({ settings, settingsIndex }: WebRecord, network: DaemonNetwork): Promise<void> {
-    const { replica, self, clock, log } = this.#parts;
-    const { configuration } = committedConfiguration(replica.raft);
+    const { groupMember, self, clock, log } = this.#parts;
+    const { configuration } = committedConfiguration(groupMember.raft);
     this.#self = settings.isOn ? allVoters(configuration).find(({ id }) => id === self) : undefined;
     if (settingsIndex !== this.#settingsIndex) this.#failedStart = null;
     if (this.#self === undefined) return this.#end();
-    if (replica.raft.role === "Leader" && settings.files === undefined)
+    if (groupMember.raft.role === "Leader" && settings.files === undefined)
       await this.#keys
         .maintainAuthority(configuration, settings)
         .catch((error: unknown) => log.debug("the authority of the console is behind", { error: String(error) }));

@@ -17,7 +17,7 @@ import type { Ports } from "../host/daemon-ports.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { certificateOf } from "./certificates.ts";
 
-export interface WebKeyParts extends Ports<"replica" | "requests" | "wallClock"> {
+export interface WebKeyParts extends Ports<"groupMember" | "requests" | "wallClock"> {
   readonly keys: Pick<NodeKeys, "sealKey">;
   readonly identity: { readonly clusterId: string };
 }
@@ -61,10 +61,10 @@ export class WebKeys {
    * accepts the former nodes.
    */
   async maintainAuthority(configuration: Configuration, settings: WebSettings): Promise<void> {
-    const { replica, requests, keys, identity, wallClock } = this.#parts;
+    const { groupMember, requests, keys, identity, wallClock } = this.#parts;
     const { sealKey } = keys;
     if (sealKey === null) return;
-    const before = replica.machine.web.get(webKey)?.authority;
+    const before = groupMember.machine.web.get(webKey)?.authority;
     const names = authorityNames(configuration, settings, before?.names ?? []);
     const known = before === undefined ? null : this.#open(before);
     const isFit = before !== undefined && known !== null && String(before.names) === String(names);
@@ -82,8 +82,8 @@ export class WebKeys {
 
   /** Returns keys that the authority has certified; null while it does not cover this node, or cannot sign here. */
   issued(self: Member, settings: WebSettings): TlsKeys | null {
-    const { replica, wallClock } = this.#parts;
-    const authority = replica.machine.web.get(webKey)?.authority;
+    const { groupMember, wallClock } = this.#parts;
+    const authority = groupMember.machine.web.get(webKey)?.authority;
     const hosts = hostsOf([self], settings);
     if (authority === undefined || !hosts.every((host) => authority.names.includes(host))) return null;
     // The certificate stays when only the names of the authority change, because browsers may have an exception for it.

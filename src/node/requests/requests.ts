@@ -21,8 +21,8 @@ import { levelOf } from "../../machine/model/level.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
-import { isVmCommand } from "../../replica/traced.ts";
-import type { Replica } from "../../replica/replica.ts";
+import { isVmCommand } from "../../member/traced.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";
 import { awaitAnswers } from "../../shell/guarded-change.ts";
 import type { LevelQuestion, LevelRaise } from "../../shell/level-raise.ts";
@@ -68,7 +68,7 @@ const retryPauseMs = 20;
 
 export class Requests {
   readonly #group: GroupId;
-  readonly #replica: Replica;
+  readonly #groupMember: GroupMember;
   readonly #attempts: Attempts;
   readonly clock: Clock;
   readonly #parts: RequestsParts;
@@ -76,9 +76,9 @@ export class Requests {
   readonly #listeners = new Set<() => void>();
   #filter: SubmitFilter = (envelope, send) => send(envelope);
 
-  constructor(group: GroupId, replica: Replica, attempts: Attempts, clock: Clock, parts: RequestsParts) {
+  constructor(group: GroupId, groupMember: GroupMember, attempts: Attempts, clock: Clock, parts: RequestsParts) {
     this.#group = group;
-    this.#replica = replica;
+    this.#groupMember = groupMember;
     this.#attempts = attempts;
     this.clock = clock;
     this.#parts = parts;
@@ -86,7 +86,7 @@ export class Requests {
 
   /** Index of the last entry that this node has applied. */
   get appliedIndex(): number {
-    return this.#replica.appliedIndex;
+    return this.#groupMember.appliedIndex;
   }
 
   /** Wakes all waiters. Called when the role or the leader has changed, or entries were applied. */
@@ -126,11 +126,11 @@ export class Requests {
 
   async #submit(envelope: Envelope, timeoutMs: number): Promise<Reply> {
     const deadline = this.clock() + timeoutMs;
-    const attempt = await this.#persist({ kind: "submit", envelope }, timeoutMs, this.#replica.appliedIndex);
+    const attempt = await this.#persist({ kind: "submit", envelope }, timeoutMs, this.#groupMember.appliedIndex);
     if (attempt.kind !== "replied") throw this.#failure(attempt, timeoutMs);
     const { reply } = attempt;
     // At the deadline the reply is returned anyway: the command was applied, and only this node is behind.
-    while (reply.ok && this.#replica.appliedIndex < reply.index && this.clock() < deadline) {
+    while (reply.ok && this.#groupMember.appliedIndex < reply.index && this.clock() < deadline) {
       await this.nextChange(deadline - this.clock());
     }
     return reply;
@@ -141,7 +141,7 @@ export class Requests {
     envelope: Envelope,
     timeoutMs: number,
   ): Promise<{ readonly index: number; readonly value: Value }> {
-    const { machine } = this.#replica;
+    const { machine } = this.#groupMember;
     const early = diskChangeRefusal(machine, envelope.command);
     if (early !== null) throw this.#error(early.code, textOf(early.message, levelOf(machine)), early.message);
     const reply = await this.submit(envelope, timeoutMs);
@@ -170,7 +170,7 @@ export class Requests {
   async transferLeadership(timeoutMs: number): Promise<void> {
     const deadline = this.clock() + timeoutMs;
     await this.attemptHere({ kind: "transfer", to: null }, timeoutMs);
-    const { raft } = this.#replica;
+    const { raft } = this.#groupMember;
     while ((raft.leader === null || this.#attempts.open > 0) && this.clock() < deadline)
       await this.nextChange(deadline - this.clock());
   }
@@ -180,7 +180,7 @@ export class Requests {
     const deadline = this.clock() + timeoutMs;
     const attempt = await this.#persist({ kind: "read-index" }, timeoutMs);
     if (attempt.kind !== "readable") throw this.#failure(attempt, timeoutMs);
-    while (this.#replica.appliedIndex < attempt.index) {
+    while (this.#groupMember.appliedIndex < attempt.index) {
       if (this.clock() >= deadline) throw this.#failure({ kind: "late" }, timeoutMs);
       await this.nextChange(deadline - this.clock());
     }
@@ -191,7 +191,7 @@ export class Requests {
    * renewal replaces this one.
    */
   async renewLease(node: NodeId, epoch: number, timeoutMs: number): Promise<boolean> {
-    const { leader, role } = this.#replica.raft;
+    const { leader, role } = this.#groupMember.raft;
     const question: Question = { kind: "renew-lease", node, epoch };
     if (role !== "Leader" && leader === null) return false;
     const asked =
@@ -227,7 +227,7 @@ export class Requests {
    * election first.
    */
   attemptHere(question: Question, timeoutMs: number): Promise<Attempt> {
-    if (this.#replica.raft.role === "Candidate" && timeoutMs > 0) return this.#attemptLater(question, timeoutMs);
+    if (this.#groupMember.raft.role === "Candidate" && timeoutMs > 0) return this.#attemptLater(question, timeoutMs);
     switch (question.kind) {
       case "submit": {
         const { envelope } = question;
@@ -253,7 +253,7 @@ export class Requests {
   *#changeHere(change: ConfigurationChange, timeoutMs: number): Task<Attempt> {
     const deadline = this.clock() + timeoutMs;
     const pause = (ms: number): Promise<void> => this.nextChange(ms);
-    const group = { raft: this.#replica.raft, attempts: this.#attempts, clock: this.clock, pause };
+    const group = { raft: this.#groupMember.raft, attempts: this.#attempts, clock: this.clock, pause };
     const refusal = (yield* awaitAnswers(group, change, timeoutMs)) ?? this.#parts.levelRaise().refusalOfChange;
     if (refusal !== null) return { kind: "refused", refusal };
     return yield* wait(new Promise<Attempt>((done) => this.#attempts.change(change, deadline - this.clock(), done)));
@@ -278,8 +278,8 @@ export class Requests {
     for (;;) {
       const left = deadline - this.clock();
       if (left <= 0) return mayBeInLog ? { kind: "late" } : noLeader;
-      const { role } = this.#replica.raft;
-      const leader: NodeId | null = successor ?? this.#replica.raft.leader;
+      const { role } = this.#groupMember.raft;
+      const leader: NodeId | null = successor ?? this.#groupMember.raft.leader;
       let last: Attempt;
       // The core of a follower asks the leader for a read index itself, once for many readers.
       if ((role === "Leader" && successor === null) || (leader !== null && question.kind === "read-index"))
@@ -331,7 +331,7 @@ export class Requests {
 
   /** Creates an error with this node, the group, and the address of the leader. */
   #error(code: ErrorCode, message: string, phrase?: Phrase): UserError {
-    const { leader } = this.#replica.raft;
+    const { leader } = this.#groupMember.raft;
     const address = leader === null ? null : this.#parts.addressOf(leader);
     const advice = code === "NO_CAPACITY" ? capacityAdvice(received(message, phrase)) : undefined;
     const details = {

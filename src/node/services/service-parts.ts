@@ -6,7 +6,7 @@ import { isObject } from "../../machine/model/check-value.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf, levelTooLow } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Freshness, Read, RequestId } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -20,7 +20,7 @@ import { freshness, needsLeader } from "../requests/freshness.ts";
 import type { Shards } from "../shards/shards.ts";
 
 export interface ServiceParts {
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly requests: Requests;
   readonly attempts: Attempts;
   readonly clusterId: () => string;
@@ -55,13 +55,13 @@ export function executeAsked<Value>(parts: ServiceParts, asked: Asked, command: 
  * is used for two different requests.
  */
 export function hashedEnvelope(
-  { replica }: ServiceParts,
+  { groupMember }: ServiceParts,
   { request, ...asked }: Asked,
   command: Command,
   { caller }: Pick<CallContext, "caller">,
 ): Envelope {
-  const envelope = withOrigin(replica.machine, envelopeOf(request, command, caller), caller);
-  if (levelOf(replica.machine) < 3) return envelope;
+  const envelope = withOrigin(groupMember.machine, envelopeOf(request, command, caller), caller);
+  if (levelOf(groupMember.machine) < 3) return envelope;
   const subject = "spec" in command ? command.spec.name : "name" in command ? command.name : "";
   return { ...envelope, request: hashRequest(`${command.kind} ${subject} ${messageText(asked)}`) };
 }
@@ -85,7 +85,7 @@ export function envelopeOf(request: RequestId | null, command: Command, caller: 
 export function requireCluster(parts: ServiceParts): void {
   if (parts.clusterId() !== "") return;
   throw new UserError("NOT_INITIALIZED", "this node belongs to no cluster yet", {
-    node: parts.replica.raft.self,
+    node: parts.groupMember.raft.self,
     next: "Run `blixard cluster init` on the first node, `blixard cluster join` on every other.",
   });
 }
@@ -93,8 +93,8 @@ export function requireCluster(parts: ServiceParts): void {
 /** Throws if the cluster is at an older level. `what` says what it can do from this level on. */
 export function requireLevel(parts: ServiceParts, level: number, what: string): void {
   requireCluster(parts);
-  const now = levelOf(parts.replica.machine);
-  if (now < level) throw levelTooLow(now, level, what, { node: parts.replica.raft.self });
+  const now = levelOf(parts.groupMember.machine);
+  if (now < level) throw levelTooLow(now, level, what, { node: parts.groupMember.raft.self });
 }
 
 /**
@@ -107,9 +107,9 @@ export async function readAs(
   context: CallContext,
 ): Promise<Init<Freshness>> {
   requireCluster(parts);
-  const consistent = needsLeader(parts.replica, read);
+  const consistent = needsLeader(parts.groupMember, read);
   if (consistent) await parts.requests.linearize(timeoutOf(context));
-  return freshness(parts.replica, consistent);
+  return freshness(parts.groupMember, consistent);
 }
 
 /**

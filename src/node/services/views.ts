@@ -20,7 +20,7 @@ import { vmInWords } from "../../machine/model/vms/vm-text.ts";
 import { phrase, standardText, textOf, worded } from "../../machine/texts/wording.ts";
 import { type Configuration, isJoint, isVoter, type Member, members, staysVoter } from "../../raft/configuration.ts";
 import { committedConfiguration, type RaftState } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type {
   GroupStatus,
   ReservationView,
@@ -69,8 +69,8 @@ function memberRole(configuration: Configuration, { id, standby }: Member): stri
 }
 
 /** Status of a Raft group. The members come only from the committed configuration (row M9). */
-export function groupStatus(replica: Replica): Init<GroupStatus> {
-  const { raft, machine } = replica;
+export function groupStatus(groupMember: GroupMember): Init<GroupStatus> {
+  const { raft, machine } = groupMember;
   const { configuration, index } = committedConfiguration(raft);
   const all = members(configuration);
   return {
@@ -84,11 +84,11 @@ export function groupStatus(replica: Replica): Init<GroupStatus> {
     lastLogIndex: raft.log.lastIndex,
     firstLogIndex: raft.log.startIndex + 1,
     commitIndex: raft.commitIndex,
-    appliedIndex: replica.appliedIndex,
+    appliedIndex: groupMember.appliedIndex,
     digest: digest(machine),
     configurationIndex: index,
     joint: isJoint(configuration),
-    lagMs: lagOf(replica),
+    lagMs: lagOf(groupMember),
     electionTimeoutMs: raft.options.electionTimeoutMs,
     preferredRegion: preferredRegionOf(machine),
     members: all.map((member) => {

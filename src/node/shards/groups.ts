@@ -2,7 +2,7 @@
 
 import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import type { Registry } from "../../metrics/registry.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { Attempts } from "../../shell/attempts.ts";
 import type { Loop } from "../../shell/loop.ts";
 import { LocalGroups, type Group as ShellGroup } from "../../shell/shards/local-groups.ts";
@@ -10,7 +10,7 @@ import type { Storage } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Ports } from "../host/daemon-ports.ts";
-import { loadGroup, openReplica } from "../host/load-group.ts";
+import { loadGroup, openGroupMember } from "../host/load-group.ts";
 import { ProposalCount } from "../metrics/proposal-count.ts";
 import { Requests, type RequestsParts } from "../requests/requests.ts";
 
@@ -19,7 +19,7 @@ export interface Group extends ShellGroup {
   readonly requests: Requests;
 }
 
-export interface GroupsParts extends RequestsParts, Ports<"self" | "replica" | "clock" | "wallClock" | "log"> {
+export interface GroupsParts extends RequestsParts, Ports<"self" | "groupMember" | "clock" | "wallClock" | "log"> {
   readonly config: DaemonConfig;
   readonly loop: Loop;
   readonly storage: Storage;
@@ -33,23 +33,23 @@ const maxOpenRequests = 100_000;
 export class Groups extends LocalGroups<Group> {
   constructor(parts: GroupsParts) {
     const { self, config, loop, storage, trace, registry, log, fail } = parts;
-    super(startGroup(parts.replica, parts), {
+    super(startGroup(parts.groupMember, parts), {
       self,
       loop,
       log,
       fail,
       load: (id) => loadGroup(storage, id),
-      start: (id, loaded) => startGroup(openReplica(id, loaded, config, self, trace), parts),
+      start: (id, loaded) => startGroup(openGroupMember(id, loaded, config, self, trace), parts),
       forget: (name) => registry.forgetGroup(name),
     });
   }
 }
 
-function startGroup(replica: Replica, parts: GroupsParts): Group {
+function startGroup(groupMember: GroupMember, parts: GroupsParts): Group {
   const { loop, registry, clock } = parts;
-  const { group: id } = replica.raft;
-  loop.add(replica);
+  const { group: id } = groupMember.raft;
+  loop.add(groupMember);
   const count = new ProposalCount(groupName(id), registry);
   const attempts = new Attempts({ ...parts, group: id, bound: maxOpenRequests, count });
-  return { id, replica, attempts, clock, requests: new Requests(id, replica, attempts, clock, parts) };
+  return { id, groupMember, attempts, clock, requests: new Requests(id, groupMember, attempts, clock, parts) };
 }

@@ -53,7 +53,7 @@ export class Shards {
       knownLayout: layoutOf,
       soon: (work) => queueMicrotask(work),
       readLog: async (id) => (await storage.load(() => {}, id))[0],
-      isLeader: () => groups.meta.replica.raft.role === "Leader",
+      isLeader: () => groups.meta.groupMember.raft.role === "Leader",
     });
     this.keys = this.#duties.keys;
     groups.meta.requests.onWake(() => this.#duties.wake());
@@ -73,8 +73,8 @@ export class Shards {
   async #progress(id: GroupId, isConsistent: boolean, timeoutMs: number): Promise<ShardProgress> {
     const group = this.groups.get(id);
     if (isConsistent) await group?.requests.linearize(0.9 * timeoutMs);
-    const share = group && shareOf(group.replica.machine);
-    if (group !== undefined && share !== undefined) return { index: group.replica.appliedIndex, share };
+    const share = group && shareOf(group.groupMember.machine);
+    if (group !== undefined && share !== undefined) return { index: group.groupMember.appliedIndex, share };
     throw new UserError("UNREACHABLE", `node ${this.#parts.self} does not have it`, { group: groupName(id) });
   }
 
@@ -94,10 +94,12 @@ export class Shards {
   async handOver(): Promise<void> {
     this.stop();
     const led = [this.groups.meta, ...this.groups.shards].filter(
-      ({ replica: { raft } }) => raft.role === "Leader" && raft.progress.size > 0,
+      ({ groupMember: { raft } }) => raft.role === "Leader" && raft.progress.size > 0,
     );
     await Promise.all(
-      led.map(({ replica, requests }) => requests.transferLeadership(replica.raft.options.electionTimeoutMs * 2)),
+      led.map(({ groupMember, requests }) =>
+        requests.transferLeadership(groupMember.raft.options.electionTimeoutMs * 2),
+      ),
     );
   }
 

@@ -10,7 +10,7 @@ import { StateLoader, type MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
-import { foundGroup, recoveryGap, recoveryStateOf } from "../../replica/recovery-state.ts";
+import { foundGroup, recoveryGap, recoveryStateOf } from "../../member/recovery-state.ts";
 import type { GroupWrite, Row } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { Loop } from "../loop.ts";
@@ -71,14 +71,14 @@ export class Founder {
     if (!this.#isBusy) return null;
     // Fall back to the row of `meta`, which has the group id before the reply arrives.
     return (
-      this.#group ?? listShards(groups.meta.replica.machine).find(({ founder }) => founder === self)?.group ?? null
+      this.#group ?? listShards(groups.meta.groupMember.machine).find(({ founder }) => founder === self)?.group ?? null
     );
   }
 
   /** Call it periodically, and when `meta` has changed. */
   maintain(): void {
     const { self, groups } = this.#parts;
-    const { machine } = groups.meta.replica;
+    const { machine } = groups.meta.groupMember;
     // A plan may arrive after the recovery of the parent has begun, and this node may have to found that first.
     const hasOrigin = ({ shard, source }: ShardRecord): boolean =>
       source !== undefined || openGroupOf(machine, parentOf(shard)) !== null;
@@ -108,13 +108,13 @@ export class Founder {
   /** A group is founded once. After a failure or a restart, the founder asks for another id. */
   *#found({ shard, source }: ShardRecord): Task<void> {
     const { self, groups, newId } = this.#parts;
-    const { requests, replica } = groups.meta;
+    const { requests, groupMember } = groups.meta;
     const claim = { kind: "shard-found", shard, node: self } as const;
     const { index, value } = yield* new OwnSession(requests, newId()).execute(claim, stepWithinMs);
     const { group } = value as ShardFound;
     this.#group = group;
-    if (replica.appliedIndex < index) yield* wait(requests.linearize(stepWithinMs));
-    const isWanted = (): boolean => !this.#isStopped && getShard(replica.machine, shard)?.group === group;
+    if (groupMember.appliedIndex < index) yield* wait(requests.linearize(stepWithinMs));
+    const isWanted = (): boolean => !this.#isStopped && getShard(groupMember.machine, shard)?.group === group;
     for (; isWanted(); yield* wait(requests.nextChange(retryMs))) {
       const origin = yield* source === undefined ? this.#fromParent(shard) : this.#fromRemains(shard, source);
       if (origin !== null) return yield* this.#write(group, origin, isWanted);
@@ -124,15 +124,15 @@ export class Founder {
   /** Returns null if the parent has not given the keys away yet. */
   *#fromParent(shard: number): Task<Origin | null> {
     const { groups, calls, newId } = this.#parts;
-    const layout = { count: shard, depth: wantedLayout(groups.meta.replica.machine).depth };
+    const layout = { count: shard, depth: wantedLayout(groups.meta.groupMember.machine).depth };
     const parent = calls.local(parentOf(shard));
     if (parent === undefined || this.#refusals.isPaused(parent.id, parent.clock())) return null;
     const session = new OwnSession(parent.requests, newId());
     const reply = yield* tried(session.submit({ kind: "shard-part", ...layout }, stepWithinMs));
     if (reply?.ok === false) this.#refusals.begin(parent.id, parent.clock());
-    const { machine } = parent.replica;
+    const { machine } = parent.groupMember;
     if (!hasGiven(machine, shard)) return null;
-    const { index: lastIndex, term: lastTerm } = parent.replica.appliedState();
+    const { index: lastIndex, term: lastTerm } = parent.groupMember.appliedState();
     return { machine, share: shareOfChild(machine, layout), lastIndex, lastTerm };
   }
 
@@ -140,7 +140,7 @@ export class Founder {
   *#fromRemains(shard: number, source: GroupId): Task<Origin | null> {
     const { groups } = this.#parts;
     if (groups.get(source) !== undefined) return null;
-    const { machine: meta } = groups.meta.replica;
+    const { machine: meta } = groups.meta.groupMember;
     const opened = getShard(meta, shard)?.indexes?.opened ?? 0;
     if (source === "")
       return {
@@ -165,7 +165,7 @@ export class Founder {
     const token = newId();
     const machine = yield* this.#stage(group, token, origin);
     if (!isWanted()) return;
-    const all = members(committedConfiguration(groups.meta.replica.raft).configuration);
+    const all = members(committedConfiguration(groups.meta.groupMember.raft).configuration);
     const member = present(
       all.find(({ id }) => id === self),
       "a founder is a member of the cluster",
@@ -181,9 +181,9 @@ export class Founder {
     });
     if (opened === undefined) return;
     // It is the only voter, so it need not wait for a leader.
-    opened.replica.raft.electionDeadlineMs = 0;
+    opened.groupMember.raft.electionDeadlineMs = 0;
     loop.handle(group, { kind: "tick" });
-    for (let waits = 0; opened.replica.raft.role !== "Leader" && waits < 20; waits += 1)
+    for (let waits = 0; opened.groupMember.raft.role !== "Leader" && waits < 20; waits += 1)
       yield* wait(opened.requests.nextChange(retryMs));
     founded();
   }

@@ -54,7 +54,7 @@ export class KeyGroups {
   }
 
   get #machine(): MachineState {
-    return this.#meta.replica.machine;
+    return this.#meta.groupMember.machine;
   }
 
   /** False while `meta` has all keys. */
@@ -111,7 +111,7 @@ export class KeyGroups {
     const { command: _, acknowledged: __, ...asked } = envelope;
     const begin: Envelope = { ...envelope, command: { kind: "batch-begin", asked, operations } };
     const begun = yield* this.calls.attempt(0, { kind: "submit", envelope: begin }, timeoutMs);
-    const { id: group, replica, requests } = this.#meta;
+    const { id: group, groupMember, requests } = this.#meta;
     // No batch id: this is a retry, and the stored reply dates from when `meta` had the keys.
     const { id } = begun.ok ? (begun.value as Partial<BatchBegun>) : {};
     if (id === undefined) return { reply: begun, group };
@@ -127,7 +127,7 @@ export class KeyGroups {
       if (outcome?.is === "committed")
         for (const [locked, index] of Object.entries(outcome.locks)) this.calls.noteWrite(locked, index);
       if (outcome !== undefined) return { reply: replyOfOutcome(this.#machine, outcome), group };
-      if (batch === undefined && replica.appliedIndex >= id) return { reply: forgotten(envelope, id), group };
+      if (batch === undefined && groupMember.appliedIndex >= id) return { reply: forgotten(envelope, id), group };
       if (this.#clock() >= deadline)
         throw new UserError("TIMEOUT", "not all shards of the batch have answered", { group });
     }
@@ -198,7 +198,7 @@ export class KeyGroups {
 
   #failure(last: UserError, timeoutMs: number, isInDoubt: boolean): UserError {
     const { group = this.#meta.id } = last.place;
-    const details = { node: this.#meta.replica.raft.self, group };
+    const details = { node: this.#meta.groupMember.raft.self, group };
     const what = `${group} did not answer within ${(timeoutMs / 1000).toFixed(1)} s`;
     const health = `Is a majority of ${group} up? See \`blixard cluster health\`.`;
     if (!isInDoubt) return new UserError("NO_LEADER", `${what}: ${last.message}`, { ...details, next: health });

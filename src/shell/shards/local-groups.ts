@@ -11,7 +11,7 @@ import { holdersOf, listShards } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { Attempts } from "../attempts.ts";
 import type { LogRequests } from "../log-requests.ts";
@@ -30,10 +30,10 @@ export interface GroupRequests extends Pick<LogRequests, "submit" | "linearize" 
 /** One group on this node. */
 export interface Group {
   readonly id: GroupId;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly attempts: Attempts;
   readonly requests: GroupRequests;
-  /** The clock of the replica. */
+  /** The clock of the group member. */
   readonly clock: Clock;
 }
 
@@ -49,7 +49,7 @@ export interface GroupPorts<Its extends Group> {
   readonly log: ShellLog;
   /** Reads a group from the disk. */
   readonly load: (id: GroupId) => Pending<LoadedGroup>;
-  /** Creates the replica of a shard, and adds it to the loop. */
+  /** Creates the member of a shard, and adds it to the loop. */
   readonly start: (id: GroupId, loaded: LoadedGroup) => Its;
   /** Called when no group with this name runs here any more. */
   readonly forget: (name: string) => void;
@@ -87,7 +87,7 @@ export class LocalGroups<Its extends Group> {
     return this.#unfounded.has(id);
   }
 
-  /** Passes the collected requests of all groups to their replicas. */
+  /** Passes the collected requests of all groups to their members on this node. */
   gather(busy: boolean): void {
     this.meta.attempts.gather(busy);
     if (this.#shards.size > 0) for (const { attempts } of this.#shards.values()) attempts.gather(busy);
@@ -100,10 +100,10 @@ export class LocalGroups<Its extends Group> {
   /** Opens and closes shards as the rows of `meta` say. `founding`: the group that this node is writing to its disk. */
   follow(founding: GroupId | null): void {
     const { self, fail } = this.#ports;
-    const own = listShards(this.meta.replica.machine).filter((shard) => holdersOf(shard).includes(self));
+    const own = listShards(this.meta.groupMember.machine).filter((shard) => holdersOf(shard).includes(self));
     for (const group of this.#shards.values()) {
-      // A snapshot that is being fetched would collide with one of the next replica.
-      if (own.every((shard) => shard.group !== group.id) && !group.replica.raft.fetching) this.close(group);
+      // A snapshot that is being fetched would collide with one of the next group member.
+      if (own.every((shard) => shard.group !== group.id) && !group.groupMember.raft.fetching) this.close(group);
     }
     for (const { group: id, founder } of own) {
       if (id === null || id === founding || this.#shards.has(id) || this.#loading.has(id)) continue;
@@ -135,7 +135,7 @@ export class LocalGroups<Its extends Group> {
     if (this.#isStopped) return undefined;
     const group = this.#ports.start(id, loaded);
     this.#shards.set(id, group);
-    this.#ports.log.info("shard started", { group: groupName(id), id, index: group.replica.appliedIndex });
+    this.#ports.log.info("shard started", { group: groupName(id), id, index: group.groupMember.appliedIndex });
     return group;
   }
 

@@ -1,4 +1,4 @@
-/** Routes a request to a group: to its replica on this node, or to one of its members. */
+/** Routes a request to a group: to its member on this node, or to one of its members. */
 
 import { UserError, type ErrorCode } from "../../base/errors.ts";
 import { regionOf } from "../../machine/decisions/cluster/region.ts";
@@ -74,7 +74,7 @@ export function limitOf({ kind }: Pick<TreeQuestion, "kind">, local: Group | und
   const least = Math.min(timeoutMs, attemptMs);
   if (kind !== "submit") return least;
   if (local === undefined) return Math.max(least, 0.6 * timeoutMs);
-  return local.replica.raft.leader === null ? least : timeoutMs;
+  return local.groupMember.raft.leader === null ? least : timeoutMs;
 }
 
 export class ShardCalls {
@@ -86,7 +86,7 @@ export class ShardCalls {
   }
 
   #recordOf(shard: number): ShardRecord | undefined {
-    return getShard(this.#parts.groups.meta.replica.machine, shard);
+    return getShard(this.#parts.groups.meta.groupMember.machine, shard);
   }
 
   /** Returns the open shard if this node has its keys. */
@@ -95,15 +95,15 @@ export class ShardCalls {
     const record = this.#recordOf(shard);
     const group = record?.founder === null && record.group !== null ? this.#usable(record.group) : undefined;
     // A node that leaves may not learn that it was removed.
-    return record?.leaving.includes(this.#parts.self) === true && group?.replica.raft.leader === null
+    return record?.leaving.includes(this.#parts.self) === true && group?.groupMember.raft.leader === null
       ? undefined
       : group;
   }
 
   #usable(id: GroupId): Group | undefined {
     const group = this.#parts.groups.get(id);
-    if (group === undefined || shareOf(group.replica.machine) === undefined) return undefined;
-    return isMember(configurationInForce(group.replica.raft).configuration, this.#parts.self) ? group : undefined;
+    if (group === undefined || shareOf(group.groupMember.machine) === undefined) return undefined;
+    return isMember(configurationInForce(group.groupMember.raft).configuration, this.#parts.self) ? group : undefined;
   }
 
   #knownOf({ shard, group, indexes, preferred }: ShardRecord): Known {
@@ -177,7 +177,7 @@ export class ShardCalls {
   #near(members: readonly NodeId[], known: Known, question: TreeQuestion): NodeId | undefined {
     const { self, clock, groups } = this.#parts;
     if (question.kind === "submit" || ("read" in question && question.read?.consistent === true)) return undefined;
-    const { machine } = groups.meta.replica;
+    const { machine } = groups.meta.groupMember;
     const region = regionOf(machine, self);
     if (region === "" || clock() - known.nearFailedMs < indexLastsMs) return undefined;
     return members.find((member) => regionOf(machine, member) === region);
@@ -206,27 +206,27 @@ export class ShardCalls {
     if (group === undefined)
       throw new UserError("UNREACHABLE", `node ${this.#parts.self} does not have it`, { group: groupName(id) });
     const answer = yield* answerTree(group, question, atLeast, Math.max(timeoutMs / 2, timeoutMs - wayBackMs));
-    return { answer, index: group.replica.appliedIndex, leader: group.replica.raft.leader };
+    return { answer, index: group.groupMember.appliedIndex, leader: group.groupMember.raft.leader };
   }
 
   /** Lets later reads at this daemon wait for this entry of the group. */
   noteWrite(id: GroupId, index: number): void {
-    const record = this.#parts.groups.meta.replica.machine.shards.get(groupName(id));
+    const record = this.#parts.groups.meta.groupMember.machine.shards.get(groupName(id));
     if (record?.group !== id) return;
     const known = this.#knownOf(record);
     known.written = Math.max(known.written, index);
   }
 
-  /** Returns whether the replica on this node has all writes that this daemon has confirmed. */
-  hasWritten(shard: number, { id, replica }: Group): boolean {
+  /** Returns whether the group member on this node has all writes that this daemon has confirmed. */
+  hasWritten(shard: number, { id, groupMember }: Group): boolean {
     const known = this.#known.get(shard);
-    return known?.group !== id || known.written <= replica.appliedIndex;
+    return known?.group !== id || known.written <= groupMember.appliedIndex;
   }
 
   /** Returns an index that the shard has applied. It is low if this node has not heard from the shard for long. */
   indexOf(shard: number): number {
     const record = this.#recordOf(shard);
-    return this.local(shard)?.replica.appliedIndex ?? (record === undefined ? 0 : this.#knownOf(record).index);
+    return this.local(shard)?.groupMember.appliedIndex ?? (record === undefined ? 0 : this.#knownOf(record).index);
   }
 
   /** Returns the task that asks a member if `indexOf` would be old. Undefined: it is recent. */

@@ -52,7 +52,7 @@ export class ShardDuties {
 
   constructor(ports: ShardPorts) {
     const { groups, clock, log, newId, ask, start, isLeader } = ports;
-    const { replica, requests } = groups.meta;
+    const { groupMember, requests } = groups.meta;
     const calls = new ShardCalls({ ...ports, call: (...asked) => ask(...asked) as Pending<TreeResult> });
     this.#ports = ports;
     this.keys = new KeyGroups(groups.meta, calls, ports.knownLayout);
@@ -62,7 +62,7 @@ export class ShardDuties {
     this.#batches = new BatchDriver({
       isLeader,
       clock,
-      machine: () => replica.machine,
+      machine: () => groupMember.machine,
       submit: (group, command, timeoutMs) => start(this.#sessionOf(group).submit(command, timeoutMs)),
       nextChange: (ms) => requests.nextChange(ms),
     });
@@ -80,14 +80,14 @@ export class ShardDuties {
 
   /** Makes one attempt at the group with this id, which a recovery may have replaced. */
   *submitToShard(id: GroupId, envelope: Envelope, timeoutMs: number): Task<Reply> {
-    const record = this.#ports.groups.meta.replica.machine.shards.get(groupName(id));
+    const record = this.#ports.groups.meta.groupMember.machine.shards.get(groupName(id));
     if (record?.group !== id) throw new UserError("UNREACHABLE", "the group was given up", { group: groupName(id) });
     return yield* this.keys.calls.attempt(record.shard, { kind: "submit", envelope }, timeoutMs);
   }
 
   /** Call it periodically. */
   maintain(): void {
-    if (this.#ports.groups.meta.replica.machine.layout.size === 0) return;
+    if (this.#ports.groups.meta.groupMember.machine.layout.size === 0) return;
     this.#follow();
     this.#planning.maintain();
     this.#keeping.maintain();
@@ -96,12 +96,12 @@ export class ShardDuties {
 
   /** Call it when `meta` has applied entries or has a new leader. */
   wake(): void {
-    const { machine } = this.#ports.groups.meta.replica;
+    const { machine } = this.#ports.groups.meta.groupMember;
     if (machine.shards.size === 0) return;
     const rows = listShards(machine);
     const isChanged = rows.length !== this.#rows.length || rows.some((row, at) => row !== this.#rows[at]);
     this.#rows = rows;
-    // Deferred, because the replica of `meta` is in the middle of a step.
+    // Deferred, because the member of `meta` is in the middle of a step.
     if (isChanged) this.#ports.soon(() => this.#follow());
     this.#batches.wake();
   }
@@ -123,7 +123,7 @@ export class ShardDuties {
     const question = { remains: true } as const;
     return survivorsOf(
       record,
-      members(committedConfiguration(groups.meta.replica.raft).configuration),
+      members(committedConfiguration(groups.meta.groupMember.raft).configuration),
       (member, group) =>
         (member === self
           ? this.answer(group, question, timeoutMs)

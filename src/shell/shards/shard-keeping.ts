@@ -42,7 +42,7 @@ export class ShardKeeping {
   maintain(): void {
     const { groups } = this.#parts;
     for (const group of [groups.meta, ...groups.shards])
-      if (!this.#busy.has(group) && group.replica.raft.role === "Leader") spawn(this.#attempt(group));
+      if (!this.#busy.has(group) && group.groupMember.raft.role === "Leader") spawn(this.#attempt(group));
   }
 
   *#attempt(group: Group): Task<void> {
@@ -58,11 +58,12 @@ export class ShardKeeping {
   *#keep(group: Group): Task<void> {
     const { groups, clock } = this.#parts;
     const beganMs = clock();
-    while (group.replica.raft.role === "Leader" && groups.get(group.id) === group) {
+    while (group.groupMember.raft.role === "Leader" && groups.get(group.id) === group) {
       const record = this.#recordOf(group);
       const isLate = clock() - beganMs > waitsForAllMs;
-      const step = record === undefined ? null : nextKeepingStep(group.replica, groups.meta.replica, record, isLate);
-      const upkeep = step === null ? upkeepOf(groups.meta.replica.machine, group.replica.machine) : null;
+      const step =
+        record === undefined ? null : nextKeepingStep(group.groupMember, groups.meta.groupMember, record, isLate);
+      const upkeep = step === null ? upkeepOf(groups.meta.groupMember.machine, group.groupMember.machine) : null;
       if (record !== undefined && step !== null) yield* this.#carryOut(group, record, step);
       else if (upkeep !== null) yield* this.#submit(group, upkeep);
       else if (record?.founder == null) return;
@@ -72,7 +73,7 @@ export class ShardKeeping {
   }
 
   #recordOf({ id }: Group): ShardRecord | undefined {
-    const record = this.#parts.groups.meta.replica.machine.shards.get(groupName(id));
+    const record = this.#parts.groups.meta.groupMember.machine.shards.get(groupName(id));
     return record?.group === id ? record : undefined;
   }
 
@@ -81,7 +82,7 @@ export class ShardKeeping {
     return step.kind === "settle" ? this.#settle(group, record) : this.#change(group, record, step);
   }
 
-  *#settle({ replica: { raft }, requests }: Group, { shard, changedIndex }: ShardRecord): Task<void> {
+  *#settle({ groupMember: { raft }, requests }: Group, { shard, changedIndex }: ShardRecord): Task<void> {
     const { index } = configurationInForce(raft);
     // A leader that was deposed may not know the latest configuration.
     yield* wait(requests.linearize(stepWithinMs));
@@ -91,10 +92,10 @@ export class ShardKeeping {
 
   *#change(group: Group, record: ShardRecord, step: MemberStep): Task<void> {
     const { groups, log, addMember } = this.#parts;
-    const { requests, replica } = group;
+    const { requests, groupMember } = group;
     // An outdated row might name a node that has stopped the group.
     yield* wait(groups.meta.requests.linearize(stepWithinMs));
-    if (this.#recordOf(group)?.changedIndex !== record.changedIndex || replica.raft.role !== "Leader") return;
+    if (this.#recordOf(group)?.changedIndex !== record.changedIndex || groupMember.raft.role !== "Leader") return;
     if (step.kind === "add-learner") yield* wait(addMember(requests, step.member, stepWithinMs));
     else if (step.kind === "transfer") yield* wait(requests.transfer(step.to, stepWithinMs));
     else yield* wait(requests.change(step, stepWithinMs));
@@ -105,19 +106,19 @@ export class ShardKeeping {
   /** A recovered shard first gets the batches that it has lost. */
   *#open(group: Group, { shard, source }: ShardRecord): Task<void> {
     const { groups, log } = this.#parts;
-    const { replica } = group;
-    const missed = source === undefined ? [] : missedFinishes(groups.meta.replica.machine, replica.machine);
+    const { groupMember } = group;
+    const missed = source === undefined ? [] : missedFinishes(groups.meta.groupMember.machine, groupMember.machine);
     for (const finish of missed) yield* this.#submit(group, finish);
-    const parted = shareOf(replica.machine)?.parted ?? 0;
+    const parted = shareOf(groupMember.machine)?.parted ?? 0;
     // Nothing has written keys since, unless the shard is open already. Then `meta` ignores the index.
     yield* this.#submit(groups.meta, {
       kind: "shard-open",
       shard,
       group: group.id,
       parted,
-      opened: replica.appliedIndex,
+      opened: groupMember.appliedIndex,
     });
-    log.info("shard opened", { group: groupName(group.id), keys: replica.machine.kv.size });
+    log.info("shard opened", { group: groupName(group.id), keys: groupMember.machine.kv.size });
   }
 
   *#submit(group: Group, command: Command): Task<void> {

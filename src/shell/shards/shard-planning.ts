@@ -34,10 +34,10 @@ export class ShardPlanning {
 
   /** Runs periodically. A command that fails is planned again, after a growing pause if it was refused. */
   maintain(): void {
-    const { replica } = this.#meta;
-    const { raft, machine } = replica;
+    const { groupMember } = this.#meta;
+    const { raft, machine } = groupMember;
     if (raft.role !== "Leader") return this.#vacatedMs.clear();
-    if (this.#isBusy || raft.log.termAt(replica.appliedIndex) !== raft.currentTerm) return;
+    if (this.#isBusy || raft.log.termAt(groupMember.appliedIndex) !== raft.currentTerm) return;
     const { configuration } = committedConfiguration(raft);
     const silentMs = (id: NodeId): number => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs);
     const command =
@@ -63,7 +63,7 @@ export class ShardPlanning {
   }
 
   #endRetiring(): ShardCommand | null {
-    const { raft, machine } = this.#meta.replica;
+    const { raft, machine } = this.#meta.groupMember;
     for (const node of wantedLayout(machine).retiring) {
       if (listShards(machine).some((shard) => holdersOf(shard).includes(node))) continue;
       const sinceMs = this.#vacatedMs.get(node) ?? raft.nowMs;

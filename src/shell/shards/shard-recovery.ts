@@ -29,11 +29,11 @@ export type ReadLog = (id: GroupId) => Pending<StoredGroup | undefined>;
 
 /** Returns null if this node has no keys of the group. */
 export function* remainsOf(groups: Groups, readLog: ReadLog, id: GroupId): Task<Remains | null> {
-  const replica = groups.get(id)?.replica;
-  if (replica !== undefined) {
-    const { lastTerm, lastIndex } = replica.raft.log;
-    const { configuration } = configurationInForce(replica.raft);
-    return shareOf(replica.machine) === undefined ? null : { lastTerm, lastIndex, configuration };
+  const groupMember = groups.get(id)?.groupMember;
+  if (groupMember !== undefined) {
+    const { lastTerm, lastIndex } = groupMember.raft.log;
+    const { configuration } = configurationInForce(groupMember.raft);
+    return shareOf(groupMember.machine) === undefined ? null : { lastTerm, lastIndex, configuration };
   }
   const stored = yield* wait(readLog(id));
   if (stored === undefined || stored.applied.index === 0) return null;

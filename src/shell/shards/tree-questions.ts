@@ -14,8 +14,8 @@ import { findReply } from "../../machine/state/session.ts";
 import { ownsKey, shareOf, type FinishedBatches } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { phrase, phrasedError, textOf } from "../../machine/texts/wording.ts";
-import type { Replica } from "../../replica/replica.ts";
-import { requestPage, type RequestPage } from "../../replica/request-page.ts";
+import type { GroupMember } from "../../member/group-member.ts";
+import { requestPage, type RequestPage } from "../../member/request-page.ts";
 import type { Freshness, Read } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { freshnessOf, mustAskLeader } from "../freshness.ts";
@@ -109,9 +109,9 @@ function* until(group: Group, deadline: number, obstacle: () => string | null): 
 
 /** Waits for locked keys, and throws for moved ones, before it proposes a request that the log would refuse. */
 function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply> {
-  const { replica, requests } = group;
+  const { groupMember, requests } = group;
   const obstacle = (): string | null => {
-    const { machine } = replica;
+    const { machine } = groupMember;
     const blocker = machine.share.size === 0 ? null : reasonToWait(machine, envelope.command);
     if (blocker === null || findReply(machine, envelope, 0) !== undefined) return null;
     const why = textOf(blocker.message, Infinity);
@@ -124,15 +124,15 @@ function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply
   return reply;
 }
 
-function* replyTo({ replica, requests }: Group, envelope: Envelope, timeoutMs: number): Task<Reply | null> {
+function* replyTo({ groupMember, requests }: Group, envelope: Envelope, timeoutMs: number): Task<Reply | null> {
   yield* wait(requests.linearize(timeoutMs));
-  return findReply(replica.machine, envelope, replica.appliedIndex) ?? null;
+  return findReply(groupMember.machine, envelope, groupMember.appliedIndex) ?? null;
 }
 
 const lacks =
-  ({ replica }: Group, index: number) =>
+  ({ groupMember }: Group, index: number) =>
   (): string | null =>
-    replica.appliedIndex < index ? `node ${replica.raft.self} has not applied index ${index} yet` : null;
+    groupMember.appliedIndex < index ? `node ${groupMember.raft.self} has not applied index ${index} yet` : null;
 
 /**
  * Waits until the state may be read, and returns whether the read is consistent. It waits for locked keys, because
@@ -146,14 +146,16 @@ function* ready(
   deadline: number,
   keysIn: (state: MachineState) => readonly string[],
 ): Task<boolean> {
-  const { replica, requests } = group;
-  const consistent = mustAskLeader(replica, read, group.clock);
+  const { groupMember, requests } = group;
+  const consistent = mustAskLeader(groupMember, read, group.clock);
   if (consistent) yield* wait(requests.linearize(deadline - group.clock()));
-  if (replica.appliedIndex < atLeast) yield* until(group, deadline, lacks(group, atLeast));
-  for (const [key, batch] of keysIn(replica.machine).map((key) => [key, replica.machine.locks.get(key)] as const)) {
+  if (groupMember.appliedIndex < atLeast) yield* until(group, deadline, lacks(group, atLeast));
+  for (const [key, batch] of keysIn(groupMember.machine).map(
+    (key) => [key, groupMember.machine.locks.get(key)] as const,
+  )) {
     if (batch === undefined) continue;
     const why = textOf(["key-locked", key, batch], Infinity);
-    const isLocked = (): boolean => readBlocker(replica.machine, key, batch)?.message[0] === "key-locked";
+    const isLocked = (): boolean => readBlocker(groupMember.machine, key, batch)?.message[0] === "key-locked";
     yield* until(group, deadline, () => (isLocked() ? why : null));
   }
   return consistent;
@@ -167,12 +169,12 @@ function plain({ key, value, version, createdIndex, changedIndex }: KvRecord): K
 function* get(group: Group, asked: Asked<"get">, atLeast: number, deadline: number) {
   const { key } = asked;
   const consistent = yield* ready(group, asked, atLeast, deadline, () => [key]);
-  const { machine } = group.replica;
+  const { machine } = group.groupMember;
   const moved = readBlocker(machine, key);
   if (moved !== null) throw again(group, textOf(moved.message, Infinity));
   const item = kvGet(machine, key);
   return {
-    freshness: freshnessOf(group.replica, consistent, group.clock),
+    freshness: freshnessOf(group.groupMember, consistent, group.clock),
     item: item === undefined ? null : plain(item),
   };
 }
@@ -181,7 +183,7 @@ function* list(group: Group, asked: Asked<"list">, atLeast: number, deadline: nu
   const { prefix, limit, after, bytes, layout } = asked;
   const lockedIn = ({ locks }: MachineState): readonly string[] => locks.keys().filter((key) => key.startsWith(prefix));
   const consistent = yield* ready(group, asked, atLeast, deadline, lockedIn);
-  const { machine } = group.replica;
+  const { machine } = group.groupMember;
   const share = shareOf(machine);
   const isNarrow = isInOneDirectory(prefix, share?.depth ?? 1);
   if (share !== undefined && (isNarrow ? !ownsKey(machine, prefix) : share.count > layout.count))
@@ -191,7 +193,7 @@ function* list(group: Group, asked: Asked<"list">, atLeast: number, deadline: nu
   const { records, more } = kvList(machine, prefix, limit, after === "" ? undefined : after, bytes, isOwn);
   const finished = share && { batchesUpTo: share.batchesUpTo, pending: share.pending };
   return {
-    freshness: freshnessOf(group.replica, consistent, group.clock),
+    freshness: freshnessOf(group.groupMember, consistent, group.clock),
     records: records.map(plain),
     more,
     finished,
@@ -199,21 +201,21 @@ function* list(group: Group, asked: Asked<"list">, atLeast: number, deadline: nu
 }
 
 function* changes(group: Group, asked: Asked<"changes">, atLeast: number, deadline: number) {
-  const { replica, requests } = group;
+  const { groupMember, requests } = group;
   const { prefix, waitMs, isFirst } = asked;
   if (asked.after === null) yield* until(group, deadline, lacks(group, atLeast));
-  let after = asked.after ?? replica.appliedIndex;
-  const hasLeft = (): boolean => leftAt(replica.machine, prefix) <= after;
-  if (isFirst && after > replica.appliedIndex && !hasLeft()) {
+  let after = asked.after ?? groupMember.appliedIndex;
+  const hasLeft = (): boolean => leftAt(groupMember.machine, prefix) <= after;
+  if (isFirst && after > groupMember.appliedIndex && !hasLeft()) {
     yield* wait(requests.linearize(deadline - group.clock()));
-    if (after > replica.appliedIndex && !hasLeft()) throw notYet(replica, after);
+    if (after > groupMember.appliedIndex && !hasLeft()) throw notYet(groupMember, after);
   }
   const untilMs = group.clock() + waitMs;
   for (const began = after; ; yield* wait(requests.nextChange(untilMs - group.clock()))) {
-    const gave = shareOf(replica.machine)?.gave ?? [];
+    const gave = shareOf(groupMember.machine)?.gave ?? [];
     if (hasLeft()) return { entries: [], reached: after, more: false, gave };
-    if (after < replica.watchCache.floor) throw compactedChanges(replica, after);
-    const { entries, reached, more } = replica.watchCache.after(after, prefix, pageEntries, pageBytes);
+    if (after < groupMember.watchCache.floor) throw compactedChanges(groupMember, after);
+    const { entries, reached, more } = groupMember.watchCache.after(after, prefix, pageEntries, pageBytes);
     const hasNews = entries.length > 0 || more || gave.some(({ index }) => began < index && index <= reached);
     if (hasNews || reached - began >= pageEntries || group.clock() >= untilMs) {
       const shown = entries.map(({ index, changes: all }) => ({
@@ -227,22 +229,22 @@ function* changes(group: Group, asked: Asked<"changes">, atLeast: number, deadli
 }
 
 function* requestsAfter(group: Group, { after, mayOmit }: Asked<"requests">, atLeast: number, deadline: number) {
-  const { replica, requests } = group;
+  const { groupMember, requests } = group;
   yield* until(group, deadline, lacks(group, atLeast));
-  if (after > replica.appliedIndex) yield* wait(requests.linearize(deadline - group.clock()));
-  if (after > replica.appliedIndex) throw notYet(replica, after);
-  const page = requestPage(replica, after, replica.appliedIndex);
-  if (page.missingUpTo > 0 && !mayOmit) throw compacted(replica, "requests", after, page.missingUpTo, "");
-  return { ...page, more: page.reached < replica.appliedIndex };
+  if (after > groupMember.appliedIndex) yield* wait(requests.linearize(deadline - group.clock()));
+  if (after > groupMember.appliedIndex) throw notYet(groupMember, after);
+  const page = requestPage(groupMember, after, groupMember.appliedIndex);
+  if (page.missingUpTo > 0 && !mayOmit) throw compacted(groupMember, "requests", after, page.missingUpTo, "");
+  return { ...page, more: page.reached < groupMember.appliedIndex };
 }
 
 /** Waits until the new leader is known, because the former one reports only that it has stepped down. */
 function* transfer(group: Group, to: NodeId | null, deadline: number): Task<NodeId | null> {
-  const { replica, requests } = group;
+  const { groupMember, requests } = group;
   yield* wait(requests.transfer(to, deadline - group.clock()));
-  const isKnown = (): boolean => replica.raft.leader !== null && (to === null || replica.raft.leader === to);
+  const isKnown = (): boolean => groupMember.raft.leader !== null && (to === null || groupMember.raft.leader === to);
   while (!isKnown() && group.clock() < deadline) yield* wait(requests.nextChange(deadline - group.clock()));
-  return isKnown() ? replica.raft.leader : null;
+  return isKnown() ? groupMember.raft.leader : null;
 }
 
 /** Returns the index at which the group gave away all keys with this prefix; Infinity if it has not. */
@@ -257,22 +259,28 @@ export function takesAll(shard: number, prefix: string, depth: number): boolean 
   return shard === 1 || (isInOneDirectory(prefix, depth) && shardOf(prefix, { count: shard, depth }) === shard);
 }
 
-const detailsOf = ({ raft }: Replica) => ({ node: raft.self, group: groupName(raft.group) });
+const detailsOf = ({ raft }: GroupMember) => ({ node: raft.self, group: groupName(raft.group) });
 
-export function notYet(replica: Replica, since: number): UserError {
+export function notYet(groupMember: GroupMember, since: number): UserError {
   return new UserError(
     "INVALID_ARGUMENT",
-    `index ${since} does not exist yet: the last one is ${replica.appliedIndex}`,
+    `index ${since} does not exist yet: the last one is ${groupMember.appliedIndex}`,
     {
-      ...detailsOf(replica),
+      ...detailsOf(groupMember),
       next: "Give the index of the last message that you have.",
     },
   );
 }
 
-export function compacted(replica: Replica, what: string, after: number, floor: number, instead: string): UserError {
+export function compacted(
+  groupMember: GroupMember,
+  what: string,
+  after: number,
+  floor: number,
+  instead: string,
+): UserError {
   return phrasedError("COMPACTED", phrase("compacted", what, after, floor), {
-    ...detailsOf(replica),
+    ...detailsOf(groupMember),
     next: sentences(
       either("Ask another member", withFlags`begin with ${flag("since")} ${floor} and miss the earlier ones`),
       instead,
@@ -280,7 +288,7 @@ export function compacted(replica: Replica, what: string, after: number, floor: 
   });
 }
 
-export function compactedChanges(replica: Replica, after: number): UserError {
+export function compactedChanges(groupMember: GroupMember, after: number): UserError {
   const instead = "Read the present keys and their index with `blixard kv ls --json`, then watch from that index.";
-  return compacted(replica, "changes", after, replica.watchCache.floor, instead);
+  return compacted(groupMember, "changes", after, groupMember.watchCache.floor, instead);
 }

@@ -24,7 +24,7 @@ import type { BatchRecord } from "../../machine/model/commands.ts";
 import { shardName, shardOf } from "../../machine/model/kv/shard-layout.ts";
 import { isOver, layoutOf, listShards, openGroupOf, pendingBatches } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { all, wait, type Task } from "../task.ts";
 import type { Group } from "./local-groups.ts";
 import type { ShardPage } from "./merged-listing.ts";
@@ -62,18 +62,19 @@ const again = (shard: number, why: string): UserError =>
 
 /** Runs `read`, and completes the batches in its pages. Throws `CHANGE_PENDING` if the pages must be read again. */
 export function* wholePages(whole: WholeListing, read: Task<readonly ShardPage[]>): Task<readonly ShardPage[]> {
-  const { replica, requests, clock } = whole.meta;
-  const start = startOf(replica);
+  const { groupMember, requests, clock } = whole.meta;
+  const start = startOf(groupMember);
   const pages = yield* read;
-  if (!pages.every((page) => knowsBatchesOf(replica, page))) yield* wait(requests.linearize(whole.deadline - clock()));
-  const { machine } = replica;
+  if (!pages.every((page) => knowsBatchesOf(groupMember, page)))
+    yield* wait(requests.linearize(whole.deadline - clock()));
+  const { machine } = groupMember;
   if (groupsOf(machine) !== start.groups) throw again(0, "the shards have changed during the listing");
   const locks = decidedSince(machine, start).flatMap((batch) => locksOf(machine, batch, whole.listing.prefix));
   const locksIn = ({ shard }: ShardPage): readonly Lock[] => locks.filter((lock) => lock.shard === shard);
   return yield* all(pages.map((page) => advanced(whole, page, locksIn(page))));
 }
 
-function startOf({ machine, appliedIndex: index }: Replica): Start {
+function startOf({ machine, appliedIndex: index }: GroupMember): Start {
   const pending = pendingBatches(machine);
   return { index, pending, undecided: pending.filter((id) => !isDecided(machine, id)), groups: groupsOf(machine) };
 }
@@ -86,7 +87,7 @@ const groupsOf = (meta: MachineState): string =>
     .join();
 
 /** Returns whether this node has the outcome of each batch that the shard had finished. It then needs no quorum. */
-function knowsBatchesOf({ machine, appliedIndex }: Replica, { finished }: ShardPage): boolean {
+function knowsBatchesOf({ machine, appliedIndex }: GroupMember, { finished }: ShardPage): boolean {
   if (finished === undefined || finished.batchesUpTo > appliedIndex) return false;
   return pendingBatches(machine).every((id) => isDecided(machine, id) || !isOver(finished, id));
 }

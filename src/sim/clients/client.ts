@@ -253,8 +253,8 @@ export class Client {
   /** Returns a VM that runs and can move at once, as far as a random node knows. */
   #pickSettled(): Name | undefined {
     const node = this.#chance.pick([...this.#world.nodes.values()]);
-    if (node.replica === null) return undefined;
-    const settled = listVms(node.replica.machine).filter(
+    if (node.groupMember === null) return undefined;
+    const settled = listVms(node.groupMember.machine).filter(
       (vm) => vm.observed === "running" && vm.desired === "running" && vm.observedGeneration === vm.generation,
     );
     return settled.length === 0 ? undefined : this.#chance.pick(settled).spec.name;
@@ -262,7 +262,7 @@ export class Client {
 
   #keptCopy(): CopyRecord | undefined {
     const node = this.#chance.pick([...this.#world.nodes.values()]);
-    return node.replica === null ? undefined : listCopies(node.replica.machine)[0];
+    return node.groupMember === null ? undefined : listCopies(node.groupMember.machine)[0];
   }
 
   /** Submits a command to the log. All attempts have the same sequence number. */
@@ -296,8 +296,11 @@ export class Client {
       node.ask({ kind: "read-index" }, (attempt) => {
         if (attempt.kind !== "readable") return answer(attempt);
         node.whenApplied(attempt.index, () => {
-          if (node.replica !== null)
-            seen = { record: kvGet(node.replica.machine, key) ?? null, appliedIndex: node.replica.appliedIndex };
+          if (node.groupMember !== null)
+            seen = {
+              record: kvGet(node.groupMember.machine, key) ?? null,
+              appliedIndex: node.groupMember.appliedIndex,
+            };
           answer(attempt);
         });
       });

@@ -26,11 +26,11 @@ export function networkProblems(nodes: readonly SimulatedNode[]): readonly strin
   );
 }
 
-function guestsOn({ id, replica, host }: SimulatedNode): readonly Guest[] {
-  if (replica === null) return [];
-  const plans = networkPlans(replica.machine, id);
+function guestsOn({ id, groupMember, host }: SimulatedNode): readonly Guest[] {
+  if (groupMember === null) return [];
+  const plans = networkPlans(groupMember.machine, id);
   const running = new Set([...host.running()].map(({ uuid }) => uuid));
-  return listVms(replica.machine)
+  return listVms(groupMember.machine)
     .filter(({ uuid }) => running.has(uuid))
     .flatMap((vm) =>
       (vm.spec.nics ?? []).flatMap((nic, index) => {

@@ -85,7 +85,9 @@ function* requireProgress(world: World): Generator<Pause, void> {
 
 /** Returns the election timeout of the node at which it has grown most. */
 function longestElectionMs({ nodes, raft }: World): number {
-  const timesMs = [...nodes.values()].flatMap(({ replica }) => (replica === null ? [] : electionTimeMs(replica.raft)));
+  const timesMs = [...nodes.values()].flatMap(({ groupMember }) =>
+    groupMember === null ? [] : electionTimeMs(groupMember.raft),
+  );
   return Math.max(raft.electionTimeoutMs, ...timesMs);
 }
 
@@ -136,7 +138,7 @@ function* useEveryNode(world: World): Generator<Pause, void> {
 }
 
 function memberNodes(world: World): SimulatedNode[] {
-  const leader = leaderOf(world)?.replica?.raft;
+  const leader = leaderOf(world)?.groupMember?.raft;
   if (leader === undefined) return [];
   const { configuration } = committedConfiguration(leader);
   return [...world.nodes.values()].filter((node) => isMember(configuration, node.id));
@@ -144,7 +146,7 @@ function memberNodes(world: World): SimulatedNode[] {
 
 /** Returns why the cluster is not yet at rest, or undefined. */
 function unfinished(world: World, operator: Operator, clients: readonly Client[]): string | undefined {
-  const leader = leaderOf(world)?.replica;
+  const leader = leaderOf(world)?.groupMember;
   if (leader == null) return "there is no leader";
   if (!operator.idle) return "the operator has not completed its tasks";
   if (world.upgrade?.unfinished !== undefined) return world.upgrade.unfinished;
@@ -152,21 +154,21 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
   const moving = [...leader.machine.migrating].find((name) => !cannotMove(world, leader.machine, name));
   if (moving !== undefined) return `the move of ${moving} has not come to an end`;
   for (const node of memberNodes(world)) {
-    const { replica, member } = node;
+    const { groupMember, member } = node;
     const [standing] = node.host.alive().filter(({ isSuspended: stands }) => stands);
     if (standing !== undefined) return `${standing.name} still stands for a move at ${member.name}`;
-    if (replica == null) return `member ${member.name} is ${node.state}`;
-    if (replica.appliedIndex !== leader.raft.log.lastIndex)
-      return `${member.name} has applied ${replica.appliedIndex} of ${leader.raft.log.lastIndex}`;
-    const waiting = listVms(replica.machine, node.id).find(
+    if (groupMember == null) return `member ${member.name} is ${node.state}`;
+    if (groupMember.appliedIndex !== leader.raft.log.lastIndex)
+      return `${member.name} has applied ${groupMember.appliedIndex} of ${leader.raft.log.lastIndex}`;
+    const waiting = listVms(groupMember.machine, node.id).find(
       (vm) =>
-        requiredAction(vm) !== null || hasUnreportedEnd(node, vm.uuid, vm.observed) || isKept(replica.machine, vm),
+        requiredAction(vm) !== null || hasUnreportedEnd(node, vm.uuid, vm.observed) || isKept(groupMember.machine, vm),
     );
-    const open = listVms(replica.machine, node.id).find((vm) => isTask(vm) && !isOver(vm));
+    const open = listVms(groupMember.machine, node.id).find((vm) => isTask(vm) && !isOver(vm));
     if (open !== undefined) return `${open.spec.name} at ${member.name} has not come to its end`;
     if (waiting !== undefined)
       return `${member.name} has not finished ${waiting.spec.name}: desired ${waiting.desired}, observed ${waiting.observed}`;
-    for (const vm of listVms(replica.machine, node.id)) {
+    for (const vm of listVms(groupMember.machine, node.id)) {
       const has = node.host.processes.get(vm.uuid)?.disks;
       if (runsAsDesired(vm) && has !== undefined && has !== disksFor(vm.spec))
         return `the guest of VM ${vm.spec.name} has the disks ${has}, not ${disksFor(vm.spec)}`;
@@ -202,9 +204,9 @@ function cannotMove(world: World, machine: MachineState, name: string): boolean 
  * Whether the node knows any of the remaining members. If all members were replaced while it was away, it can learn
  * nothing from them.
  */
-function knowsAny({ replica }: SimulatedNode, others: readonly SimulatedNode[]): boolean {
-  if (replica === null) return true;
-  const { configuration } = configurationInForce(replica.raft);
+function knowsAny({ groupMember }: SimulatedNode, others: readonly SimulatedNode[]): boolean {
+  if (groupMember === null) return true;
+  const { configuration } = configurationInForce(groupMember.raft);
   return others.some(({ id }) => isMember(configuration, id));
 }
 
@@ -226,27 +228,27 @@ function hasUnreportedEnd(node: SimulatedNode, uuid: string, observed: string): 
  * acknowledged writes exist, and the running processes match the records.
  */
 function checkState(world: World, history: History): void {
-  const [first, ...others] = memberNodes(world).filter((node) => node.replica !== null);
-  if (first?.replica == null) return;
-  const { replica } = first;
+  const [first, ...others] = memberNodes(world).filter((node) => node.groupMember !== null);
+  if (first?.groupMember == null) return;
+  const { groupMember } = first;
   for (const node of others) {
-    if (node.replica === null) continue;
-    const difference = firstDifference(replica.watchCache, node.replica.watchCache);
+    if (node.groupMember === null) continue;
+    const difference = firstDifference(groupMember.watchCache, node.groupMember.watchCache);
     if (difference !== undefined)
       recordProblem(
         world,
         `${node.member.name} and ${first.member.name} tell watchers other changes at index ${difference}`,
       );
-    if (node.replica.appliedIndex !== replica.appliedIndex) continue;
-    if (digest(node.replica.machine) === digest(replica.machine)) continue;
-    recordProblem(world, `${node.member.name} and ${first.member.name} differ at index ${replica.appliedIndex}`);
+    if (node.groupMember.appliedIndex !== groupMember.appliedIndex) continue;
+    if (digest(node.groupMember.machine) === digest(groupMember.machine)) continue;
+    recordProblem(world, `${node.member.name} and ${first.member.name} differ at index ${groupMember.appliedIndex}`);
   }
   const ids = new Set(memberNodes(world).map(({ id }) => id));
-  for (const { vm, state, node } of listReservations(replica.machine)) {
+  for (const { vm, state, node } of listReservations(groupMember.machine)) {
     if (state !== "confirmed" && ids.has(node)) recordProblem(world, `the reservation of ${vm} is still ${state}`);
   }
-  for (const problem of history.problems((key) => kvGet(replica.machine, key))) recordProblem(world, problem);
-  checkProcesses(world, replica.machine);
+  for (const problem of history.problems((key) => kvGet(groupMember.machine, key))) recordProblem(world, problem);
+  checkProcesses(world, groupMember.machine);
   for (const problem of networkProblems(memberNodes(world))) recordProblem(world, problem);
 }
 
@@ -270,10 +272,10 @@ function checkProcesses(world: World, machine: Parameters<typeof listVms>[0]): v
 }
 
 function describe(world: World): string {
-  const parts = [...world.nodes.values()].map(({ member, state, replica }) => {
-    if (replica === null) return `${member.name} ${state}`;
-    const { role, currentTerm, log, commitIndex, leader } = replica.raft;
-    const { index, configuration } = configurationInForce(replica.raft);
+  const parts = [...world.nodes.values()].map(({ member, state, groupMember }) => {
+    if (groupMember === null) return `${member.name} ${state}`;
+    const { role, currentTerm, log, commitIndex, leader } = groupMember.raft;
+    const { index, configuration } = configurationInForce(groupMember.raft);
     const names = (list: readonly { readonly name: string }[]): string => list.map(({ name }) => name).join();
     const members = `voters ${names(configuration.voters)} learners ${names(configuration.learners)} by ${index}`;
     const leads = leader === null ? "none" : (world.nodes.get(leader)?.member.name ?? leader);

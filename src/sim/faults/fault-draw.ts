@@ -156,7 +156,7 @@ function drawOneWay(parts: SimulationParts, chance: Chance): ScenarioStep {
  */
 function drawChurn(parts: SimulationParts, chance: Chance): readonly ScenarioStep[] {
   const leader = leaderOf(parts.world);
-  const raft = leader?.replica?.raft;
+  const raft = leader?.groupMember?.raft;
   if (leader === undefined || raft === undefined || !mayReplace(parts)) return [];
   const { configuration } = configurationInForce(raft);
   const all = members(configuration);
@@ -175,7 +175,7 @@ function drawChurn(parts: SimulationParts, chance: Chance): readonly ScenarioSte
  * tolerates the permanent loss of one disk. The next one may follow when a new member has replaced this one.
  */
 function drawLoss(kind: "bit-flip" | "lose-disk", parts: SimulationParts, chance: Chance): readonly ScenarioStep[] {
-  const raft = leaderOf(parts.world)?.replica?.raft;
+  const raft = leaderOf(parts.world)?.groupMember?.raft;
   const node = leaderOrAny(parts, chance);
   if (raft === undefined || node === undefined || !mayReplace(parts)) return [];
   if (configurationInForce(raft).configuration.voters.length < 3) return [];

@@ -181,7 +181,7 @@ function askAt(node: SimulatedNode, question: Question): void {
 /** Makes the election timer of the node expire. */
 function campaign(node: SimulatedNode): void {
   node.enter(() => {
-    const raft = node.replica?.raft;
+    const raft = node.groupMember?.raft;
     if (raft === undefined || raft.role === "Leader") return;
     raft.electionDeadlineMs = -Infinity;
     node.handle({ kind: "tick" });

@@ -211,7 +211,7 @@ export class CopyLinks {
     const other = nodes.get(to);
     node.later(node.chance.between(fillMs.least, fillMs.most), () => {
       if (!isOpen()) return;
-      const machine = other?.state === "up" && other.replica?.machine;
+      const machine = other?.state === "up" && other.groupMember?.machine;
       if (!other || !machine || network.isCut(node.id, to)) return failed("no answer");
       const isAllowed = kind === "watch-link" ? mayReopen : kind === "join-copy" ? joinedVm : mayFill;
       return isAllowed(machine, to, { uuid, owner: node.id, since }) ? then(other) : failed("refused");

@@ -3,7 +3,7 @@
  */
 
 import { encodeEnvelope } from "../../machine/envelope.ts";
-import { isVmCommand } from "../../replica/traced.ts";
+import { isVmCommand } from "../../member/traced.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";
 import type { Question } from "../world/question.ts";
@@ -26,7 +26,7 @@ export class Forwarding {
   /** Makes one attempt at `question`. Requests and answers between nodes carry the logical clock, like messages. */
   ask(question: Question, done: Done): void {
     const node = this.#node;
-    const raft = node.replica?.raft;
+    const raft = node.groupMember?.raft;
     if (raft === undefined) return;
     // A follower's core asks the leader for a read index by itself.
     if (raft.role === "Leader" || question.kind === "read-index") return this.attemptHere(question, timeoutMs, done);
@@ -64,7 +64,7 @@ export class Forwarding {
 
   /** Calls `run` when the state has reached `index`. */
   whenApplied(index: number, run: () => void): void {
-    if ((this.#node.replica?.appliedIndex ?? 0) >= index) run();
+    if ((this.#node.groupMember?.appliedIndex ?? 0) >= index) run();
     else this.#waiters.push({ index, run });
   }
 

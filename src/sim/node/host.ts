@@ -174,7 +174,7 @@ export class Host {
     if (command.kind !== "vm-report" || command.observed === "starting" || command.observed === "running") return;
     if (command.interrupted === true) return;
     const { uuid, name, generation } = command;
-    const vm = this.#node.replica?.machine.vms.get(name);
+    const vm = this.#node.groupMember?.machine.vms.get(name);
     const last = this.processes.get(uuid) ?? this.#ended.get(uuid);
     if (last?.afterPowerCut == null || last.generation !== generation || kindOf(name) === "task") return;
     // A VM whose memory was lost after the hand-over of a live migration fails; it is never booted instead.
@@ -184,7 +184,7 @@ export class Host {
 
   /** Whether this node's state records a copy on this host, and the VM of that copy still exists. */
   #isVm(uuid: string): boolean {
-    const machine = this.#node.replica?.machine;
+    const machine = this.#node.groupMember?.machine;
     const copy = machine?.copies.get(copyKey(uuid, this.#node.id));
     return copy !== undefined && machine?.vms.get(copy.vm)?.uuid === uuid;
   }

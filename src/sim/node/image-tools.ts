@@ -32,14 +32,14 @@ export class ImageTools {
 
   site({ image, pool }: CephVolumeRecord): ImageSite {
     const node = this.#node;
-    const { machine } = present(node.replica ?? undefined, "a worker has a replica");
+    const { machine } = present(node.groupMember ?? undefined, "a worker has a replica");
     return {
       ceph: imagePort(node.world.ceph, image, this.#link),
       image,
       pool,
       self: node.id,
       epoch: node.trace.epoch,
-      machine: () => node.replica?.machine ?? machine,
+      machine: () => node.groupMember?.machine ?? machine,
       catchUp: () => new VirtualRequests(node).linearize(catchUpMs),
       clock: () => node.clock.localMs(),
       wallClock: () => node.clock.wallMs(),

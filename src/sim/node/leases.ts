@@ -1,7 +1,7 @@
 /** Connects the two lease shells of the daemon to a simulated node, with short durations. */
 
 import type { NodeId } from "../../machine/model/records.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Attempt } from "../../shell/attempts.ts";
 import { DepartureLoop } from "../../shell/departure-loop.ts";
 import { DutyLoop } from "../../shell/duty-loop.ts";
@@ -42,7 +42,12 @@ export class Leases {
   readonly #duties: DutyLoop;
   readonly #departures: DepartureLoop;
 
-  constructor(node: SimulatedNode, replica: Replica, vms: LeasedVms, { terms, policy, times = {} }: LeaseWorld) {
+  constructor(
+    node: SimulatedNode,
+    groupMember: GroupMember,
+    vms: LeasedVms,
+    { terms, policy, times = {} }: LeaseWorld,
+  ) {
     this.#node = node;
     const trace = (step: TracedClusterStep): void => this.#record(step);
     this.#worker = new LeaseLoop({
@@ -50,20 +55,20 @@ export class Leases {
       terms,
       times,
       trace,
-      machine: () => replica.machine,
+      machine: () => groupMember.machine,
       vms: node.world.planted?.outlivesLease ? { ...vms, endAll: () => {} } : vms,
     });
     this.#duties = new DutyLoop({
       ...shellPorts(node, "duties"),
       policy,
       noCapacityPauseMs: 0,
-      replica,
+      groupMember,
       trace,
       count: { noteExpiry: () => {}, noteMove: () => {}, passTime: () => {} },
     });
     this.#departures = new DepartureLoop({
       ...shellPorts(node, "departures"),
-      machine: () => replica.machine,
+      machine: () => groupMember.machine,
       mayRun: () => this.mayRun(),
       // Simulated workers have no processors that could differ, and no connections.
       guestOf: () => undefined,

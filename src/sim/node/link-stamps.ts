@@ -57,7 +57,7 @@ export class LinkStamps {
     yield* requireMatch(this.#stamps.own.check(uuid));
     const given = yield* this.#stamps.own.offer(uuid, kind === "link-copy");
     function* atCopy(other: SimulatedNode): Task<FoundCopy | null> {
-      if (other.replica === null || !mayFill(other.replica.machine, to, asked))
+      if (other.groupMember === null || !mayFill(other.groupMember.machine, to, asked))
         throw new UserError("CONFLICT", "refused");
       return yield* beforeFill(other, uuid, given?.confirmed);
     }
@@ -79,7 +79,7 @@ export class LinkStamps {
     const uuid = this.#uuid;
     const { copies } = this.#stamps;
     function* check(): Task<void> {
-      const machine = node.replica?.machine;
+      const machine = node.groupMember?.machine;
       if (machine === undefined || getVmByUuid(machine, uuid)?.stamps === undefined) return;
       if (copyInSync(machine, { uuid })?.node === node.id) yield* requireMatch(copies.check(uuid));
       yield* wait(

@@ -5,8 +5,8 @@ import { newestLevel } from "../../machine/model/level.ts";
 import type { RaftEvent } from "../../raft/event.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
-import { tracesEvidence } from "../../replica/level-lines.ts";
-import { type Output, Replica } from "../../replica/replica.ts";
+import { tracesEvidence } from "../../member/level-lines.ts";
+import { type Output, GroupMember } from "../../member/group-member.ts";
 import { type Attempt, Attempts } from "../../shell/attempts.ts";
 import type { Executor } from "../../shell/executor.ts";
 import { Loop } from "../../shell/loop.ts";
@@ -23,7 +23,7 @@ import { MemoryTrace } from "./memory-trace.ts";
 import { NodeClock } from "./node-clock.ts";
 import type { NodeDisk, WriteFate } from "../disk/node-disk.ts";
 import { DiskError, DiskWrites, type DiskTrouble } from "./disk-writes.ts";
-import { PlantedReplica } from "./planted-replica.ts";
+import { PlantedGroupMember } from "./planted-group-member.ts";
 import { startBackups } from "./virtual-backups.ts";
 import { VirtualVms } from "./virtual-vms.ts";
 import { virtualTimers } from "./virtual-timers.ts";
@@ -34,7 +34,7 @@ import { clusterId, recordProblem, describeError, groupName, type NodeState, typ
 
 /** The parts that exist as long as the process. */
 export interface NodeParts {
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly loop: Loop;
   readonly trace: TraceWriter;
   readonly executor: Executor;
@@ -90,8 +90,8 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   /** Null while the node is down. */
-  get replica(): Replica | null {
-    return this.#parts?.replica ?? null;
+  get groupMember(): GroupMember | null {
+    return this.#parts?.groupMember ?? null;
   }
 
   /** Null while the node is down. */
@@ -120,9 +120,9 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   /** Checks that a tick that the loop leaves out has no effect. */
-  #checkTick(replica: Replica): void {
+  #checkTick(groupMember: GroupMember): void {
     const nowMs = this.clock.localMs();
-    const [output] = replica.nextTickMs <= nowMs ? [] : replica.handle({ kind: "tick" }, nowMs);
+    const [output] = groupMember.nextTickMs <= nowMs ? [] : groupMember.handle({ kind: "tick" }, nowMs);
     if (output !== undefined)
       recordProblem(this.world, `${this.member.name}: a tick that can be left out had an effect: ${output.kind}`);
   }
@@ -154,10 +154,11 @@ export class SimulatedNode extends SimulatedProcess {
       nowMs: this.clock.localMs(),
       apply: appliesOf(this),
     };
-    const replica = world.planted === null ? new Replica(options) : new PlantedReplica(options, this, world.planted);
-    replica.dateOwnEntries(() => this.clock.wallMs());
+    const groupMember =
+      world.planted === null ? new GroupMember(options) : new PlantedGroupMember(options, this, world.planted);
+    groupMember.dateOwnEntries(() => this.clock.wallMs());
     const loop = this.#newLoop(trace);
-    loop.add(replica);
+    loop.add(groupMember);
     const attempts = new Attempts({
       group: groupName,
       loop,
@@ -167,9 +168,9 @@ export class SimulatedNode extends SimulatedProcess {
       wallClock: () => this.clock.wallMs(),
     });
     trace.flush();
-    const vms = new VirtualVms(this, replica);
+    const vms = new VirtualVms(this, groupMember);
     const parts = {
-      replica,
+      groupMember,
       loop,
       trace,
       vms,
@@ -180,16 +181,16 @@ export class SimulatedNode extends SimulatedProcess {
     };
     this.#parts = {
       ...parts,
-      leases: world.leases === null ? null : new Leases(this, replica, parts.executor.leased, world.leases),
+      leases: world.leases === null ? null : new Leases(this, groupMember, parts.executor.leased, world.leases),
     };
     this.reachPoint("restored");
     loop.start();
     this.every(expireEveryMs, expireEveryMs, () => attempts.expire());
     this.#parts.leases?.start();
     this.#parts.executor.start(this.host.directories());
-    if (world.backups !== null) startBackups(this, replica, world.backups);
+    if (world.backups !== null) startBackups(this, groupMember, world.backups);
     if (world.planted === null && this.chance.happens(tickCheckChance))
-      this.every(world.tickMs, world.tickMs, () => this.#checkTick(replica));
+      this.every(world.tickMs, world.tickMs, () => this.#checkTick(groupMember));
   }
 
   /** Creates the loop of the daemon. The node may crash wherever the loop acts on the world outside. */
@@ -322,7 +323,7 @@ export class SimulatedNode extends SimulatedProcess {
 
   /** Whether the trace must say that this cluster has no leases. A daemon starts no VM without one. */
   get #lacksLeases(): boolean {
-    return this.world.leases === null && this.replica !== null && tracesEvidence(this.replica.machine);
+    return this.world.leases === null && this.groupMember !== null && tracesEvidence(this.groupMember.machine);
   }
 
   flush(): void {
@@ -355,7 +356,7 @@ export class SimulatedNode extends SimulatedProcess {
 
   /** Installs a snapshot that was fetched. */
   install(fetched: PulledSnapshot): void {
-    if (this.replica === null) return;
+    if (this.groupMember === null) return;
     this.disk.stage(fetched.token, fetched.rows, () => this.enter(() => this.#install(fetched)));
   }
 

@@ -3,7 +3,7 @@
 import type { NodeId } from "../../raft/message.ts";
 import { stateFromRows } from "../../machine/state/state.ts";
 import type { Snapshot } from "../../raft/event.ts";
-import type { FetchedSnapshot } from "../../replica/replica.ts";
+import type { FetchedSnapshot } from "../../member/group-member.ts";
 import type { LoadedRows } from "../../storage/load.ts";
 import type { Row } from "../../storage/storage.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -5,7 +5,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { type BackupJob, type BackupOutcome, reportable } from "../../schedule/job.ts";
 import { expiredFiles } from "../../schedule/retention.ts";
 import { TimeZone } from "../../schedule/time-zone.ts";
@@ -24,22 +24,22 @@ type Job = Omit<BackupJob, "dataDir">;
 const longestChain = 3;
 const confirmMs = 3_000;
 
-export function startBackups(node: SimulatedNode, replica: Replica, target: BackupTarget): void {
+export function startBackups(node: SimulatedNode, groupMember: GroupMember, target: BackupTarget): void {
   const ports = shellPorts(node, "backup");
   const loop = new BackupLoop({
     ...ports,
-    replica,
+    groupMember,
     identity: { epoch: 1 },
     mayRun: () => node.parts?.leases?.mayRun() ?? true,
     wallClock: () => node.clock.wallMs(),
-    begin: (job) => new VirtualSlot({ node, replica, requests: ports.requests, target }, job),
+    begin: (job) => new VirtualSlot({ node, groupMember, requests: ports.requests, target }, job),
   });
   ports.timers.every(100, () => loop.maintain());
 }
 
 interface SlotParts {
   readonly node: SimulatedNode;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly requests: LogRequests;
   readonly target: BackupTarget;
 }
@@ -105,10 +105,11 @@ class VirtualSlot implements RunningBackup {
   }
 
   *#confirm(): Task<void> {
-    const { requests, replica } = this.#parts;
+    const { requests, groupMember } = this.#parts;
     const { key, turn } = this.#job;
     yield* wait(requests.linearize(confirmMs));
-    if (replica.machine.backups.peek(key)?.turn?.index !== turn) throw new UserError("CONFLICT", "its turn is lost");
+    if (groupMember.machine.backups.peek(key)?.turn?.index !== turn)
+      throw new UserError("CONFLICT", "its turn is lost");
   }
 
   /** An access that has begun reaches the target also if its process ends meanwhile. */

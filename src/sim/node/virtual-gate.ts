@@ -11,7 +11,7 @@ import { type Task, wait } from "../../shell/task.ts";
 import type { SimulatedNode } from "./node.ts";
 import { call } from "./virtual-stamps.ts";
 
-const machineOf = (node: SimulatedNode): MachineState => present(node.replica, "a daemon runs").machine;
+const machineOf = (node: SimulatedNode): MachineState => present(node.groupMember, "a daemon runs").machine;
 
 /** Throws if the step must not take place. */
 export function admit(node: SimulatedNode, uuid: string, step: Destruction): void {

@@ -23,7 +23,7 @@ export class VirtualRequests implements LogRequests {
   }
 
   get appliedIndex(): number {
-    return this.#node.replica?.appliedIndex ?? 0;
+    return this.#node.groupMember?.appliedIndex ?? 0;
   }
 
   submit(envelope: Envelope, timeoutMs: number): Pending<Reply> {

@@ -8,7 +8,7 @@ import type { NodeId } from "../../machine/model/records.ts";
 import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { lastingIndex } from "../../raft/forgotten.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { FoundCopy } from "../../shell/copy-stamps.ts";
 import type { Pending } from "../../shell/ports.ts";
 import type { StampPorts } from "../../shell/stamp-ports.ts";
@@ -26,7 +26,7 @@ const answerWithinMs = 300;
 const never = new AbortController().signal;
 const noAnswer = new UserError("UNREACHABLE", "no answer");
 
-export function virtualStamps(node: SimulatedNode, replica: Replica): Stamps {
+export function virtualStamps(node: SimulatedNode, groupMember: GroupMember): Stamps {
   const { host, id: self } = node;
   const { requests, sessionId, log } = shellPorts(node, "stamps");
   const commands = new VmCommands(requests, sessionId, log);
@@ -37,9 +37,9 @@ export function virtualStamps(node: SimulatedNode, replica: Replica): Stamps {
   }
   const ports: StampPorts = {
     self,
-    machine: () => replica.machine,
-    restoredIndex: replica.raft.log.lastIndex,
-    lastingIndex: () => lastingIndex(replica.raft),
+    machine: () => groupMember.machine,
+    restoredIndex: groupMember.raft.log.lastIndex,
+    lastingIndex: () => lastingIndex(groupMember.raft),
     pathOf: (uuid) => `${node.member.name}/${uuid}`,
     read: (uuid) =>
       now(() => host.volumes.stamped(uuid, host.processes.get(uuid)?.exit === null || host.links.hasServer(uuid))),
@@ -54,7 +54,7 @@ export function virtualStamps(node: SimulatedNode, replica: Replica): Stamps {
     isEqual: ({ uuid, node: to }) => call(node, to, (other) => isEqual(node, other, uuid)),
     ask: (to, uuid, question) => call(node, to, (_, stamps) => stamps.answer(uuid, self, question)),
     report(uuid, damage, effects) {
-      const vm = getVmByUuid(replica.machine, uuid);
+      const vm = getVmByUuid(groupMember.machine, uuid);
       const isNew = vm !== undefined && (Object.keys(effects).length > 0 || !hasDamage(vm.damages, self, damage));
       const report = { kind: "volume-damage", uuid, node: self, damage, ...effects } as const;
       return after(submit(isNew ? { ...report, name: vm.spec.name } : undefined));
@@ -95,7 +95,7 @@ export function* requireMatch(check: Task<Damage | null>): Task<void> {
 export function* beforeFill(node: SimulatedNode, uuid: string, confirmed?: Stamp): Task<FoundCopy | null> {
   const { parts, host, id } = node;
   if (parts === null) throw noAnswer;
-  if (passedOverAt(parts.replica.machine, uuid, id) !== 0) host.volumes.keep(uuid);
+  if (passedOverAt(parts.groupMember.machine, uuid, id) !== 0) host.volumes.keep(uuid);
   return yield* parts.vms.stamps.copies.beforeFill(uuid, confirmed);
 }
 

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { DriverName } from "../../machine/model/records.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import { Executor, type MachineRequest, type MachineVms } from "../../shell/executor.ts";
 import type { Pending } from "../../shell/ports.ts";
 import type { Stamps } from "../../shell/stamps.ts";
@@ -42,20 +42,20 @@ export class VirtualVms implements MachineVms {
   readonly stamps: Stamps;
   readonly #node: SimulatedNode;
 
-  constructor(node: SimulatedNode, replica: Replica) {
+  constructor(node: SimulatedNode, groupMember: GroupMember) {
     this.#node = node;
-    this.stamps = virtualStamps(node, replica);
+    this.stamps = virtualStamps(node, groupMember);
     this.memory = new MemoryTransfers(node, (event) => this.executor.handle(event));
     const { planted } = node.world;
     this.executor = new Executor({
       ...shellPorts(node, "executor"),
       worker: { self: node.id, drivers, ...times },
       vms: this,
-      machine: () => replica.machine,
+      machine: () => groupMember.machine,
       trace: (line) => node.record(line),
       noteRequest: (request) => void (request.kind === "submit" && node.host.checkReport(request.command)),
       clock: () => planted?.workerClockMs?.(node) ?? node.clock.localMs(),
-      mayRun: () => (node.parts?.leases?.mayRun() ?? true) && !replica.isRemoved,
+      mayRun: () => (node.parts?.leases?.mayRun() ?? true) && !groupMember.isRemoved,
       fail: (error) => {
         throw error;
       },

@@ -2,39 +2,39 @@
 
 import { decodeEnvelope } from "../../machine/envelope.ts";
 import { kvGet } from "../../machine/state/query.ts";
-import type { Output, Replica } from "../../replica/replica.ts";
+import type { Output, GroupMember } from "../../member/group-member.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 /** Returns the answer to a put as if it were the next entry to apply. */
-function guessedReply(replica: Replica, id: number, payload: Uint8Array): Output[] {
+function guessedReply(groupMember: GroupMember, id: number, payload: Uint8Array): Output[] {
   const envelope = decodeEnvelope(payload);
   if ("refused" in envelope || envelope.command.kind !== "kv-put") return [];
-  const version = (kvGet(replica.machine, envelope.command.key)?.version ?? 0) + 1;
-  return [{ kind: "replied", id, reply: { ok: true, index: replica.raft.log.lastIndex, value: { version } } }];
+  const version = (kvGet(groupMember.machine, envelope.command.key)?.version ?? 0) + 1;
+  return [{ kind: "replied", id, reply: { ok: true, index: groupMember.raft.log.lastIndex, value: { version } } }];
 }
 
 export const plantedAnswers: readonly (() => PlantedBug)[] = [
   () => ({
     name: "acknowledged-before-the-commit",
     caughtBy: ["linearizability"],
-    after(replica, outputs, event) {
-      if (event.kind !== "propose" || replica.raft.role !== "Leader") return outputs;
-      return [...outputs, ...event.proposals.flatMap(({ id, payload }) => guessedReply(replica, id, payload))];
+    after(groupMember, outputs, event) {
+      if (event.kind !== "propose" || groupMember.raft.role !== "Leader") return outputs;
+      return [...outputs, ...event.proposals.flatMap(({ id, payload }) => guessedReply(groupMember, id, payload))];
     },
   }),
   () => {
-    const open = new WeakMap<Replica, Map<number, Uint8Array>>();
+    const open = new WeakMap<GroupMember, Map<number, Uint8Array>>();
     return {
       name: "lost-request-reported-as-done",
       caughtBy: ["linearizability"],
-      after(replica, outputs, event) {
-        const payloads = open.get(replica) ?? new Map<number, Uint8Array>();
-        open.set(replica, payloads);
+      after(groupMember, outputs, event) {
+        const payloads = open.get(groupMember) ?? new Map<number, Uint8Array>();
+        open.set(groupMember, payloads);
         if (event.kind === "propose") for (const { id, payload } of event.proposals) payloads.set(id, payload);
         return outputs.flatMap((output) => {
           const payload = output.kind === "lost" ? payloads.get(output.id) : undefined;
           const guessed =
-            output.kind !== "lost" || payload === undefined ? [] : guessedReply(replica, output.id, payload);
+            output.kind !== "lost" || payload === undefined ? [] : guessedReply(groupMember, output.id, payload);
           return guessed.length > 0 ? guessed : [output];
         });
       },
@@ -43,7 +43,7 @@ export const plantedAnswers: readonly (() => PlantedBug)[] = [
   () => ({
     name: "replies-exchanged",
     caughtBy: ["linearizability"],
-    after(_replica, outputs) {
+    after(_groupMember, outputs) {
       const replied = outputs.filter((output) => output.kind === "replied" && output.reply.ok);
       const [one, other] = replied;
       if (one?.kind !== "replied" || other?.kind !== "replied") return outputs;

@@ -4,7 +4,7 @@ import { packEntries, unpackEntries, type Entry } from "../../base/entry.ts";
 import { commitTo } from "../../raft/commit.ts";
 import type { AppendEntriesRequest } from "../../raft/message.ts";
 import { configurationInForce, persist, type RaftState, trace } from "../../raft/state.ts";
-import type { Output } from "../../replica/replica.ts";
+import type { Output } from "../../member/group-member.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { byMatch, changingMessage, received } from "./planted-step.ts";
 
@@ -67,9 +67,9 @@ const plantedFollowers: readonly (() => PlantedBug)[] = [
   () => ({
     name: "commits-what-it-refused",
     caughtBy: ["Apply", "HandleAppendEntriesRequest", "AppendEntries", "CommittedAgrees"],
-    after(replica, outputs, event, { handle }) {
+    after(groupMember, outputs, event, { handle }) {
       const message = received(event, "AppendEntriesRequest");
-      const { raft } = replica;
+      const { raft } = groupMember;
       if (message === undefined || message.term !== raft.currentTerm || raft.role !== "Follower") return outputs;
       if (raft.log.termAt(message.prevLogIndex) === message.prevLogTerm) return outputs;
       const index = Math.min(message.leaderCommit, raft.log.lastIndex);
@@ -81,7 +81,7 @@ const plantedFollowers: readonly (() => PlantedBug)[] = [
   () => ({
     name: "refusal-sent-as-success",
     caughtBy: ["HandleAppendEntriesResponse"],
-    after(_replica, outputs, event) {
+    after(_groupMember, outputs, event) {
       const message = received(event, "AppendEntriesRequest");
       if (message === undefined) return outputs;
       const matchIndex = message.prevLogIndex + message.entries.length;
@@ -162,13 +162,13 @@ const plantedLeaders: readonly (() => PlantedBug)[] = [
           prevLogTerm: leader?.log.termAt(event.prevLogIndex + 1) ?? 0,
         };
       },
-      after: (replica, outputs) =>
+      after: (groupMember, outputs) =>
         outputs.map((output) => {
           if (output.kind !== "send" || output.message.kind !== "AppendEntriesRequest") return output;
           const { to, entries, prevLogIndex: before } = output.message;
           if (!isShifted(to, entries.length)) return output;
           const prevLogIndex = before + 1;
-          const prevLogTerm = replica.raft.log.termAt(prevLogIndex) ?? 0;
+          const prevLogTerm = groupMember.raft.log.termAt(prevLogIndex) ?? 0;
           return {
             ...output,
             message: { ...output.message, prevLogIndex, prevLogTerm, entries: movedTo(entries, prevLogIndex + 1) },

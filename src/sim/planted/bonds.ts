@@ -24,7 +24,7 @@ export const plantedBonds: readonly (() => PlantedBug)[] = [
       if (parts?.leases == null) return;
       const mayRun = parts.leases.mayRun.bind(parts.leases);
       const mustStart = (): boolean =>
-        listVms(parts.replica.machine, id).some((vm) => isBound(vm) && vm.observed !== "starting");
+        listVms(parts.groupMember.machine, id).some((vm) => isBound(vm) && vm.observed !== "starting");
       parts.leases.mayRun = () => mayRun() || mustStart();
     }),
   }),
@@ -77,10 +77,10 @@ export const plantedBonds: readonly (() => PlantedBug)[] = [
   () => ({
     name: "deadline-lifted-by-old-rows",
     caughtBy: ["FreeVm", "two owners"],
-    ...recording(({ replica, host }, event, record) => {
+    ...recording(({ groupMember, host }, event, record) => {
       record(event);
       if (event.event !== "AdoptVm" || host.processes.get(event.uuid)?.untilMs === noDeadlineMs) return;
-      const vm = replica?.machine.vms.get(event.vm);
+      const vm = groupMember?.machine.vms.get(event.vm);
       if (vm === undefined || bondOf(vm) !== "never") return;
       record({ ...event, event: "FreeVm" });
       host.renew(event.uuid, noDeadlineMs);

@@ -2,20 +2,20 @@
 
 import { configurationInForce } from "../../raft/state.ts";
 import type { RaftMessage } from "../../raft/message.ts";
-import type { Output, Replica } from "../../replica/replica.ts";
-import type { StartedWrite } from "../../replica/pending-write.ts";
+import type { Output, GroupMember } from "../../member/group-member.ts";
+import type { StartedWrite } from "../../member/pending-write.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { changingMessage, received, withFewerVoters } from "./planted-step.ts";
 
 /** Sends messages of a kind before the writes on which they depend are durable. */
 function release(
-  replica: Replica,
+  groupMember: GroupMember,
   outputs: readonly Output[],
   kind: RaftMessage["kind"],
   clock: number,
 ): readonly Output[] {
   const early: Output[] = [];
-  for (const write of replica.raft.pending) {
+  for (const write of groupMember.raft.pending) {
     for (const message of write.messages.splice(0)) {
       if (message.kind === kind) early.push({ kind: "send", message, clock });
       else write.messages.push(message);
@@ -54,7 +54,7 @@ function halfQuorum(kind: "PreVoteResponse" | "RequestVoteResponse"): () => Plan
           );
         return event;
       },
-      after(_replica, outputs) {
+      after(_groupMember, outputs) {
         undo();
         undo = () => {};
         return outputs;
@@ -92,17 +92,17 @@ export const plantedElections: readonly (() => PlantedBug)[] = [
   () => ({
     name: "vote-before-durable",
     caughtBy: ["HandleRequestVoteResponse"],
-    after: (replica, outputs, _event, { clock }) => release(replica, outputs, "RequestVoteResponse", clock),
+    after: (groupMember, outputs, _event, { clock }) => release(groupMember, outputs, "RequestVoteResponse", clock),
   }),
   () => ({
     name: "request-before-durable",
     caughtBy: ["HandleRequestVoteRequest"],
-    after: (replica, outputs, _event, { clock }) => release(replica, outputs, "RequestVoteRequest", clock),
+    after: (groupMember, outputs, _event, { clock }) => release(groupMember, outputs, "RequestVoteRequest", clock),
   }),
   () => ({
     name: "ack-before-durable",
     caughtBy: ["HandleAppendEntriesResponse"],
-    after: (replica, outputs, _event, { clock }) => release(replica, outputs, "AppendEntriesResponse", clock),
+    after: (groupMember, outputs, _event, { clock }) => release(groupMember, outputs, "AppendEntriesResponse", clock),
   }),
   () => ({ ...halfQuorum("RequestVoteResponse")(), name: "leader-by-half", caughtBy: ["BecomeLeader"] }),
   () => ({ ...halfQuorum("PreVoteResponse")(), name: "candidate-by-half", caughtBy: ["Timeout"] }),

@@ -45,9 +45,9 @@ const checkIntervalMs = 50;
 function launchForeign(node: SimulatedNode): void {
   node.later(checkIntervalMs, () => launchForeign(node));
   const vm =
-    node.replica === null || node.parts?.executor.leased.known() !== true
+    node.groupMember === null || node.parts?.executor.leased.known() !== true
       ? undefined
-      : listVms(node.replica.machine).find((one) => one.owner !== node.id && requiredAction(one) === "start");
+      : listVms(node.groupMember.machine).find((one) => one.owner !== node.id && requiredAction(one) === "start");
   if (vm === undefined || node.host.processes.has(vm.uuid)) return;
   node.record({ event: "LaunchVm", vm: vm.spec.name, uuid: vm.uuid, generation: vm.generation });
   node.host.start(vm.uuid, vm.spec.name, vm.generation);
@@ -65,7 +65,7 @@ function startingSilently(node: SimulatedNode, effects: readonly VmEffect[]): re
 }
 
 function recordOf(node: SimulatedNode, name: string): VmRecord | undefined {
-  return node.replica === null ? undefined : getVm(node.replica.machine, name);
+  return node.groupMember === null ? undefined : getVm(node.groupMember.machine, name);
 }
 
 export const plantedExecutors: readonly (() => PlantedBug)[] = [
@@ -100,8 +100,8 @@ export const plantedExecutors: readonly (() => PlantedBug)[] = [
     ...recording((node, event, record) => {
       record(event);
       const vm = event.event === "VmReady" ? recordOf(node, event.vm) : undefined;
-      if (vm === undefined || node.replica === null) return;
-      const store = node.replica.machine as Store;
+      if (vm === undefined || node.groupMember === null) return;
+      const store = node.groupMember.machine as Store;
       const written: VmRecord = { ...vm, observed: "running", observedGeneration: vm.generation };
       viewVm(store, vm, written);
       store.vms.set(vm.spec.name, written);

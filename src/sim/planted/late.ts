@@ -24,9 +24,9 @@ function fromLeader(
   onSnapshot: (fetched: PulledSnapshot) => void,
 ): void {
   const leader = leaderOf(node.world);
-  if (leader === undefined || leader === node || node.replica?.raft.role !== "Follower") return;
+  if (leader === undefined || leader === node || node.groupMember?.raft.role !== "Follower") return;
   leader.serveSnapshot(0, node.traceClock, ({ applied, rows }, servedAt) => {
-    if (!isUsable(applied.index) || node.replica?.raft.leader == null) return;
+    if (!isUsable(applied.index) || node.groupMember?.raft.leader == null) return;
     node.observe(servedAt);
     onSnapshot(pulledSnapshot(applied, rows, `late ${applied.index}`));
   });
@@ -34,9 +34,9 @@ function fromLeader(
 
 /** While the core handles the next snapshot, the log returns a wrong term for its index. */
 function returnWrongTerm(node: SimulatedNode, index: number): void {
-  const { replica } = node;
-  if (replica === null) return;
-  const { log } = replica.raft;
+  const { groupMember } = node;
+  if (groupMember === null) return;
+  const { log } = groupMember.raft;
   const termAt = log.termAt.bind(log);
   log.termAt = (asked) => {
     if (asked !== index) return termAt(asked);
@@ -54,7 +54,7 @@ const plantedLateSnapshots: readonly (() => PlantedBug)[] = [
       node.install = (fetched) => {
         install(fetched);
         node.later(400, () => {
-          const raft = node.replica?.raft;
+          const raft = node.groupMember?.raft;
           const { index } = fetched.snapshot;
           if (raft?.role !== "Follower" || raft.leader === null || raft.commitIndex <= index) return;
           raft.commitIndex = index - 1;
@@ -67,7 +67,7 @@ const plantedLateSnapshots: readonly (() => PlantedBug)[] = [
     name: "log-lost-behind-a-snapshot",
     caughtBy: ["InstallSnapshot"],
     ...periodically(20, (node) => {
-      const { raft } = node.replica ?? {};
+      const { raft } = node.groupMember ?? {};
       if (raft === undefined || raft.commitIndex >= raft.log.lastIndex) return;
       const isInside = (index: number): boolean => index > raft.commitIndex && index < raft.log.lastIndex;
       fromLeader(node, isInside, (fetched) => {
@@ -121,8 +121,8 @@ const plantedParts: readonly (() => PlantedBug)[] = [
     name: "change-not-reported-to-watchers",
     caughtBy: ["watchers"],
     ...afterStart((node) => {
-      if (node.replica === null) return;
-      const { watchCache } = node.replica;
+      if (node.groupMember === null) return;
+      const { watchCache } = node.groupMember;
       const append = watchCache.append.bind(watchCache);
       watchCache.append = (index, writes) => append(index, node.chance.happens(0.02) ? [] : writes);
     }),
@@ -131,8 +131,8 @@ const plantedParts: readonly (() => PlantedBug)[] = [
     name: "change-reported-to-watchers-at-another-index",
     caughtBy: ["watchers"],
     ...afterStart((node) => {
-      if (node.replica === null) return;
-      const { watchCache } = node.replica;
+      if (node.groupMember === null) return;
+      const { watchCache } = node.groupMember;
       const append = watchCache.append.bind(watchCache);
       let late: Parameters<typeof append>[1] = [];
       watchCache.append = (index, writes) => {

@@ -15,9 +15,10 @@ const checkIntervalMs = 10;
 /** The leader reassigns a running VM to another worker. */
 function reassignRunning(node: SimulatedNode): void {
   node.later(reassignEveryMs, () => reassignRunning(node));
-  const { replica } = node;
-  const vm = replica === null ? undefined : listVms(replica.machine).find(({ observed }) => observed === "running");
-  if (replica?.raft.role !== "Leader" || vm === undefined) return;
+  const { groupMember } = node;
+  const vm =
+    groupMember === null ? undefined : listVms(groupMember.machine).find(({ observed }) => observed === "running");
+  if (groupMember?.raft.role !== "Leader" || vm === undefined) return;
   const { spec, uuid, owner: from, generation } = vm;
   submit(node, { kind: "vm-reassign", name: spec.name, uuid, from, generation });
 }
@@ -32,9 +33,9 @@ function submit(node: SimulatedNode, command: Command): void {
 /** The leader reassigns a VM with a disk when the lease of its owner has expired. */
 function reassignWithDisk(node: SimulatedNode): void {
   node.later(reassignEveryMs, () => reassignWithDisk(node));
-  const { replica } = node;
-  if (replica?.raft.role !== "Leader") return;
-  const { machine } = replica;
+  const { groupMember } = node;
+  if (groupMember?.raft.role !== "Leader") return;
+  const { machine } = groupMember;
   const vm = listVms(machine).find(({ spec, owner }) => spec.diskMib > 0 && isExpired(machine, owner));
   if (vm === undefined) return;
   const { spec, uuid, owner: from, generation } = vm;
@@ -44,9 +45,9 @@ function reassignWithDisk(node: SimulatedNode): void {
 /** The leader declares a lease expired after half a second of silence. */
 function expireTooEarly(node: SimulatedNode): void {
   node.later(reassignEveryMs, () => expireTooEarly(node));
-  const { replica, world } = node;
-  if (replica?.raft.role !== "Leader" || world.leases === null) return;
-  const { leases } = replica.machine as Store;
+  const { groupMember, world } = node;
+  if (groupMember?.raft.role !== "Leader" || world.leases === null) return;
+  const { leases } = groupMember.machine as Store;
   const lease = leases
     .keys()
     .map((worker) => leases.get(worker))
@@ -70,8 +71,8 @@ function expireTooEarly(node: SimulatedNode): void {
 /** Restarts a daemon that has applied the expiry of its lease while a VM still runs. */
 function restartWithVms(node: SimulatedNode): void {
   node.later(checkIntervalMs, () => restartWithVms(node));
-  const { replica, host, world } = node;
-  const lease = (replica?.machine as Store | undefined)?.leases.get(node.id);
+  const { groupMember, host, world } = node;
+  const lease = (groupMember?.machine as Store | undefined)?.leases.get(node.id);
   if (lease?.held !== false || host.running().length === 0) return;
   node.crash("kept");
   world.scheduler.after(checkIntervalMs, () => node.start());

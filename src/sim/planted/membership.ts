@@ -28,9 +28,9 @@ export const plantedMembership: readonly (() => PlantedBug)[] = [
         before = [...raft.configurations];
         return event;
       },
-      after(replica, outputs, event) {
+      after(groupMember, outputs, event) {
         const last = before.at(-1);
-        const { raft } = replica;
+        const { raft } = groupMember;
         const gone =
           last !== undefined &&
           received(event, "AppendEntriesRequest") !== undefined &&
@@ -156,11 +156,11 @@ export const plantedMembership: readonly (() => PlantedBug)[] = [
 
 /** Hides former members from the state while the core handles a change. */
 function hideFormerMembers(node: SimulatedNode): void {
-  const { replica } = node;
-  if (replica === null) return;
-  const handle = replica.handle.bind(replica);
-  replica.handle = (event, nowMs) => {
-    const { former } = replica.machine as Store;
+  const { groupMember } = node;
+  if (groupMember === null) return;
+  const handle = groupMember.handle.bind(groupMember);
+  groupMember.handle = (event, nowMs) => {
+    const { former } = groupMember.machine as Store;
     const id = event.kind === "change" && event.change.kind === "add-learner" ? event.change.member.id : "";
     const record = former.get(id);
     if (record === undefined) return handle(event, nowMs);

@@ -52,7 +52,8 @@ function repeat(
 ): void {
   node.later(everyMs, () => {
     repeat(node, everyMs, act);
-    if (node.replica !== null && node.parts?.executor.leased.known() === true) act(node, listVms(node.replica.machine));
+    if (node.groupMember !== null && node.parts?.executor.leased.known() === true)
+      act(node, listVms(node.groupMember.machine));
   });
 }
 
@@ -91,7 +92,7 @@ export const plantedMigrations: readonly (() => PlantedBug)[] = [
     caughtBy: ["Apply"],
     ...periodically((node, vms) => {
       const vm =
-        node.replica?.raft.role === "Leader" ? vms.find(({ migration }) => migration !== undefined) : undefined;
+        node.groupMember?.raft.role === "Leader" ? vms.find(({ migration }) => migration !== undefined) : undefined;
       if (vm !== undefined)
         submit(node, { kind: "vm-switch", name: vm.spec.name, uuid: vm.uuid, generation: vm.generation });
     }),

@@ -6,8 +6,8 @@
 import type { apply } from "../../machine/apply.ts";
 import type { RaftEvent } from "../../raft/event.ts";
 import type { RaftState } from "../../raft/state.ts";
-import type { Output, Replica } from "../../replica/replica.ts";
-import type { StartedWrite } from "../../replica/pending-write.ts";
+import type { Output, GroupMember } from "../../member/group-member.ts";
+import type { StartedWrite } from "../../member/pending-write.ts";
 import type { GroupWrite, StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { VmEffect } from "../../worker/vms/event.ts";
@@ -25,7 +25,7 @@ export interface PlantedBug {
   readonly before?: (raft: RaftState, event: RaftEvent, chance: Chance) => RaftEvent;
   /** Changes the outputs of a step. `event` is the original event. */
   readonly after?: (
-    replica: Replica,
+    groupMember: GroupMember,
     outputs: readonly Output[],
     event: RaftEvent,
     step: PlantedStep,

@@ -71,7 +71,7 @@ export function aroundStep(
       undo = prepare(raft, event);
       return event;
     },
-    after(_replica, outputs) {
+    after(_groupMember, outputs) {
       undo?.();
       undo = undefined;
       return outputs;

@@ -18,10 +18,12 @@ const retryEveryMs = 300;
 /** The leader asks for the next attempt of a task that is still running. */
 function retryTooEarly(node: SimulatedNode): void {
   node.later(retryEveryMs, () => retryTooEarly(node));
-  const { replica } = node;
+  const { groupMember } = node;
   const task =
-    replica === null ? undefined : listVms(replica.machine).find((vm) => isTask(vm) && vm.observed === "running");
-  if (replica?.raft.role !== "Leader" || task === undefined) return;
+    groupMember === null
+      ? undefined
+      : listVms(groupMember.machine).find((vm) => isTask(vm) && vm.observed === "running");
+  if (groupMember?.raft.role !== "Leader" || task === undefined) return;
   const command = { kind: "vm-retry", name: task.spec.name, uuid: task.uuid, generation: task.generation } as const;
   node.ask(
     {

@@ -19,7 +19,7 @@ const plantedRounds: readonly (() => PlantedBug)[] = [
     changeNode(node) {
       const ask = node.ask.bind(node);
       node.ask = (question, done) => {
-        if (question.kind === "read-index") done({ kind: "readable", index: node.replica?.appliedIndex ?? 0 });
+        if (question.kind === "read-index") done({ kind: "readable", index: node.groupMember?.appliedIndex ?? 0 });
         else ask(question, done);
       };
     },
@@ -93,7 +93,7 @@ const plantedRounds: readonly (() => PlantedBug)[] = [
   () => ({
     name: "round-of-an-older-term-echoed",
     caughtBy: ["ServeRead"],
-    after(_replica, outputs, event) {
+    after(_groupMember, outputs, event) {
       const message = received(event, "AppendEntriesRequest");
       return outputs.map((output) => {
         if (message === undefined || output.kind !== "send" || output.message.kind !== "AppendEntriesResponse")

@@ -67,9 +67,9 @@ const plantedCommits: readonly (() => PlantedBug)[] = [
   () => ({
     name: "commit-beyond-match",
     caughtBy: ["Apply", "HandleAppendEntriesRequest"],
-    after(replica, outputs, event, { handle }) {
+    after(groupMember, outputs, event, { handle }) {
       const message = received(event, "AppendEntriesRequest");
-      const { raft } = replica;
+      const { raft } = groupMember;
       if (message === undefined || message.term !== raft.currentTerm || raft.role !== "Follower") return outputs;
       const index = Math.min(message.leaderCommit, raft.log.lastIndex);
       if (index <= raft.commitIndex) return outputs;
@@ -106,9 +106,9 @@ const plantedLogs: readonly (() => PlantedBug)[] = [
   () => ({
     name: "acknowledges-own-end",
     caughtBy: ["HandleAppendEntriesResponse"],
-    after(replica, outputs) {
-      const { lastIndex: matchIndex } = replica.raft.log;
-      for (const write of replica.raft.pending) {
+    after(groupMember, outputs) {
+      const { lastIndex: matchIndex } = groupMember.raft.log;
+      for (const write of groupMember.raft.pending) {
         write.messages.forEach((message, at) => {
           if (message.kind === "AppendEntriesResponse" && message.success)
             write.messages[at] = { ...message, matchIndex };

@@ -58,13 +58,13 @@ export function periodicallyOnLeader(
   return afterStart((node) => {
     const again = (): void => {
       node.later(everyMs, again);
-      if (node.replica?.raft.role !== "Leader") return;
+      if (node.groupMember?.raft.role !== "Leader") return;
       const envelope = {
         client: `hasty-${node.member.name}-${node.incarnation}`,
         sequence: Math.ceil(node.clock.localMs()),
         acknowledged: 1,
       };
-      then(node, node.replica.machine, (command) =>
+      then(node, node.groupMember.machine, (command) =>
         node.ask({ kind: "submit", envelope: { ...envelope, command } }, () => {}),
       );
     };
@@ -188,7 +188,7 @@ export const plantedReservations: readonly (() => PlantedBug)[] = [
     ...afterStart((node) => {
       const again = (): void => {
         node.later(everyMs, again);
-        const machine = node.replica?.machine;
+        const machine = node.groupMember?.machine;
         const waiting = [...(machine?.queued ?? [])]
           .sort()
           .map((name) => machine?.vms.get(name))

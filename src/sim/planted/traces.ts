@@ -1,6 +1,6 @@
 /** Planted bugs of the trace: the node works correctly but writes wrong lines. */
 
-import type { Output } from "../../replica/replica.ts";
+import type { Output } from "../../member/group-member.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { SimulatedNode } from "../node/node.ts";
@@ -27,7 +27,7 @@ function writing(
 /** Sends messages of this kind without a clock. */
 function withoutClock(kind: string): Required<Pick<PlantedBug, "after">> {
   return {
-    after: (_replica, outputs) =>
+    after: (_groupMember, outputs) =>
       outputs.map((output): Output =>
         output.kind === "send" && output.message.kind === kind ? { ...output, clock: 0 } : output,
       ),
@@ -46,8 +46,8 @@ export const plantedTraces: readonly (() => PlantedBug)[] = [
       changeNode,
       write(started, node) {
         const { sequence } = started;
-        if (node.replica === null || sequence === null) return started;
-        const { currentTerm: term, role, commitIndex, pending, log } = node.replica.raft;
+        if (node.groupMember === null || sequence === null) return started;
+        const { currentTerm: term, role, commitIndex, pending, log } = node.groupMember.raft;
         const count = pending.filter((write) => write.sequence <= sequence).length;
         node.record({ event: "Persist", count, term, role, lastLogIndex: log.lastIndex, commitIndex });
         reported.add(node);

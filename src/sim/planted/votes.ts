@@ -139,8 +139,8 @@ const plantedCounts: readonly (() => PlantedBug)[] = [
         votes = raft.role === "PreCandidate" && message !== undefined ? [...raft.votes, message.from] : [];
         return event;
       },
-      after(replica, outputs) {
-        const { raft } = replica;
+      after(groupMember, outputs) {
+        const { raft } = groupMember;
         if (raft.role === "Candidate") for (const voter of votes) if (voter !== raft.self) raft.votes.add(voter);
         return outputs;
       },
@@ -157,14 +157,14 @@ const plantedCounts: readonly (() => PlantedBug)[] = [
       name: "learner-votes",
       caughtBy: ["HandleRequestVoteRequest", "BecomeLeader"],
       before: counted.before,
-      after(replica, outputs, event, step) {
-        const { raft } = replica;
+      after(groupMember, outputs, event, step) {
+        const { raft } = groupMember;
         if (raft.role === "Candidate")
           requestMoreVotes(
             raft,
             configurationInForce(raft).configuration.learners.map(({ id }) => id),
           );
-        return counted.after(replica, outputs, event, step);
+        return counted.after(groupMember, outputs, event, step);
       },
     };
   },
@@ -189,8 +189,8 @@ const plantedCounts: readonly (() => PlantedBug)[] = [
         for (const { id } of configurationInForce(raft).configuration.voters) known.add(id);
         return event;
       },
-      after(replica, outputs) {
-        const { raft } = replica;
+      after(groupMember, outputs) {
+        const { raft } = groupMember;
         if (raft.role === "Candidate")
           requestMoreVotes(
             raft,

@@ -151,7 +151,7 @@ export class ShardFaults {
     // Delay commands to `meta`, so that decisions based on the lost group may arrive after its recovery has begun.
     if (this.#world.faults.has("late")) this.#world.slowUntilMs = this.#world.scheduler.nowMs + lagMs;
     this.#after(lagMs, () => {
-      const raft = survivor.find(group ?? "")?.replica.raft;
+      const raft = survivor.find(group ?? "")?.groupMember.raft;
       if (raft === undefined || lost.has(raft.group) || survivor.disks.of(raft.group).snapshot().applied.index === 0)
         return;
       const { configuration } = configurationInForce(raft);

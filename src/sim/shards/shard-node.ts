@@ -1,4 +1,4 @@
-/** A simulated node with several groups. It runs the loop, the replicas and the shard duties of the daemon, no VMs. */
+/** A simulated node with several groups. It runs the loop, the group members and the shard duties of the daemon, no VMs. */
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
@@ -6,7 +6,7 @@ import { apply } from "../../machine/apply.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";
 import { defaultRaftOptions, type RaftOptions } from "../../raft/state.ts";
-import { Replica, type Output } from "../../replica/replica.ts";
+import { GroupMember, type Output } from "../../member/group-member.ts";
 import { Attempts } from "../../shell/attempts.ts";
 import { Loop } from "../../shell/loop.ts";
 import type { Pending } from "../../shell/ports.ts";
@@ -132,7 +132,7 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
   #startGroup(group: GroupId, loaded: LoadedGroup): SimulatedGroup {
     const { world, loop, trace } = this;
     const clock = (): number => this.clock.localMs();
-    const replica = new Replica({
+    const groupMember = new GroupMember({
       group,
       self: this.id,
       raft,
@@ -147,12 +147,12 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
         return applied;
       },
     });
-    world.model.observeStart(group, replica.machine, replica.appliedIndex);
+    world.model.observeStart(group, groupMember.machine, groupMember.appliedIndex);
     trace.flush();
-    loop.add(replica);
+    loop.add(groupMember);
     const wallClock = (): number => this.clock.wallMs();
     const attempts = new Attempts({ group, loop, clock, wallClock, bound: 100_000, count: { add() {} } });
-    return new SimulatedGroup(this, replica, attempts);
+    return new SimulatedGroup(this, groupMember, attempts);
   }
 
   close(id: GroupId): void {

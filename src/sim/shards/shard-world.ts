@@ -73,7 +73,7 @@ export interface ShardWorld extends Pick<World, "scheduler" | "chance" | "networ
 /** Returns the running node that leads the group in the highest term. */
 export function leaderOfGroup(world: ShardWorld, id: GroupId): ShardNode | undefined {
   const termOf = (node: ShardNode): number => {
-    const raft = node.state === "up" ? node.find(id)?.replica.raft : undefined;
+    const raft = node.state === "up" ? node.find(id)?.groupMember.raft : undefined;
     return raft?.role === "Leader" ? raft.currentTerm : 0;
   };
   return [...world.nodes.values()].filter((node) => termOf(node) > 0).sort((a, b) => termOf(b) - termOf(a))[0];

@@ -1,10 +1,10 @@
-/** One group on a simulated node: its replica, and the port for requests through its log. Each makes one attempt. */
+/** One group on a simulated node: its member, and the port for requests through its log. Each makes one attempt. */
 
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";
 import type { Clock, Pending } from "../../shell/ports.ts";
 import type { Group, GroupRequests } from "../../shell/shards/local-groups.ts";
@@ -18,22 +18,22 @@ import { attemptMs, noAnswer } from "./shard-world.ts";
 
 export class SimulatedGroup implements Group, GroupRequests {
   readonly id: GroupId;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly attempts: Attempts;
   readonly requests: GroupRequests = this;
   readonly clock: Clock = () => this.#node.clock.localMs();
   readonly #node: ShardNode;
   readonly #waiters: (() => void)[] = [];
 
-  constructor(node: ShardNode, replica: Replica, attempts: Attempts) {
-    this.id = replica.raft.group;
-    this.replica = replica;
+  constructor(node: ShardNode, groupMember: GroupMember, attempts: Attempts) {
+    this.id = groupMember.raft.group;
+    this.groupMember = groupMember;
     this.attempts = attempts;
     this.#node = node;
   }
 
   get isLeader(): boolean {
-    return this.replica.raft.role === "Leader";
+    return this.groupMember.raft.role === "Leader";
   }
 
   /** Call it when the leader or the applied index has changed. */
@@ -61,7 +61,7 @@ export class SimulatedGroup implements Group, GroupRequests {
 
   /** Makes one attempt at the leader. If the command is accepted, waits a while until this node has applied it. */
   *propose(envelope: Envelope): Task<Reply> {
-    const { leader } = this.replica.raft;
+    const { leader } = this.groupMember.raft;
     if (leader === null) throw noAnswer;
     const payload = encodeEnvelope(envelope);
     const attempt = yield* this.#node.call(leader, (node) =>
@@ -71,7 +71,7 @@ export class SimulatedGroup implements Group, GroupRequests {
     );
     const { reply } = attempt;
     const deadline = this.clock() + attemptMs;
-    while (reply.ok && this.replica.appliedIndex < reply.index && this.clock() < deadline)
+    while (reply.ok && this.groupMember.appliedIndex < reply.index && this.clock() < deadline)
       yield* wait(this.nextChange(deadline - this.clock()));
     return reply;
   }
@@ -90,7 +90,7 @@ export class SimulatedGroup implements Group, GroupRequests {
 
   *#change(change: ConfigurationChange): Task<void> {
     const pause = (ms: number): Pending<void> => this.nextChange(ms);
-    const group = { raft: this.replica.raft, attempts: this.attempts, clock: this.clock, pause };
+    const group = { raft: this.groupMember.raft, attempts: this.attempts, clock: this.clock, pause };
     if ((yield* awaitAnswers(group, change, attemptMs)) !== null) throw noAnswer;
     yield* this.#attempt("changed", (attempts, done) => attempts.change(change, attemptMs, done));
   }
@@ -101,7 +101,7 @@ export class SimulatedGroup implements Group, GroupRequests {
     );
   }
 
-  /** Makes one attempt at this replica. Throws `UserError` if its result is of another kind. */
+  /** Makes one attempt at this group member. Throws `UserError` if its result is of another kind. */
   *#attempt<Kind extends Attempt["kind"]>(
     kind: Kind,
     start: (attempts: Attempts, done: (attempt: Attempt) => void) => void,

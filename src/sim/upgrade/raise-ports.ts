@@ -1,19 +1,19 @@
 /** Connects the daemon's `LevelRaise` to a simulated node, which may crash after each step. */
 
 import type { NodeId } from "../../raft/message.ts";
-import type { Replica } from "../../replica/replica.ts";
+import type { GroupMember } from "../../member/group-member.ts";
 import type { LevelRaiseOptions } from "../../shell/level-raise.ts";
 import type { Pending } from "../../shell/ports.ts";
 import { shellPorts } from "../node/shell-ports.ts";
 import { pending } from "../node/virtual-timers.ts";
 import type { UpgradedNode } from "./upgraded-node.ts";
 
-export function raisePorts(node: UpgradedNode, replica: Replica): LevelRaiseOptions {
+export function raisePorts(node: UpgradedNode, groupMember: GroupMember): LevelRaiseOptions {
   const { self, sessionId, requests, log } = shellPorts(node, "raise");
   let sessions = 0;
   return {
     self,
-    replica,
+    groupMember,
     log,
     config: { newestLevel: node.most, raiseLevelAfterMs: Infinity },
     requests: {
@@ -42,7 +42,7 @@ function programOf({ most }: UpgradedNode): ReturnType<LevelRaiseOptions["progra
 
 /** A broken connection is noticed only when nothing has been received for some time. */
 export function contactOf(node: UpgradedNode, member: NodeId): ReturnType<LevelRaiseOptions["contact"]> {
-  const raft = node.replica?.raft;
+  const raft = node.groupMember?.raft;
   if (member === node.id || raft === undefined) return { program: programOf(node), lostMs: 0 };
   const other = node.upgrade.nodes.get(member);
   const silentMs = raft.nowMs - (raft.progress.get(member)?.heardMs ?? -Infinity);

@@ -8,7 +8,7 @@ import { levelOf, newestLevel } from "../../machine/model/level.ts";
 import { members, type Member } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
-import { obstacleTo } from "../../replica/raise-rules.ts";
+import { obstacleTo } from "../../member/raise-rules.ts";
 import { spawn, type Task } from "../../shell/task.ts";
 import type { Chance } from "../world/chance.ts";
 import { writeFates } from "../disk/node-disk.ts";
@@ -68,7 +68,7 @@ export class Upgrade {
   }
 
   get #level(): number {
-    const machine = leaderOf(this.#world)?.replica?.machine;
+    const machine = leaderOf(this.#world)?.groupMember?.machine;
     return machine === undefined ? 1 : levelOf(machine);
   }
 
@@ -125,7 +125,7 @@ export class Upgrade {
 
   #raise(): void {
     const leader = this.nodes.get(leaderOf(this.#world)?.id ?? "");
-    const raft = leader?.replica?.raft;
+    const raft = leader?.groupMember?.raft;
     if (leader === undefined || raft === undefined) return;
     const offline = members(configurationInForce(raft).configuration).filter(
       ({ id }) => this.nodes.get(id)?.state !== "up",

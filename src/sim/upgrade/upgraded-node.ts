@@ -9,7 +9,7 @@ import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { RaftMessage } from "../../raft/message.ts";
-import { levelOfMessage } from "../../replica/entry-level.ts";
+import { levelOfMessage } from "../../member/entry-level.ts";
 import { LevelRaise } from "../../shell/level-raise.ts";
 import { raisePorts } from "./raise-ports.ts";
 import { SimulatedNode } from "../node/node.ts";
@@ -45,14 +45,14 @@ export class UpgradedNode extends SimulatedNode {
     this.every(
       noticeEveryMs,
       noticeEveryMs,
-      () => (this.level = this.replica === null ? 1 : levelOf(this.replica.machine)),
+      () => (this.level = this.groupMember === null ? 1 : levelOf(this.groupMember.machine)),
     );
   }
 
   /** Null while the node is down. */
   get raise(): LevelRaise | null {
-    const { replica } = this;
-    return replica === null ? null : (this.#raise ??= new LevelRaise(raisePorts(this, replica)));
+    const { groupMember } = this;
+    return groupMember === null ? null : (this.#raise ??= new LevelRaise(raisePorts(this, groupMember)));
   }
 
   /** The `apply` function of the program that this node runs. */

@@ -30,10 +30,10 @@ const checkIntervalMs = 100;
 export function leaderOf(world: World): SimulatedNode | undefined {
   let leader: SimulatedNode | undefined;
   for (const node of world.nodes.values()) {
-    if (node.state !== "up" || node.replica?.raft.role !== "Leader") continue;
+    if (node.state !== "up" || node.groupMember?.raft.role !== "Leader") continue;
     // A restored cluster may have a lower term than the one beside which it runs.
     const epochs = node.trace.epoch - (leader?.trace.epoch ?? 1);
-    if ((epochs || node.replica.raft.currentTerm - (leader?.replica?.raft.currentTerm ?? 0)) > 0) leader = node;
+    if ((epochs || node.groupMember.raft.currentTerm - (leader?.groupMember?.raft.currentTerm ?? 0)) > 0) leader = node;
   }
   return leader;
 }
@@ -123,7 +123,7 @@ export class Operator {
   #bootstrap(id: NodeId): boolean {
     const node = this.#world.nodes.get(id);
     if (node?.state !== "up") return false;
-    if ((node.replica?.raft.log.lastIndex ?? 0) > 0) return true;
+    if ((node.groupMember?.raft.log.lastIndex ?? 0) > 0) return true;
     node.enter(() => node.handle({ kind: "bootstrap", member: node.member, timeMs: node.clock.wallMs() }));
     return false;
   }
@@ -142,7 +142,7 @@ export class Operator {
 
   #change(task: MembershipTask): boolean {
     const leader = leaderOf(this.#world);
-    const raft = leader?.replica?.raft;
+    const raft = leader?.groupMember?.raft;
     if (leader === undefined || raft === undefined) return false;
     const { configuration, index } = configurationInForce(raft);
     const change = nextChange(this.#world, task, configuration);

@@ -3,7 +3,7 @@
 import { InvariantViolation } from "../../base/assert.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { RaftOptions } from "../../raft/state.ts";
-import type { RowDelayLimits } from "../../replica/pending-write.ts";
+import type { RowDelayLimits } from "../../member/pending-write.ts";
 import type { BackupTarget } from "./backup-target.ts";
 import type { Ceph } from "./ceph.ts";
 import type { Chance } from "./chance.ts";

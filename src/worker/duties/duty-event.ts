@@ -10,8 +10,8 @@ import type { RaftState } from "../../raft/state.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { CleanupCommand } from "./validation-duty.ts";
 
-/** The state of this node's replica at the time of an event. */
-export interface ReplicaView {
+/** The state of this node's group member at the time of an event. */
+export interface GroupMemberView {
   readonly raft: Pick<RaftState, "role" | "leader" | "currentTerm" | "termStartIndex">;
   readonly appliedIndex: number;
   readonly machine: MachineState;

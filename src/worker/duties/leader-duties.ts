@@ -24,7 +24,7 @@ import type {
   DutyEffect,
   DutyEvent,
   PendingRenewal,
-  ReplicaView,
+  GroupMemberView,
   Submission,
 } from "./duty-event.ts";
 import { log } from "../record-effect.ts";
@@ -75,16 +75,16 @@ export class LeaderDuties {
     };
   }
 
-  step(event: DutyEvent, replica: ReplicaView, nowMs: number): readonly DutyEffect[] {
+  step(event: DutyEvent, groupMember: GroupMemberView, nowMs: number): readonly DutyEffect[] {
     switch (event.kind) {
       case "time":
-        return this.#passTime(replica, nowMs);
+        return this.#passTime(groupMember, nowMs);
       case "renewal-requested":
-        return this.#beginRenewal(event, replica, nowMs);
+        return this.#beginRenewal(event, groupMember, nowMs);
       case "leadership-confirmed":
-        return this.#renew(event.renewal, replica, nowMs);
+        return this.#renew(event.renewal, groupMember, nowMs);
       case "off-asserted":
-        return this.#assertOff(event, replica, nowMs);
+        return this.#assertOff(event, groupMember, nowMs);
       case "submit-answered":
         return this.#endSubmission(event.submission, event.answer, nowMs);
       default:
@@ -92,7 +92,7 @@ export class LeaderDuties {
     }
   }
 
-  #passTime({ raft, appliedIndex, machine }: ReplicaView, nowMs: number): readonly DutyEffect[] {
+  #passTime({ raft, appliedIndex, machine }: GroupMemberView, nowMs: number): readonly DutyEffect[] {
     if (raft.role !== "Leader") return [];
     this.#leases.observe(raft.currentTerm, nowMs);
     // Until a leader has committed an entry of its term, its state may contain leases that have ended.
@@ -146,7 +146,7 @@ export class LeaderDuties {
 
   #beginRenewal(
     { request, node, epoch }: Extract<DutyEvent, { kind: "renewal-requested" }>,
-    { raft }: ReplicaView,
+    { raft }: GroupMemberView,
     nowMs: number,
   ): readonly DutyEffect[] {
     if (raft.role !== "Leader") return [answer(request, notLeading(raft))];
@@ -155,7 +155,7 @@ export class LeaderDuties {
     return [{ kind: "confirm-leadership", renewal: { request, node, epoch, term, receivedMs: nowMs } }];
   }
 
-  #renew(renewal: PendingRenewal, { raft, machine }: ReplicaView, nowMs: number): readonly DutyEffect[] {
+  #renew(renewal: PendingRenewal, { raft, machine }: GroupMemberView, nowMs: number): readonly DutyEffect[] {
     const { request, node, epoch, term, receivedMs } = renewal;
     if (raft.role !== "Leader" || raft.currentTerm !== term) return [answer(request, notLeading(raft))];
     this.#leases.observe(term, nowMs);
@@ -168,7 +168,7 @@ export class LeaderDuties {
    */
   #assertOff(
     { request, node, asserted }: Extract<DutyEvent, { kind: "off-asserted" }>,
-    { raft, appliedIndex, machine }: ReplicaView,
+    { raft, appliedIndex, machine }: GroupMemberView,
     nowMs: number,
   ): readonly DutyEffect[] {
     if (raft.role !== "Leader" || appliedIndex < raft.termStartIndex) return [answer(request, notLeading(raft))];
@@ -246,6 +246,6 @@ function answer(request: number, value: DutyAnswer): DutyEffect {
   return { kind: "answer", request, answer: value };
 }
 
-function notLeading({ leader }: ReplicaView["raft"]): DutyAnswer {
+function notLeading({ leader }: GroupMemberView["raft"]): DutyAnswer {
   return { kind: "refused", refusal: { code: "NOT_LEADER", message: "this node does not lead", leader } };
 }

@@ -33,8 +33,8 @@ const goesOnMs = 8_000;
 
 /** Returns what the request does to a guest without a reason, or undefined. */
 function unaskedChange(node: SimulatedNode, request: MachineRequest, launched: Set<string>): string | undefined {
-  if (!("uuid" in request) || node.replica === null) return undefined;
-  const record = getVmByUuid(node.replica.machine, request.uuid);
+  if (!("uuid" in request) || node.groupMember === null) return undefined;
+  const record = getVmByUuid(node.groupMember.machine, request.uuid);
   const vm = record?.owner === node.id ? record : undefined;
   const process = node.host.alive().find(({ uuid }) => uuid === request.uuid);
   if (request.kind === "launch" && request.waits === false) {
@@ -55,7 +55,8 @@ function unaskedChange(node: SimulatedNode, request: MachineRequest, launched: S
 /** Whether the guest is up, wanted and covered by a lease, and nothing is wrong with it. */
 function mustGoOn(node: SimulatedNode, vm: VmRecord, process: Process): boolean {
   const isWanted = vm.desired === vm.observed && vm.observedGeneration === vm.generation && vm.migration === undefined;
-  const hasLease = (process.untilMs ?? Infinity) > node.clock.localMs() && !isExpired(node.replica!.machine, node.id);
+  const hasLease =
+    (process.untilMs ?? Infinity) > node.clock.localMs() && !isExpired(node.groupMember!.machine, node.id);
   const hasTrouble = node.host.trouble.probe !== undefined || node.host.volumes.fileOf(vm.uuid)?.fault !== undefined;
   const isUp = process.ready && !process.isSuspended && !isFrozen(process) && vm.desired !== "stopped";
   return isWanted && isUp && hasLease && !hasTrouble && !isTask(vm) && !isTestGuest(vm);

@@ -25,7 +25,7 @@ const settings = {
 /** Never more than two backups are written at a time, and no two by the same worker. */
 function* watchSlots({ world }: SimulationParts, taken: Set<number>): Steps {
   for (let before = new Map<string, number>(); ; yield 20) {
-    const machine = leaderOf(world)?.replica?.machine;
+    const machine = leaderOf(world)?.groupMember?.machine;
     if (machine === undefined) continue;
     const slots = new Map(machine.backups.keys().flatMap((key) => slotOf(machine, key)));
     if (slots.size > 2) recordProblem(world, `${slots.size} backups have a turn`);

@@ -39,7 +39,7 @@ export class CephOperator extends BondOperator {
   }
 
   get machine(): MachineState | undefined {
-    return leaderOf(this.world)?.replica?.machine;
+    return leaderOf(this.world)?.groupMember?.machine;
   }
 
   get owner(): SimulatedNode | undefined {

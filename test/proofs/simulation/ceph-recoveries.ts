@@ -14,7 +14,7 @@ export function* restoreBeside(operator: CephOperator, lots: Chance, backup: Sto
   const node = parts.newNode();
   world.ceph.unconfirmed.add(node.member.name);
   restore(node, backup);
-  yield* operator.until(() => node.replica?.raft.role === "Leader");
+  yield* operator.until(() => node.groupMember?.raft.role === "Leader");
   parts.operator.enqueueJoin(node);
   operator.reportPool(node);
   yield* tryUnconfirmed(operator, lots, formers);

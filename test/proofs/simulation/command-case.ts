@@ -66,7 +66,7 @@ export function playCell(cell: Cell): Played {
 function* play({ world }: SimulationParts, { state, spec, variant }: Cell): Play<readonly string[]> {
   const leader = leaderOf(world)!;
   const [owner, target] = [...world.nodes.values()].filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
-  const machine = (): MachineState => leader.replica!.machine;
+  const machine = (): MachineState => leader.groupMember!.machine;
   let sequence = 0;
   function* submit(command: Command): Play<Reply> {
     const replies: Reply[] = [];

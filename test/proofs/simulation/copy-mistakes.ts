@@ -35,9 +35,9 @@ export const copyMistakes: Record<string, Mistake & { readonly rejectedAt?: stri
   },
   "the owner trusts its view of the record": {
     rejectedAt: "UnlinkCopy",
-    vmEffects: ({ id, replica }, effects) =>
+    vmEffects: ({ id, groupMember }, effects) =>
       effects.map((it) =>
-        exclusionIn(it) && !isForStart(it) && !copyInSync(replica!.machine, { uuid }) ? withoutCommand(it, id) : it,
+        exclusionIn(it) && !isForStart(it) && !copyInSync(groupMember!.machine, { uuid }) ? withoutCommand(it, id) : it,
       ),
   },
   "a late report counts": {

@@ -86,8 +86,8 @@ export async function expectExactRoom(runSeed: number): Promise<void> {
     replies.every((reply) => reply.ok || reply.code === "NO_CAPACITY"),
     what,
   ).toBe(true);
-  for (const { replica, id } of world!.nodes.values()) {
-    const vms = listVms(replica!.machine);
+  for (const { groupMember, id } of world!.nodes.values()) {
+    const vms = listVms(groupMember!.machine);
     expect(vms, what).toHaveLength(accepted);
     // A crash may cut the power. VMs that ended with it leave room for others.
     const present = vms.filter(({ observed }) => observed !== "failed");

@@ -40,9 +40,9 @@ export function saveDataDirectory(node: SimulatedNode): () => void {
 
 /** Asks the question of `RollbackCheck` for a node that has just started. The simulator has no connections. */
 export function mustRetire(node: SimulatedNode): boolean {
-  const leader = leaderOf(node.world)?.replica;
+  const leader = leaderOf(node.world)?.groupMember;
   const acknowledged = leader == null ? null : acknowledgedBy(leader.raft, node.id);
-  return acknowledged !== null && hasForgotten(node.replica!.raft, acknowledged);
+  return acknowledged !== null && hasForgotten(node.groupMember!.raft, acknowledged);
 }
 
 /**

@@ -93,7 +93,7 @@ export class Fleet {
 
   allRunWithin(ms: number): Steps {
     return this.#until("all VMs run", ms, () => {
-      const machine = leaderOf(this.world)?.replica?.machine;
+      const machine = leaderOf(this.world)?.groupMember?.machine;
       if (machine === undefined || this.guests.length !== this.#vms) return false;
       return listVms(machine).every(({ observed }) => observed === "running");
     });

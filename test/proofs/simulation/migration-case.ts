@@ -164,7 +164,7 @@ function outcomeOf({ parts: { world }, source, target, record }: Stage): string 
 
 function leftBehind({ parts: { world } }: Stage): readonly string[] {
   return [...world.nodes.values()].flatMap((node) => {
-    const machine = node.replica?.machine;
+    const machine = node.groupMember?.machine;
     if (machine === undefined) return [`${node.member.name} is ${node.state}`];
     const left: string[] = [];
     if (machine.migrating.size > 0 || getVm(machine, vmName)?.migration !== undefined)

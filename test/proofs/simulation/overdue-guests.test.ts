@@ -121,7 +121,7 @@ describe("a process that hangs in the kernel", () => {
     yield awayMs;
     repair();
     yield 2_000;
-    expect(owner.replica!.machine.vms.get(vm.name)).toMatchObject({ observed: "running", generation: 2 });
+    expect(owner.groupMember!.machine.vms.get(vm.name)).toMatchObject({ observed: "running", generation: 2 });
     yield* meanwhile();
     owner.host.hangsInKernel = false;
   }
@@ -140,7 +140,7 @@ describe("a process that hangs in the kernel", () => {
   test("is adopted by a daemon that knows the expiry, which gets a lease when the process has ended", async () => {
     const { verdict } = await play((stage) =>
       hang(stage, function* () {
-        stage.owner.replica!.writeRowsNow();
+        stage.owner.groupMember!.writeRowsNow();
         yield 100;
         stage.owner.crash("kept");
         stage.owner.start();

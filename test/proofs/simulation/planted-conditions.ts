@@ -61,7 +61,7 @@ function replaceTwoAtATime({ world, operator, newNode }: SimulationParts): void 
     );
     scheduler.after((at + 1) * jointMs, () => {
       const leader = leaderOf(world);
-      const raft = leader?.replica?.raft;
+      const raft = leader?.groupMember?.raft;
       if (leader === undefined || raft === undefined) return;
       const { voters, learners } = configurationInForce(raft).configuration;
       const leaving = voters
@@ -89,7 +89,7 @@ function demotedVoterWins({ world }: SimulationParts): void {
     scheduler.after(1_500, () => [leader, third!].forEach((node) => node.start()));
     scheduler.after(1_810, () =>
       demoted!.enter(() => {
-        demoted!.replica!.raft.electionDeadlineMs = -Infinity;
+        demoted!.groupMember!.raft.electionDeadlineMs = -Infinity;
         demoted!.handle({ kind: "tick" });
       }),
     );
@@ -172,7 +172,7 @@ function newCommands({ world }: SimulationParts): void {
 /** Tries to return to the first release on all nodes when the first node has reached level 2. */
 function goBackOnceRaised({ world }: SimulationParts): void {
   const isRaised = (): boolean =>
-    [...world.nodes.values()].some(({ replica }) => replica !== null && levelOf(replica.machine) > 1);
+    [...world.nodes.values()].some(({ groupMember }) => groupMember !== null && levelOf(groupMember.machine) > 1);
   const check = (): void => {
     if (isRaised()) world.upgrade?.goBack();
     else world.scheduler.after(10, check);

@@ -1,7 +1,7 @@
 /** `cluster recover` and `cluster restore` on simulated nodes, with the functions that these commands use. */
 
 import { rowsOf } from "../../../src/machine/state/state.ts";
-import { foundCluster, recoveryStateOf } from "../../../src/replica/recovery-state.ts";
+import { foundCluster, recoveryStateOf } from "../../../src/member/recovery-state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { groupName as group } from "../../../src/sim/world/world.ts";
 import type { StoredGroup } from "../../../src/storage/storage.ts";
@@ -10,8 +10,8 @@ const epoch = 2;
 
 /** Returns what `cluster restore` reads from a backup of the present state of this node. */
 export function backupOf(node: SimulatedNode): StoredGroup {
-  const { machine } = node.replica!;
-  const applied = node.replica!.appliedState();
+  const { machine } = node.groupMember!;
+  const applied = node.groupMember!.appliedState();
   const { index, term } = applied;
   const rows = [...rowsOf(machine)].flatMap(({ table, key, value }) => (value === null ? [] : [{ table, key, value }]));
   const hardState = { currentTerm: term, votedFor: null };

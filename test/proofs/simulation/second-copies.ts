@@ -27,7 +27,7 @@ export class CopyOperator extends BondOperator {
   }
 
   get machine(): MachineState | undefined {
-    return leaderOf(this.world)?.replica?.machine;
+    return leaderOf(this.world)?.groupMember?.machine;
   }
 
   get keeper(): SimulatedNode | undefined {
@@ -54,10 +54,10 @@ export class CopyOperator extends BondOperator {
   *#checkCopies(): Steps {
     const { nodes, written } = this.world;
     for (let newest = { index: 0, node: "" }; ; yield 4) {
-      for (const { replica, host } of nodes.values()) {
+      for (const { groupMember, host } of nodes.values()) {
         host.volumes.advance(uuid);
-        if (replica !== null && replica.appliedIndex > newest.index)
-          newest = { index: replica.appliedIndex, node: copyInSync(replica.machine, { uuid })?.node ?? "" };
+        if (groupMember !== null && groupMember.appliedIndex > newest.index)
+          newest = { index: groupMember.appliedIndex, node: copyInSync(groupMember.machine, { uuid })?.node ?? "" };
       }
       const keeper = nodes.get(newest.node);
       const [durable = -1, flushed = 0] = [keeper?.host.volumes.fileOf(uuid)?.durable, written.get(uuid)?.flushed];

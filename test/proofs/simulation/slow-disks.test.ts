@@ -30,7 +30,7 @@ function play(seed: number, nodes: number, minWriteMs: number, maxWriteMs: numbe
     }
     while ([...world.nodes.values()].some(({ host }) => host.running().length === 0)) yield 100;
     const guests = new Map([...world.nodes.values()].map((node) => [node, node.host.running()[0]!]));
-    const before = leaderOf(world)!.replica!.appliedIndex;
+    const before = leaderOf(world)!.groupMember!.appliedIndex;
     world.disk = { ...goodDisk, minWriteMs, maxWriteMs };
     const killAtStep = killsLeader ? 20 + world.chance.stream("kill").below(40) : Infinity;
     for (let step = 0, isKilled = false; step < 160; step++) {
@@ -43,7 +43,7 @@ function play(seed: number, nodes: number, minWriteMs: number, maxWriteMs: numbe
       }
       yield 500;
     }
-    outcome.writes = (leaderOf(world)?.replica?.appliedIndex ?? 0) - before;
+    outcome.writes = (leaderOf(world)?.groupMember?.appliedIndex ?? 0) - before;
     outcome.ended = [...guests]
       .filter(([{ host }, guest]) => !host.running().includes(guest))
       .map(([, { name }]) => name);

@@ -35,7 +35,7 @@ class Narrator extends BondOperator {
   }
 
   get machine() {
-    return this.leader.replica!.machine;
+    return this.leader.groupMember!.machine;
   }
 
   *until(holds: () => boolean): Steps {
@@ -77,7 +77,7 @@ class Narrator extends BondOperator {
 
   /** A daemon writes its whole state when it starts. */
   *restart(node: SimulatedNode): Steps {
-    node.replica!.writeRowsNow();
+    node.groupMember!.writeRowsNow();
     yield 100;
     node.crash("kept");
     node.start();
@@ -220,7 +220,7 @@ function* copies(it: Narrator): Steps {
   yield* it.order({ kind: "vm-restart", name, force: false }, "running");
   yield* it.order({ kind: "vm-stop", name, force: false }, "stopped");
   yield* it.until(isInSync);
-  const since = (): number => secondCopyOf(it.owner.replica!.machine, uuid)!.sinceIndex;
+  const since = (): number => secondCopyOf(it.owner.groupMember!.machine, uuid)!.sinceIndex;
   const before = since();
   it.give({ kind: "volume-replace", name, uuid, node: it.owner.id, reason: "a snapshot is restored" });
   while (since() === before) yield 1;

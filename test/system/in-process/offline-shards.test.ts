@@ -12,7 +12,7 @@ import { rowsOf } from "../../../src/machine/state/state.ts";
 import { loadGroup } from "../../../src/node/host/load-group.ts";
 import { formatOf, openStorageIn } from "../../../src/node/host/node-storage.ts";
 import { readEvidence, recoverIn, restoreIn, unfence } from "../../../src/node/host/offline.ts";
-import { recoveryGap } from "../../../src/replica/recovery-state.ts";
+import { recoveryGap } from "../../../src/member/recovery-state.ts";
 import type { Row, Storage } from "../../../src/storage/storage.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "../../unit/machine/group-logs.ts";
 import { MachineLog } from "../../unit/machine/machine-log.ts";

@@ -104,7 +104,7 @@ plantedBug("a node does not store its vote", {
 plantedBug("a node stores a new term only together with a vote", {
   patches: [
     {
-      file: "replica/pending-write.js",
+      file: "member/pending-write.js",
       right: "effect.hardState !== null",
       wrong: "effect.hardState?.votedFor != null",
     },
@@ -125,7 +125,7 @@ plantedBug("a node stores a new term only together with a vote", {
 plantedBug("a restart drops the log after the rows", {
   patches: [
     {
-      file: "replica/replica.js",
+      file: "member/group-member.js",
       right: "startTerm: logStart.term, entries,",
       wrong: "startTerm: logStart.term, entries: entries.filter(({ index }) => index <= applied.index),",
     },
@@ -145,7 +145,7 @@ plantedBug("a restart drops the log after the rows", {
 });
 
 plantedBug("the deletion of a row does not reach the disk", {
-  patches: [{ file: "replica/changed-rows.js", right: "row.isGone && !row.isStored", wrong: "row.isGone" }],
+  patches: [{ file: "member/changed-rows.js", right: "row.isGone && !row.isStored", wrong: "row.isGone" }],
   law: "VmsAgree",
   rejectedAt: ["RestoreRows"],
   says: /at entry \d+ the state of n1 is not that of the nodes which applied it before/,
@@ -162,7 +162,7 @@ plantedBug("the deletion of a row does not reach the disk", {
 });
 
 plantedBug("a follower applies entries with the time of its own clock", {
-  patches: [{ file: "replica/replica.js", right: "timeMs: entry.timeMs", wrong: "timeMs: Date.now() + 1" }],
+  patches: [{ file: "member/group-member.js", right: "timeMs: entry.timeMs", wrong: "timeMs: Date.now() + 1" }],
   law: "VmsAgree",
   rejectedAt: ["Apply"],
   says: /at entry \d+ the state of n2 is not that of the nodes which applied it before/,

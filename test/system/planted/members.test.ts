@@ -117,11 +117,11 @@ plantedBug("a node leaves with a service, goes on after its removal, and starts 
   patches: [
     {
       file: "node/membership/member-changes.js",
-      right: "refuseOccupied(replica.machine, resolve(id))",
+      right: "refuseOccupied(groupMember.machine, resolve(id))",
       wrong: "resolve(id)",
     },
     ignoredRemoval,
-    { file: "node/daemon.js", right: " && !node.replica.isRemoved", wrong: "" },
+    { file: "node/daemon.js", right: " && !node.groupMember.isRemoved", wrong: "" },
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["LaunchVm"],

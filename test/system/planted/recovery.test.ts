@@ -19,7 +19,7 @@ async function vmsAt(node: TestNode): Promise<readonly string[]> {
 }
 
 plantedBug("a recovery skips the log after the rows", {
-  patches: [{ file: "replica/recovery-state.js", right: "entry.index <= applied.index", wrong: "entry.index > 0" }],
+  patches: [{ file: "member/recovery-state.js", right: "entry.index <= applied.index", wrong: "entry.index > 0" }],
   law: "RecoveryKeepsCommitted",
   rejectedAt: ["Recover"],
   says: /the cluster that n2 recovers lacks committed entries that were on its disk/,
@@ -62,7 +62,7 @@ plantedBug("a recovery keeps the lost members as voters", {
 
 plantedBug("a recovery does not store the keys", {
   patches: [
-    { file: "replica/recovery-state.js", right: "if (value !== null)", wrong: 'if (value !== null && table !== "kv")' },
+    { file: "member/recovery-state.js", right: "if (value !== null)", wrong: 'if (value !== null && table !== "kv")' },
   ],
   law: "VmsAgree",
   rejectedAt: ["RestoreRows"],

@@ -8,7 +8,7 @@ import { mostBatches } from "../../../src/machine/model/kv/batch-record.ts";
 import type { Envelope } from "../../../src/machine/model/commands.ts";
 import { layoutOf, shareOf } from "../../../src/machine/state/shards.ts";
 import { digest, rowsOf, stateFromRows } from "../../../src/machine/state/state.ts";
-import { recoveryGap } from "../../../src/replica/recovery-state.ts";
+import { recoveryGap } from "../../../src/member/recovery-state.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "./group-logs.ts";
 import { MachineLog } from "./machine-log.ts";
 

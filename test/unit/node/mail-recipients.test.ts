@@ -64,7 +64,7 @@ async function openSite() {
   const configurations = [{ configuration: { voters: [{ id: "n1", name: "n1" }], learners: [] } }];
   const raft = { self: "n1", role: "Leader", leader: "n1" as string | null, currentTerm: 1, configurations };
   const notifier = new Notifier({
-    replica: {
+    groupMember: {
       raft,
       get machine() {
         return log.state;

@@ -113,7 +113,7 @@ class Site {
       certificates: Object.entries(this.days).map(([kind, days]) => ({ kind, expiresMs: days * dayMs })),
     });
     return new Notifier({
-      replica: {
+      groupMember: {
         raft: this.raft,
         get machine() {
           return machine();

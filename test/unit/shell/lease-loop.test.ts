@@ -7,7 +7,7 @@ import { makeLog } from "../../../src/node/host/log.ts";
 import { timers } from "../../../src/node/host/timers.ts";
 import { Requests } from "../../../src/node/requests/requests.ts";
 import { LeaseLoop } from "../../../src/shell/lease-loop.ts";
-import type { Replica } from "../../../src/replica/replica.ts";
+import type { GroupMember } from "../../../src/member/group-member.ts";
 import { MachineLog, worker } from "../machine/machine-log.ts";
 
 const { lease: terms, failover } = parseConfig({ name: "a", listen: "127.0.0.1:0", dataDir: "a" });
@@ -38,14 +38,14 @@ beforeEach(async () => {
     assertOff: () => Promise.reject(new Error("this node does not lead")),
     levelRaise: () => ({ refusalOfChange: null, answer: () => expect.unreachable("no level is raised here") }),
   };
-  const replica = {
+  const groupMember = {
     raft: {
       role: "Follower",
       get leader() {
         return leader;
       },
     },
-  } as unknown as Replica;
+  } as unknown as GroupMember;
   const vms = {
     known: () => true,
     running: () => 1,
@@ -61,7 +61,7 @@ beforeEach(async () => {
     self: "a",
     terms,
     machine: () => log.state,
-    requests: new Requests("meta", replica, {} as Attempts, () => time, neighbours),
+    requests: new Requests("meta", groupMember, {} as Attempts, () => time, neighbours),
     sessionId: "lease",
     timers,
     vms,

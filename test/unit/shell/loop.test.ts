@@ -6,7 +6,7 @@ import { timers } from "../../../src/node/host/timers.ts";
 import { Loop, type LoopOptions } from "../../../src/shell/loop.ts";
 import type { RaftEvent } from "../../../src/raft/event.ts";
 import type { RaftMessage } from "../../../src/raft/message.ts";
-import type { Output, Replica } from "../../../src/replica/replica.ts";
+import type { Output, GroupMember } from "../../../src/member/group-member.ts";
 
 /** Runs a loop with a replica that returns these outputs for any event. Returns the actions of the loop in order. */
 async function actionsAfter(outputs: readonly Output[]): Promise<readonly string[]> {
@@ -24,14 +24,14 @@ async function actionsAfter(outputs: readonly Output[]): Promise<readonly string
     fatal: (error) => actions.push(String(error)),
   };
   const loop = new Loop(options);
-  const replica = {
+  const groupMember = {
     raft: { group: "meta" },
     handle: () => outputs,
     hasWork: false,
     startWrite: () => undefined,
     startRows: () => undefined,
   };
-  loop.add(replica as unknown as Replica);
+  loop.add(groupMember as unknown as GroupMember);
   loop.handle("meta", { kind: "tick" });
   await pause(5);
   return actions;
@@ -60,7 +60,7 @@ test("trace lines on which nothing depends yet are written later", async () => {
 /** Runs a loop whose replica needs its next tick at the returned time. Counts the ticks. */
 function idleLoop(): { loop: Loop; needs: { nextTickMs: number; ticks: number } } {
   const needs = { nextTickMs: Infinity, ticks: 0 };
-  const replica = {
+  const groupMember = {
     raft: { group: "meta" },
     get nextTickMs() {
       return needs.nextTickMs;
@@ -85,7 +85,7 @@ function idleLoop(): { loop: Loop; needs: { nextTickMs: number; ticks: number } 
     gather: () => {},
     fatal: (error) => expect.unreachable(String(error)),
   });
-  loop.add(replica as unknown as Replica);
+  loop.add(groupMember as unknown as GroupMember);
   loop.start();
   return { loop, needs };
 }

@@ -48,7 +48,11 @@ class Refuser {
     return {
       id,
       clock: this.clock,
-      replica: { machine: state, appliedIndex: 1, raft: { ...raft, progress: new Map(), log: { termAt: () => 1 } } },
+      groupMember: {
+        machine: state,
+        appliedIndex: 1,
+        raft: { ...raft, progress: new Map(), log: { termAt: () => 1 } },
+      },
       requests: { submit: ({ command }: { command: { kind: string } }) => this.refuse(command.kind) },
     } as unknown as Group;
   }
@@ -76,7 +80,7 @@ test("the upkeep of a shard", () => {
   const all = new ShardedLogs().split(2);
   all.meta.accept({ kind: "tree-limit", limitMib: 77 });
   const shard = refuser.leaderOf("shard-1-9999", all.logs[1]!);
-  const meta = { replica: { machine: all.meta.state, raft: { role: "Follower" } } };
+  const meta = { groupMember: { machine: all.meta.state, raft: { role: "Follower" } } };
   const groups = { meta, shards: [shard], get: () => shard } as unknown as Groups;
   const addMember = (): Pending<null> => refuser.later(null);
   const keeping = new ShardKeeping({ groups, clock: refuser.clock, log, newId: () => "id", addMember });

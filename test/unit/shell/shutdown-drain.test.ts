@@ -91,7 +91,7 @@ test("a scheduled backup ends, so that its VM leaves live, and it waits for the 
     mayRun: () => true,
     begin,
     clock: () => nowMs,
-    replica: { machine: cluster.state, raft: { role: "Follower" } },
+    groupMember: { machine: cluster.state, raft: { role: "Follower" } },
     log: { info: () => {}, debug: () => {} },
     requests: { submit: (envelope: Envelope) => void submitted.push(envelope) },
   } as unknown as BackupPorts);

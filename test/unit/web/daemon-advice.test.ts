@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import { textOf } from "../../../src/machine/texts/wording.ts";
 import { volumeAdvice } from "../../../src/node/services/disks/volume-advice.ts";
-import type { Replica } from "../../../src/replica/replica.ts";
+import type { GroupMember } from "../../../src/member/group-member.ts";
 import { compacted } from "../../../src/shell/shards/tree-questions.ts";
 import type { EventsRequest } from "../../../src/transport/messages.generated.ts";
 import { fromDetail, toDetail } from "../../../src/transport/status.ts";
@@ -21,8 +21,8 @@ test.each([
   ["a daemon with another wording", { message: "events begin at index 700 on node n1" }],
   ["a former daemon", { phrase: "" }],
 ])("after deleted events, the page goes on at the index that %s names", async (_daemon, fields) => {
-  const replica = { raft: { self: "n1", group: "meta" } } as Replica;
-  const error = fromDetail({ ...toDetail(compacted(replica, "events", 0, 700, "")), ...fields });
+  const groupMember = { raft: { self: "n1", group: "meta" } } as GroupMember;
+  const error = fromDetail({ ...toDetail(compacted(groupMember, "events", 0, 700, "")), ...fields });
   const asked: number[] = [];
   const events = ({ since }: EventsRequest): never => {
     asked.push(since);

@@ -89,7 +89,7 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
 /** Adds the id of the project to the description of a point-in-time view on this worker. */
 function withOwner(parts: VmServiceParts, view: Init<HeldDisk>): Init<HeldDisk> {
   if (view.nodeId !== parts.self || !view.spec) return view;
-  const projectId = projectIdOf(parts.replica.machine, (JSON.parse(view.spec) as VmSpec).project);
+  const projectId = projectIdOf(parts.groupMember.machine, (JSON.parse(view.spec) as VmSpec).project);
   return projectId === "" ? view : { ...view, projectId, clusterId: parts.clusterId() };
 }
 
@@ -108,7 +108,7 @@ async function* openDiskView(
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
     const release = await spare.forReading(vm, context);
     try {
-      yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request, levelOf(parts.replica.machine));
+      yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request, levelOf(parts.groupMember.machine));
     } finally {
       release();
     }
@@ -147,7 +147,7 @@ async function* openCopyView(
   context: CallContext,
 ): AsyncGenerator<Init<HeldDisk>> {
   const { name } = vm.spec;
-  const copy = parts.replica.machine.copies.get(copyKey(vm.uuid, node));
+  const copy = parts.groupMember.machine.copies.get(copyKey(vm.uuid, node));
   if (copy === undefined || copy.isForgotten === true)
     throw new UserError("NOT_FOUND", `node ${node} keeps no copy of the disk of ${titleOf(name)}`, {
       next: `See \`blixard volume list\`.`,
@@ -172,7 +172,7 @@ async function* receiveDisk(
   if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
   if (node === parts.self) {
     // A volume that replaces another one is renamed to it, so both must be in the same pool.
-    const replaced = request.replaces ? getVm(parts.replica.machine, request.replacedVm) : undefined;
+    const replaced = request.replaces ? getVm(parts.groupMember.machine, request.replacedVm) : undefined;
     const wanted = request.replaces ? {} : specOf(parts, request.spec);
     const storage = replaced === undefined ? storageOf(wanted) : presentPoolOf(replaced);
     const diskMib = Math.ceil(bytes / 2 ** 20);
@@ -192,8 +192,8 @@ async function* receiveDisk(
  */
 function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: ReceiveDiskRequest): NodeId {
   const spec = specOf(parts, text);
-  if (node === "" && likeNodeId !== "" && planVm(parts.replica.machine, spec, likeNodeId).fits) return likeNodeId;
-  const plan = planVm(parts.replica.machine, spec, node === "" ? undefined : parts.resolveNode(node));
+  if (node === "" && likeNodeId !== "" && planVm(parts.groupMember.machine, spec, likeNodeId).fits) return likeNodeId;
+  const plan = planVm(parts.groupMember.machine, spec, node === "" ? undefined : parts.resolveNode(node));
   if (plan.refusal !== null) throw new UserError(plan.refusal.code, plan.refusal.message, {}, plan.refusal.phrase);
   if (plan.fits && plan.node !== null) return plan.node;
   throw new UserError("NO_CAPACITY", `no worker has capacity for ${titleOf(spec.name)}`, {
@@ -202,11 +202,11 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
 }
 
 /** Parses the specification in an archive, which may have been written by another cluster or changed by hand. */
-export function specOf(parts: Pick<VmServiceParts, "replica">, text: string): VmSpec {
+export function specOf(parts: Pick<VmServiceParts, "groupMember">, text: string): VmSpec {
   const spec = parseJson(text);
   if (spec === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
   const command = { kind: "vm-create", spec, uuid: "planned", start: false };
-  const problem = commandProblem(command, levelOf(parts.replica.machine));
+  const problem = commandProblem(command, levelOf(parts.groupMember.machine));
   if (problem !== null)
     throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${textOf(problem)}`);
   const valid = spec as VmSpec;
@@ -234,13 +234,13 @@ async function createWithDisk(
   if (node !== parts.self)
     return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
-  const timed = request.choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
-  const command = request.bindsDisk ? withBoundVolume(parts.replica.machine, timed) : timed;
+  const timed = request.choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
+  const command = request.bindsDisk ? withBoundVolume(parts.groupMember.machine, timed) : timed;
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {
     await readAs(parts, { consistent: true }, context);
-    return parts.replica.machine.vmUuids.has(uuid);
+    return parts.groupMember.machine.vmUuids.has(uuid);
   };
   return parts.incomingVolumes.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
 }

@@ -42,11 +42,11 @@ export async function* backUp(
 }
 
 function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snapshots): BackupHead {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const { index, term, configuration } = meta.applied;
   // The rows may be older than the state but never newer. So the level in the header is at least that of the rows,
   // and programs that do not support them refuse the backup.
-  const level = levelOf(replica.machine);
+  const level = levelOf(groupMember.machine);
   const shards = others.map(({ group, applied }) => ({ group, index: applied.index, term: applied.term }));
   return {
     format: layout !== null ? 3 : level === 1 ? 1 : 2,
@@ -55,7 +55,7 @@ function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snaps
     clusterId: parts.clusterId(),
     epoch: parts.epoch(),
     group: meta.group,
-    node: replica.raft.self,
+    node: groupMember.raft.self,
     index,
     term,
     configuration,

@@ -21,7 +21,7 @@ import { monotonicClock } from "../../host/clocks.ts";
 import { openRows } from "../../host/rows-on-disk.ts";
 import type { ServiceParts } from "../service-parts.ts";
 
-export interface SnapshotParts extends Pick<ServiceParts, "replica" | "requests" | "shards"> {
+export interface SnapshotParts extends Pick<ServiceParts, "groupMember" | "requests" | "shards"> {
   readonly storage: Storage;
   readonly loop: Pick<Loop, "writeRowsNow">;
   readonly pullSnapshot: PeerTransport["pullSnapshot"];
@@ -72,17 +72,17 @@ export async function openSnapshots(parts: SnapshotParts, reading: Reading): Pro
 }
 
 async function openOnce(parts: SnapshotParts, reading: Reading, opened: GroupSnapshot[]): Promise<Snapshots> {
-  const { replica, requests } = parts;
-  const before = beforeSnapshots(replica.machine);
+  const { groupMember, requests } = parts;
+  const before = beforeSnapshots(groupMember.machine);
   const results = await Promise.allSettled(before.groups.map((group, at) => openShard(parts, at + 1, group, reading)));
   const shards = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
   opened.push(...shards);
   for (const result of results) if (result.status === "rejected") throw result.reason;
   if (reading.isConsistent && shards.length > 0) await requests.linearize(answerTime(reading));
-  const meta = await openHere(parts, replica.raft.group, replica.appliedIndex, reading);
+  const meta = await openHere(parts, groupMember.raft.group, groupMember.appliedIndex, reading);
   opened.push(meta);
   // The state is at least as new as the snapshot.
-  const { machine } = replica;
+  const { machine } = groupMember;
   const misfit = misfitSince(before, machine);
   if (misfit !== null)
     throw new UserError("NO_LEADER", `the snapshots of the groups do not fit: ${misfit}`, { next: "Try again." });
@@ -94,9 +94,9 @@ const answerTime = ({ deadline }: Reading): number =>
 
 /** Tries the members in order: this node first for a consistent read, then the highest applied index first. */
 async function openShard(parts: SnapshotParts, shard: number, group: GroupId | null, reading: Reading) {
-  const { replica, shards } = parts;
-  const { self } = replica.raft;
-  const record = getShard(replica.machine, shard);
+  const { groupMember, shards } = parts;
+  const { self } = groupMember.raft;
+  const record = getShard(groupMember.machine, shard);
   if (group === null || record === undefined) throw unreadable(shard, "it is being recovered");
   let failure: unknown = "it has no members";
   const answers = holdersOf(record).map((member) =>
@@ -120,9 +120,9 @@ async function openShard(parts: SnapshotParts, shard: number, group: GroupId | n
 }
 
 /** Throws if the shard is ahead of this node's `meta`. Without a quorum, nothing else rules that out. */
-async function requireKnown({ replica, shards }: SnapshotParts, member: NodeId, group: GroupId, reading: Reading) {
+async function requireKnown({ groupMember, shards }: SnapshotParts, member: NodeId, group: GroupId, reading: Reading) {
   const { share } = await shards.progressAt(member, group, false, answerTime(reading));
-  const { machine, appliedIndex: lastIndex } = replica;
+  const { machine, appliedIndex: lastIndex } = groupMember;
   if (hasLaterBatch({ machine, lastIndex }, share) || openShardsIn(share) > layoutOf(machine).count)
     throw new UserError("WRONG_STATE", "it has applied decisions of meta that this daemon lacks");
 }

@@ -71,7 +71,7 @@ export async function replaceDisk(
   const begun = request.polls ? parts.incomingVolumes.handoverOf(request.uuid) : undefined;
   if (begun?.vmUuid === vm.uuid)
     return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(parts, begun, pollMs)) };
-  const { layout, changes } = planReplacement(parts.replica.machine, vm, saved);
+  const { layout, changes } = planReplacement(parts.groupMember.machine, vm, saved);
   if (Object.keys(changes).length > 0) requireLevel(parts, patchLevel, "a restore can change the disks of a VM");
   const answer = { nodeId: vm.owner, layout: JSON.stringify(layout) };
   if (request.uuid === "") return answer;
@@ -79,7 +79,7 @@ export async function replaceDisk(
     // The VM may have changed while its volume arrived. From here on, it cannot start.
     await readAs(parts, { consistent: true }, context);
     const now = vmNamed(parts, name);
-    const planned = planReplacement(parts.replica.machine, now, saved);
+    const planned = planReplacement(parts.groupMember.machine, now, saved);
     if (now.uuid !== vm.uuid || now.owner !== parts.self || JSON.stringify(planned.layout) !== request.layout)
       throw new UserError("CONFLICT", `${titleOf(name)} has changed while its disks were sent`, {
         next: "Its disks were not replaced. Run the command again.",

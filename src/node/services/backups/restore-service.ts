@@ -45,7 +45,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
     async listBackupFiles(asked, context) {
       const target = await targetOf(parts, asked.schedule, context);
       const listing = (asked.onlyHere ? ownFiles : allFiles)(parts, target, asked, context);
-      if (!isHidden(ProjectScope.of(parts.replica, context.caller), target.schedule)) return listing;
+      if (!isHidden(ProjectScope.of(parts.groupMember, context.caller), target.schedule)) return listing;
       // A hidden schedule may still have backups of one of the user's VMs. Return only those files.
       const { files = [], truncated = false } = (await listing.catch(recover(undefined, UserError))) ?? {};
       if (files.length === 0 && !asked.onlyHere) throw missingSchedule(target.schedule);
@@ -54,7 +54,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
     async restoreBackup(asked, context) {
       await readAs(parts, { consistent: true }, context);
       const node = parts.resolveNode(asked.worker);
-      if (!parts.replica.machine.workers.has(node))
+      if (!parts.groupMember.machine.workers.has(node))
         throw new UserError("INVALID_ARGUMENT", `${asked.worker} is no worker`, {
           next: "Name the worker that has listed the file.",
         });
@@ -65,8 +65,8 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
     },
     async listRestores({ onlyHere }, context) {
       requireCluster(parts);
-      const { machine } = parts.replica;
-      const scope = ProjectScope.of(parts.replica, context.caller);
+      const { machine } = parts.groupMember;
+      const scope = ProjectScope.of(parts.groupMember, context.caller);
       const visible = parts.targetReadings.restores.filter((restore) => scope === null || isOfUser(scope, restore));
       const own = visible.map((restore) => restoreView(parts, scope, restore));
       if (onlyHere) return { restores: own };
@@ -88,7 +88,7 @@ async function targetOf(parts: Parts, name: string, context: CallContext): Promi
   await readAs(parts, { consistent: true }, context);
   requireLevel(parts, backupLevel, "there are schedules of backups");
   const schedule = parseName(name, "schedule name");
-  const record = parts.replica.machine.schedules.get(schedule);
+  const record = parts.groupMember.machine.schedules.get(schedule);
   if (record === undefined) throw missingSchedule(schedule);
   const { settings, encryption, isUsed = false } = record;
   return { schedule, settings, isUsed, ...(encryption && { encryption }) };
@@ -118,11 +118,11 @@ async function ownFiles(
   { vm: wanted, after, withOrder }: ListBackupFilesRequest,
   { caller }: CallContext,
 ) {
-  const scope = ProjectScope.of(parts.replica, caller);
-  const forScope = scope === null ? {} : { presentTags: [...namesByTag(parts.replica.machine).keys()] };
-  const ordered = { vm: wanted, tag: parts.replica.machine.vms.peek(wanted)?.uuid.slice(0, 8) };
+  const scope = ProjectScope.of(parts.groupMember, caller);
+  const forScope = scope === null ? {} : { presentTags: [...namesByTag(parts.groupMember.machine).keys()] };
+  const ordered = { vm: wanted, tag: parts.groupMember.machine.vms.peek(wanted)?.uuid.slice(0, 8) };
   const listed = await parts.targetReadings.list({ ...target, ...forScope, ...(withOrder && { ordered }) });
-  const names = namesByTag(parts.replica.machine);
+  const names = namesByTag(parts.groupMember.machine);
   const presentNameOf = ({ vm, tag }: TargetFile): string => (vm === "" ? "" : (names.get(tag) ?? ""));
   const visible = listed.filter(
     (file) => scope === null || mayListFile(scope, parts.clusterId(), file, presentNameOf(file)),
@@ -160,7 +160,7 @@ function namesByTag({ vms }: MachineState): ReadonlyMap<string, string> {
 }
 
 async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBackupFilesRequest, context: CallContext) {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const { local } = target.settings;
   const readers = readersOf(machine, local);
   const nameOf = (node: NodeId): string => machine.workers.get(node)?.name ?? node;
@@ -200,14 +200,14 @@ function isHidden(scope: ProjectScope | null, schedule: string): boolean {
 async function restoreHere(parts: Parts, target: TargetOfSchedule, order: IdentifiedOrder, context: CallContext) {
   const { caller } = context;
   const { name, inPlace } = order;
-  const scope = ProjectScope.of(parts.replica, caller);
+  const scope = ProjectScope.of(parts.groupMember, caller);
   let isOwn = false;
   const permit = async (saved: SavedVmHead): Promise<void> => {
     if (scope !== null) {
       isOwn = isOwnFile(scope, parts.clusterId(), saved);
       requireRestore(scope, parts.clusterId(), saved, order);
     }
-    const present = parts.replica.machine.vms.get(name);
+    const present = parts.groupMember.machine.vms.get(name);
     requireResources(caller, saved.wanted ?? saved.spec);
     if (present !== undefined && inPlace) requireResources(caller, present.spec);
     if (present !== undefined && !inPlace)

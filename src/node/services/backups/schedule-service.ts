@@ -40,7 +40,7 @@ export type ScheduleHandlers = Pick<
 const pageRows = 500;
 
 export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const execute = async (asked: Asked, command: BackupCommand, context: CallContext) => {
     requireLevel(parts, backupLevel, "there are schedules of backups");
     const { index, value } = await executeAsked<{ changed?: boolean; runMs?: number; newKeyId?: string }>(
@@ -57,7 +57,7 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const name = nameOf(asked);
       const stored = async (): Promise<ScheduleRecord | undefined> => {
         await readAs(parts, { consistent: true }, context);
-        return replica.machine.schedules.get(name);
+        return groupMember.machine.schedules.get(name);
       };
       const command = commandOf(parts, asked, needsStoredAccess(asked) ? (await stored())?.settings.s3 : undefined);
       const { newKeyId, ...answer } = await execute(asked, { ...command, name }, context);
@@ -68,12 +68,15 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const lockDays = record?.settings.lockDays;
       const settings = { ...command.settings, ...(lockDays !== undefined && { lockDays }) };
       const schedule = scheduleView(name, { settings, ...(encryption && { encryption }) });
-      const notes = [...missingVmNotes(parts, name, command.settings), ...leftOutNotes(replica.machine, name, record)];
+      const notes = [
+        ...missingVmNotes(parts, name, command.settings),
+        ...leftOutNotes(groupMember.machine, name, record),
+      ];
       return { ...answer, schedule, notes, recoveryKey: isMade ? (encryption.key ?? "") : "" };
     },
     async removeSchedule(asked, context) {
       const name = nameOf(asked);
-      const before = replica.machine.schedules.get(name);
+      const before = groupMember.machine.schedules.get(name);
       const answer = await execute(asked, { kind: "backup-remove", name }, context);
       return { ...answer, ...(before && { schedule: scheduleView(name, before) }) };
     },
@@ -84,7 +87,7 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
     },
     async listBackups({ read, prefix, after, onlyProblems }, context) {
       const freshness = await readAs(parts, read, context);
-      const { machine } = replica;
+      const { machine } = groupMember;
       const isWanted = (key: string): boolean =>
         key > after && key.startsWith(prefix) && (!onlyProblems || machine.backups.peek(key)?.problem !== undefined);
       const keys = machine.backups.keys().filter(isWanted);
@@ -104,8 +107,12 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
 }
 
 /** A schedule finds its VMs by name when a run begins, so it may name one that is created later. */
-function missingVmNotes({ replica }: ServiceParts, name: string, { vms = [] }: ScheduleSettings): readonly string[] {
-  const missing = [...new Set(vms)].filter((vm) => !replica.machine.vms.has(vm));
+function missingVmNotes(
+  { groupMember }: ServiceParts,
+  name: string,
+  { vms = [] }: ScheduleSettings,
+): readonly string[] {
+  const missing = [...new Set(vms)].filter((vm) => !groupMember.machine.vms.has(vm));
   if (missing.length === 0) return [];
   const fact = `schedule ${name} names VMs that do not exist: ${missing.join(", ")}`;
   return [`${fact}. It backs them up once they exist; compare the names with \`blixard vm list\``];
@@ -121,7 +128,7 @@ function leftOutNotes(machine: MachineState, name: string, record: ScheduleRecor
 
 async function readKeys(parts: ServiceParts, name: string, context: CallContext) {
   await readAs(parts, { consistent: true }, context);
-  const { settings: { s3 } = {}, encryption } = parts.replica.machine.schedules.get(name) ?? {};
+  const { settings: { s3 } = {}, encryption } = parts.groupMember.machine.schedules.get(name) ?? {};
   if (s3 === undefined && encryption === undefined)
     throw new UserError("NOT_FOUND", `there is no schedule ${name} with a target in S3 or with encryption`, {
       next: "See `blixard backup list`.",
@@ -146,7 +153,7 @@ function commandOf(parts: ServiceParts, asked: SetScheduleRequest, stored: S3Acc
 
 function lockOf(parts: ServiceParts, { schedule }: SetScheduleRequest): { readonly lockDays?: number } {
   const { lockDays = 0, removesLock = false } = schedule ?? {};
-  if (lockDays === 0) return removesLock && levelOf(parts.replica.machine) >= backupLockLevel ? { lockDays } : {};
+  if (lockDays === 0) return removesLock && levelOf(parts.groupMember.machine) >= backupLockLevel ? { lockDays } : {};
   if (removesLock)
     throw new UserError("INVALID_ARGUMENT", "the request both sets and removes the lock", {
       next: "Send either `lock_days` or `removes_lock`.",

@@ -24,15 +24,15 @@ export interface AddressParts extends ServiceParts {
 
 /** Tells a node where the cluster looks for it, and which keys its voters have. */
 export function addressesFor(
-  { replica, ownAddress }: AddressParts,
+  { groupMember, ownAddress }: AddressParts,
   node: string,
   { caller }: CallContext,
 ): Pick<IdentifyResponse, "address" | "memberAddress" | "configurationIndex" | "voterKeys"> {
-  const { configuration, index } = committedConfiguration(replica.raft);
+  const { configuration, index } = committedConfiguration(groupMember.raft);
   const member = caller.kind === "stranger" ? undefined : members(configuration).find(({ id }) => id === node);
   const voters = caller.kind === "node" ? [...configuration.voters, ...(configuration.outgoing ?? [])] : [];
   const voterKeys = voters.flatMap(({ id }) => {
-    const keys = replica.machine.credentials.get(nodeSubject(id))?.keys;
+    const keys = groupMember.machine.credentials.get(nodeSubject(id))?.keys;
     return keys === undefined ? [] : [{ nodeId: id, keys: [...keys] }];
   });
   return {
@@ -48,15 +48,15 @@ export async function readdress(
   { addresses }: ReaddressRequest,
   context: CallContext,
 ): Promise<Init<ReaddressResponse>> {
-  const { replica, requests, keys } = parts;
+  const { groupMember, requests, keys } = parts;
   requireCluster(parts);
   await requests.linearize(timeoutOf(context));
   requireLevel(parts, addressLevel, "the address of a member can change while the cluster runs");
-  const { configuration, index } = committedConfiguration(replica.raft);
+  const { configuration, index } = committedConfiguration(groupMember.raft);
   const changes = addressChanges(members(configuration), addresses, keys.own !== null);
   const nameOf = (id: string): string => parts.membership().resolve(id).name;
   for (const { id, from, to } of changes) {
-    if (id === replica.raft.self)
+    if (id === groupMember.raft.self)
       throw new UserError("WRONG_STATE", `the address of ${nameOf(id)} cannot change: it runs at ${from}`, {
         next: `Stop it, and repeat this on another member. Without a quorum, run on its machine: \`blixard cluster readdress ${nameOf(id)}=${to} --data-dir DIR\`.`,
       });

@@ -102,7 +102,7 @@ type ClusterHandlers = Omit<
 >;
 
 export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
-  const { replica, self, clusterId, epoch } = parts;
+  const { groupMember, self, clusterId, epoch } = parts;
   const failoverSurveys = new BlockedFailoverSurveys();
   return {
     ...daemonItself(parts),
@@ -115,7 +115,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
         epoch: epoch(),
         instance: parts.duplicateCheck().instance,
         program: parts.levels.program(),
-        removedIndex: replica.machine.former.get(asked.nodeId)?.removedIndex ?? 0,
+        removedIndex: groupMember.machine.former.get(asked.nodeId)?.removedIndex ?? 0,
         timeMs: Date.now(),
         ...addressesFor(parts, asked.nodeId, context),
       };
@@ -155,9 +155,12 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     async clusterStatus({ read, withCopies }, context) {
       const status = statusOf(parts, await readAs(parts, read, context));
       if (!withCopies) return status;
-      const failingTargets = targetViews(replica.machine).filter(({ failure }) => failure !== "");
-      const [missing, damaged] = await Promise.all([missingCopies(replica.machine), damagedDisks(replica.machine)]);
-      const blocked = await failoverSurveys.view(replica.machine);
+      const failingTargets = targetViews(groupMember.machine).filter(({ failure }) => failure !== "");
+      const [missing, damaged] = await Promise.all([
+        missingCopies(groupMember.machine),
+        damagedDisks(groupMember.machine),
+      ]);
+      const blocked = await failoverSurveys.view(groupMember.machine);
       return { ...status, failingTargets, blockedFailovers: blocked, missingCopies: missing, damagedDisks: damaged };
     },
 
@@ -168,19 +171,19 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
 }
 
 function statusOf(parts: ClusterServiceParts, freshness: Init<Freshness>): Init<ClusterStatusResponse> {
-  const { replica, clusterId, epoch } = parts;
+  const { groupMember, clusterId, epoch } = parts;
   return {
     freshness,
     clusterId: clusterId(),
     epoch: epoch(),
-    group: groupStatus(replica),
+    group: groupStatus(groupMember),
     level: parts.levels.program().level,
     ...votersOf(parts),
-    checkpoints: listCheckpoints(replica.machine),
-    checkOn: isCheckOn(replica.machine),
-    acknowledgements: listAcknowledgements(replica.machine),
-    tree: wholeTreeOf(replica.machine),
-    sharding: shardingOf(replica.machine),
+    checkpoints: listCheckpoints(groupMember.machine),
+    checkOn: isCheckOn(groupMember.machine),
+    acknowledgements: listAcknowledgements(groupMember.machine),
+    tree: wholeTreeOf(groupMember.machine),
+    sharding: shardingOf(groupMember.machine),
   };
 }
 
@@ -220,7 +223,7 @@ function clusterStreams(
 function orders(
   parts: ClusterServiceParts,
 ): Pick<ServiceHandlers["cluster"], "raiseLevel" | "secure" | "rotateCa" | "transferLeadership"> {
-  const { requests, replica, self } = parts;
+  const { requests, groupMember, self } = parts;
   return {
     async secure(_request, context) {
       requireCluster(parts);
@@ -256,9 +259,10 @@ function orders(
       const deadline = Date.now() + timeoutOf(context);
       // The former leader reports only that it has stepped down. The new leader is known when this node receives a
       // message from it.
-      const settled = (): boolean => replica.raft.leader !== null && (to === null || replica.raft.leader === to);
+      const settled = (): boolean =>
+        groupMember.raft.leader !== null && (to === null || groupMember.raft.leader === to);
       while (Date.now() < deadline && !settled()) await requests.nextChange(50);
-      return { leaderId: replica.raft.leader ?? (to === former ? former : "") };
+      return { leaderId: groupMember.raft.leader ?? (to === former ? former : "") };
     },
   };
 }
@@ -303,7 +307,7 @@ function daemonItself(
       await recordAccess(parts, context, "node-stop", parts.self.name, true);
       if (forRestart) await parts.prepareRestart();
       parts.stopSoon("asked to stop");
-      const bound = listVms(parts.replica.machine, parts.self.id).filter((vm) => isBound(vm) && !hasNoProcess(vm));
+      const bound = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => isBound(vm) && !hasNoProcess(vm));
       return { leaseMs: parts.leaseLeftMs(), bound: bound.map(({ spec }) => spec.name) };
     },
   };
@@ -332,7 +336,7 @@ async function statusOfMember(
 }
 
 function votersOf({
-  replica: { machine },
+  groupMember: { machine },
 }: ClusterServiceParts): Pick<ClusterStatusResponse, "wantedVoters" | "votersHeld"> {
   if (levelOf(machine) < voterLevel) return { wantedVoters: 0, votersHeld: false };
   const { count, isHeld } = wantedVoters(machine);
@@ -364,7 +368,7 @@ function memberChanges(
     },
     async setVoters(asked, context) {
       requireLevel(parts, voterLevel, "it limits the number of voters");
-      const { count: present } = wantedVoters(parts.replica.machine);
+      const { count: present } = wantedVoters(parts.groupMember.machine);
       const count = asked.count === 0 ? present : asked.count;
       const command = { kind: "voters-set", count, isHeld: asked.hold } as const;
       await executeAsked(parts, asked, command, context);
@@ -374,7 +378,7 @@ function memberChanges(
       requireLevel(parts, treeLimitLevel, "its keys can have a limit");
       const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
       await executeAsked(parts, asked, command, context);
-      return { tree: wholeTreeOf(parts.replica.machine) };
+      return { tree: wholeTreeOf(parts.groupMember.machine) };
     },
     async preferLeader(asked, context) {
       requireCluster(parts);

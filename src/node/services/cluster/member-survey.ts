@@ -4,12 +4,12 @@ import type { SurveyedNode } from "../../../machine/model/cluster/stop-refusal.t
 import { hungDaemonMs } from "../../../base/time-limits.ts";
 import { members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
+import type { GroupMember } from "../../../member/group-member.ts";
 import type { NodeStatusResponse } from "../../../transport/messages.generated.ts";
 import type { DialNode } from "../../host/connections.ts";
 
 export interface SurveyParts {
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly dialNode: DialNode;
 }
 
@@ -19,10 +19,10 @@ export interface SurveyedMember extends SurveyedNode {
 
 /** Returns the members by name. It never rejects. `answerMs` is the time of each member. */
 export function surveyMembers(
-  { replica, dialNode }: SurveyParts,
+  { groupMember, dialNode }: SurveyParts,
   answerMs = hungDaemonMs,
 ): Promise<readonly SurveyedMember[]> {
-  const all = [...members(configurationInForce(replica.raft).configuration)];
+  const all = [...members(configurationInForce(groupMember.raft).configuration)];
   const ask = async ({ id, name }: (typeof all)[number]): Promise<SurveyedMember> => {
     const member = dialNode(id, answerMs);
     try {

@@ -6,7 +6,7 @@ import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { DriverName, NodeId } from "../../../machine/model/records.ts";
 import { copyInSync, getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
+import type { GroupMember } from "../../../member/group-member.ts";
 import type { Loop } from "../../../shell/loop.ts";
 import type { Storage } from "../../../storage/storage.ts";
 import type { CertificateStatus, NodeStatusResponse, SecondCopyStatus } from "../../../transport/messages.generated.ts";
@@ -38,7 +38,7 @@ export interface StatusParts {
   readonly identity: OwnIdentity;
   readonly address: string;
   readonly uptimeSeconds: number;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly shards: Shards;
   readonly levels: Levels;
   readonly transport: Pick<PeerTransport, "contact">;
@@ -58,14 +58,14 @@ export interface StatusParts {
 }
 
 export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
-  const { config, identity, address, uptimeSeconds, replica, levels, transport, storage, probes } = parts;
+  const { config, identity, address, uptimeSeconds, groupMember, levels, transport, storage, probes } = parts;
   const { nodeId, name, incarnation } = identity.stored;
   const { databaseBytes, walBytes, writeP50Ms, writeP99Ms } = storage.status();
-  const group = groupStatus(replica);
+  const group = groupStatus(groupMember);
   const groupMembers = group.members?.map((member) => ({ ...member, ...transport.contact(member.id ?? "") })) ?? [];
-  const shards = parts.shards.groups.shards.map((shard) => shard.replica);
+  const shards = parts.shards.groups.shards.map((shard) => shard.groupMember);
   const clockOffsetMs = parts.reports.ownOffsetMs;
-  const leaderlessMs = identity.clusterId === "" ? 0 : leaderlessMsOf(replica);
+  const leaderlessMs = identity.clusterId === "" ? 0 : leaderlessMsOf(groupMember);
   return {
     nodeId,
     name,
@@ -90,10 +90,10 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     traceBudget: parts.notices.status,
     certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
     authorities: parts.keys.authorities.map(fingerprintOf),
-    tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
-    secondCopies: secondCopiesOf(replica.machine, nodeId),
-    diskWaits: diskWaitsOf(replica.machine, parts.executor.handles()),
-    troubles: troublesOfNode(replica.machine, nodeId, { leaderlessMs, clockOffsetMs }),
+    tree: treeSizeOf(groupMember.machine, ...shards.map(({ machine }) => machine)),
+    secondCopies: secondCopiesOf(groupMember.machine, nodeId),
+    diskWaits: diskWaitsOf(groupMember.machine, parts.executor.handles()),
+    troubles: troublesOfNode(groupMember.machine, nodeId, { leaderlessMs, clockOffsetMs }),
     clockOffsetMs,
     ...parts.maintenance.status,
     canSign: parts.certificates.canSign,

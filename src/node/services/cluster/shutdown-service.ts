@@ -20,7 +20,7 @@ export function shutdownHandlers(
   };
   const execute = async (asked: Asked, command: ClusterShutdownCommand, context: CallContext) => {
     await executeAsked(parts, asked, command, context);
-    return shutdownStatus(parts.replica.machine);
+    return shutdownStatus(parts.groupMember.machine);
   };
   return {
     async beginShutdown(asked, context) {
@@ -38,7 +38,7 @@ export function shutdownHandlers(
       return execute(asked, { kind: "cluster-startup" }, context);
     },
     async getShutdown({ read }, context) {
-      return { freshness: await readAs(parts, read, context), ...shutdownStatus(parts.replica.machine) };
+      return { freshness: await readAs(parts, read, context), ...shutdownStatus(parts.groupMember.machine) };
     },
   };
 }

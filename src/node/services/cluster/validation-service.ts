@@ -49,14 +49,14 @@ export function validationHandlers(
     },
     async endValidation(asked, context) {
       const { run, outcome, summary } = asked;
-      const isIncomplete = asked.isIncomplete && levelOf(parts.replica.machine) >= incompleteValidationLevel;
+      const isIncomplete = asked.isIncomplete && levelOf(parts.groupMember.machine) >= incompleteValidationLevel;
       const end = { kind: "validation-end", run, outcome: outcome as ValidationOutcome, summary } as const;
       await execute(asked, { ...end, ...(isIncomplete && { isIncomplete }) }, context);
       return {};
     },
     async getValidation(_asked, context) {
       await readAs(parts, { consistent: true }, context);
-      const { machine } = parts.replica;
+      const { machine } = parts.groupMember;
       return {
         run: validationOf(machine)?.run ?? "",
         leftGuests: leftTestGuests(machine).map(({ spec }) => spec.name),

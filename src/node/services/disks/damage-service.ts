@@ -30,7 +30,7 @@ async function acknowledge(parts: VmServiceParts, request: VmNameRequest, contex
   await readAs(parts, { consistent: true }, context);
   requireLevel(parts, damageLevel, "the cluster records damaged disks");
   const name = parseWorkload("vm", request.name);
-  const damages = damageViews(parts.replica.machine, vmNamed(parts, name));
+  const damages = damageViews(parts.groupMember.machine, vmNamed(parts, name));
   const { index } = await executeAsked<VmAnswered>(parts, request, { kind: "volume-acknowledge", name }, context);
   return { index, damages };
 }

@@ -30,7 +30,7 @@ export async function giveUpVolume(
 ): Promise<string> {
   await readAs(parts, { consistent: true }, context);
   requireVolumeLevel(parts);
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const vm = getVm(machine, parseWorkload("vm", request.name));
   if (vm?.disk === "shared")
     return `VM ${vm.spec.name} loses nothing: its disks are in the pool ${presentPoolOf(vm)}, and on no worker`;
@@ -59,7 +59,7 @@ async function chooseAfterRecovery(
   named: string,
   context: CallContext,
 ): Promise<string> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const { name } = vm.spec;
   const worker = workerName(machine, vm.owner);
   const from = named === "" ? (vm.source ?? vm.owner) : parts.resolveNode(named);
@@ -121,7 +121,7 @@ function requireOwnChoice(machine: MachineState, vm: VmRecord, wanted: NodeId | 
 async function requireAnswer(parts: VmServiceParts, vm: VmRecord, node: NodeId, context: CallContext): Promise<void> {
   const silent = await callRoll(parts, memberTimeOf(context), (hasAnswered) => (hasAnswered(node) ? null : node));
   if (silent === null) return;
-  const worker = workerName(parts.replica.machine, node);
+  const worker = workerName(parts.groupMember.machine, node);
   throw new UserError(
     "WRONG_STATE",
     `VM ${vm.spec.name} would start from its copy on ${worker}, which does not answer`,

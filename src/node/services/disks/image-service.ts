@@ -85,7 +85,7 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
         {
           kind: "image-add",
           name,
-          digest: digestFor(parts.replica.machine.images.get(name), manifest),
+          digest: digestFor(parts.groupMember.machine.images.get(name), manifest),
           manifest,
           node: parts.self,
           ...(request.newVersion ? { isNewVersion: true } : {}),
@@ -113,11 +113,11 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
  * one continues.
  */
 async function* fetchFromHolder(
-  { images, replica, self, dialNode }: ImageServiceParts,
+  { images, groupMember, self, dialNode }: ImageServiceParts,
   sha256: string,
   offset: number,
 ): AsyncGenerator<Init<ImagePiece>> {
-  const image = listImages(replica.machine).find(({ manifest }) =>
+  const image = listImages(groupMember.machine).find(({ manifest }) =>
     imageParts.some((part) => manifest[part]?.sha256 === sha256),
   );
   const holders = image?.holders ?? [];
@@ -146,8 +146,8 @@ async function* fetchFromHolder(
 }
 
 /** An import works at every level, so a cluster that cannot store the origin does not refuse it. */
-function originOf({ replica }: ImageServiceParts, { origin }: ImageAddRequest): Pick<ImageRecord, "origin"> {
-  if (origin === null || levelOf(replica.machine) < originLevel) return {};
+function originOf({ groupMember }: ImageServiceParts, { origin }: ImageAddRequest): Pick<ImageRecord, "origin"> {
+  if (origin === null || levelOf(groupMember.machine) < originLevel) return {};
   return { origin: { ...(origin.url !== "" && { url: origin.url }), sha256: origin.sha256 } };
 }
 
@@ -180,12 +180,12 @@ async function checkPresence({ images, self }: ImageServiceParts, manifest: Imag
 }
 
 function importedViews(parts: ImageServiceParts): readonly Init<ImageView>[] {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const users = usersOfImages(machine);
   return listImages(machine).map((image) => viewOf(parts, image, users.get(image.name) ?? []));
 }
 
-function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
+function viewOf({ groupMember }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
   const { name, digest, manifest, holders, createdIndex, origin } = image;
   return {
     name,
@@ -196,8 +196,8 @@ function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonl
     bytes: sizeOf(manifest),
     vms,
     ...holdersOf(
-      replica,
-      holders.filter((node) => !replica.machine.former.has(node)),
+      groupMember,
+      holders.filter((node) => !groupMember.machine.former.has(node)),
     ),
   };
 }
@@ -209,9 +209,9 @@ function digestFor(present: ImageRecord | undefined, manifest: ImageManifest): s
 }
 
 /** Describes the built-in image. Every worker with QEMU builds it itself, so digest and size are those of this node. */
-async function builtInView({ replica, builtIn }: ImageServiceParts): Promise<Init<ImageView>> {
+async function builtInView({ groupMember, builtIn }: ImageServiceParts): Promise<Init<ImageView>> {
   const made = await builtIn();
-  const { machine } = replica;
+  const { machine } = groupMember;
   const holders = listWorkers(machine)
     .filter(({ worker }) => worker.drivers.includes("qemu"))
     .map(({ worker }) => worker.node);
@@ -226,11 +226,11 @@ async function builtInView({ replica, builtIn }: ImageServiceParts): Promise<Ini
           manifest: JSON.stringify(made.manifest),
           bytes: sizeOf(made.manifest),
         };
-  return { name: builtInImage, builtIn: true, vms, ...content, ...holdersOf(replica, holders) };
+  return { name: builtInImage, builtIn: true, vms, ...content, ...holdersOf(groupMember, holders) };
 }
 
 function holdersOf(
-  { machine, raft }: ImageServiceParts["replica"],
+  { machine, raft }: ImageServiceParts["groupMember"],
   ids: readonly NodeId[],
 ): Pick<Init<ImageView>, "holderIds" | "holderNames"> {
   const names = new Map(listWorkers(machine).map(({ worker }) => [worker.node, worker.name as string]));
@@ -253,7 +253,7 @@ async function* pull(
   requireCluster(parts);
   const target = node === "" ? parts.self : parts.resolveNode(node);
   if (target !== parts.self) return yield* pullThere(parts, name, target, context);
-  const image = getImage(parts.replica.machine, name);
+  const image = getImage(parts.groupMember.machine, name);
   if (image === undefined)
     throw new UserError("NOT_FOUND", `there is no image ${name} that could be pulled`, {
       node: parts.self,

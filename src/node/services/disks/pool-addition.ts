@@ -20,9 +20,9 @@ const mebibyte = 2 ** 20;
 /** Maximum number of listed disks, so that the response fits into one message. */
 const mostListed = 2_000;
 
-export function membersOf({ replica, clusterId }: ServiceParts): Members {
-  const { configuration } = configurationInForce(replica.raft);
-  const { leases, former } = replica.machine;
+export function membersOf({ groupMember, clusterId }: ServiceParts): Members {
+  const { configuration } = configurationInForce(groupMember.raft);
+  const { leases, former } = groupMember.machine;
   // The state machine goes by `leases` and `former`, so a removal is complete only when these show it, too.
   const isPresent = (node: NodeId): boolean => isMember(configuration, node) || (leases.has(node) && !former.has(node));
   return { clusterId: clusterId(), isMember: isPresent };
@@ -33,11 +33,11 @@ export async function addLocalPool(
   asked: NewPool & { readonly keepsDisks: boolean },
   submit: SubmitReport,
 ): Promise<Pick<PoolResponse, "sharesBlocks" | "notes" | "foundDisks">> {
-  const { poolDuty, replica } = parts;
-  const named = { name: asked.pool, path: asked.path, worker: workerName(replica.machine, asked.node) };
+  const { poolDuty, groupMember } = parts;
+  const named = { name: asked.pool, path: asked.path, worker: workerName(groupMember.machine, asked.node) };
   const before = await poolDuty.findLeft(asked, membersOf(parts));
   const wanted = asked.keepsDisks ? await disksToBring(parts, before, named) : [];
-  const usable = before.filter(({ state, node }) => state !== "member" || !isAlive(replica.machine, node ?? ""));
+  const usable = before.filter(({ state, node }) => state !== "member" || !isAlive(groupMember.machine, node ?? ""));
   const foundBytes = usable.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
   const { sharesBlocks, notes } = await poolDuty.add({ ...asked, foundMib: Math.floor(foundBytes / mebibyte) }, submit);
   if (wanted.length > 0) await poolDuty.bring(asked.pool, wanted, parts.epoch());
@@ -45,7 +45,7 @@ export async function addLocalPool(
   const staying = new Set(left.map(({ directory }) => directory));
   const brought = wanted.filter(({ directory }) => !staying.has(directory));
   const found = [...brought.map((disk): LeftDisk => ({ ...disk, state: "brought" })), ...left];
-  const { machine } = replica;
+  const { machine } = groupMember;
   return {
     sharesBlocks,
     notes: [
@@ -64,7 +64,7 @@ async function disksToBring(parts: AdditionParts, found: readonly LeftDisk[], po
   const ofMembers = found.filter(({ state }) => state === "member");
   if (disks.length === 0 && ofMembers.length > 0)
     throw new UserError("WRONG_STATE", `the disks in ${pool.path} belong to a node that is still a member`, {
-      next: `${leftDiskNotes(parts.replica.machine, ofMembers, pool).join(". ")}.`,
+      next: `${leftDiskNotes(parts.groupMember.machine, ofMembers, pool).join(". ")}.`,
     });
   const other = disks.find(({ parent }) => parent.pool !== pool.name)?.parent;
   if (other !== undefined)

@@ -58,13 +58,13 @@ async function importBrought(parts: Parts, disk: BroughtVm, request: VolumeImpor
 }
 
 async function importFromPool(parts: Parts, request: VolumeImportRequest, context: CallContext) {
-  const { replica, poolDuty, self: node } = parts;
+  const { groupMember, poolDuty, self: node } = parts;
   const disk = await chooseInPools(parts, request);
   const name = freeName(parts, request, disk.description.spec.name);
   const uuid = (await poolDuty.left.keepsUuid(disk)) ? disk.uuid : randomUUID();
-  const spec = importedSpec(replica.machine, disk, { name, uuid, pool: disk.pool.name as Name });
+  const spec = importedSpec(groupMember.machine, disk, { name, uuid, pool: disk.pool.name as Name });
   const command = { kind: "vm-create", spec, uuid, start: false, node, hasDisk: true } as const;
-  const refusal = validateCommand(replica.machine, command, wallClock());
+  const refusal = validateCommand(groupMember.machine, command, wallClock());
   if (refusal !== undefined)
     throw new UserError(refusal.code, `VM ${name} cannot have its former settings: ${refusal.message}`, {
       next: "Give the cluster what the VM had, such as its image, its network, its project or capacity in its pool. Then repeat the command.",
@@ -76,7 +76,7 @@ async function importFromPool(parts: Parts, request: VolumeImportRequest, contex
 }
 
 async function chooseInPools(parts: Parts, request: VolumeImportRequest) {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const isAsked = (disk: PoolDisk): boolean => {
     const { vm, uuid, path } = foundDiskView(machine, disk);
     return [vm, uuid, path].includes(request.vm);
@@ -105,9 +105,9 @@ function ambiguity({ node, vm }: VolumeImportRequest, choice: string): UserError
   });
 }
 
-function freeName({ replica }: Parts, { newName }: VolumeImportRequest, former: Name): Name {
+function freeName({ groupMember }: Parts, { newName }: VolumeImportRequest, former: Name): Name {
   const name = parseWorkload("vm", newName === "" ? former : newName);
-  if (!replica.machine.vms.has(name)) return name;
+  if (!groupMember.machine.vms.has(name)) return name;
   throw new UserError("ALREADY_EXISTS", `there is a VM ${name} already`, {
     next: withFlags`Give another name with ${flag("as")}.`,
   });

@@ -24,7 +24,7 @@ import type { VmHere } from "../../peers.ts";
 import { slicesOf } from "../slices.ts";
 
 export interface RefusalParts {
-  readonly replica: { readonly machine: MachineState };
+  readonly groupMember: { readonly machine: MachineState };
   readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
 }
 
@@ -32,7 +32,7 @@ export type ConfirmationParts = RefusalParts & RollCallParts;
 
 /** Throws if VM `name` has a volume on its worker. A move to the same worker is allowed, since it changes nothing. */
 export async function refuseMigrationFromVolume(parts: RefusalParts, name: string, to?: NodeId): Promise<void> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const vm = getVm(machine, name);
   if (vm === undefined || to === vm.owner || !(await hasDataAtOwner(parts, vm))) return;
   const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;
@@ -48,7 +48,7 @@ export async function refuseMigrationFromVolume(parts: RefusalParts, name: strin
 
 /** Throws if worker `node` has VMs with volumes, because they could not leave it. */
 export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId): Promise<void> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const worker = machine.workers.get(node);
   if (worker?.admin !== "active") return;
   const names: string[] = [];
@@ -73,7 +73,7 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
  * left.
  */
 export async function refuseLastCopy(parts: ConfirmationParts, copy: CopyRecord, mostMs: number): Promise<void> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const vm = getVmByUuid(machine, copy.uuid);
   const answer = vm?.disk === "made" ? await confirmedAnswer(parts, vm, mostMs) : undefined;
   if (vm !== undefined) refuseUnsoundFile(machine, vm, copy, answer);
@@ -89,7 +89,7 @@ export async function refuseLostFailover(
   command: Extract<VmCommand, { kind: "vm-set" }>,
   mostMs: number,
 ): Promise<void> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const vm = getVm(machine, command.name);
   // Leave an unknown VM or an invalid command for the state machine to refuse.
   if (vm === undefined || commandProblem(command, levelOf(machine)) !== null) return;
@@ -130,8 +130,8 @@ function refuseUnsoundFile(machine: MachineState, vm: VmRecord, copy: CopyRecord
  * leader: one that reaches only this node is about to lose its lease.
  */
 async function confirmedAnswer(parts: ConfirmationParts, vm: VmRecord, mostMs: number): Promise<VmHere | undefined> {
-  const { replica, requests } = parts;
-  if (!isAlive(replica.machine, vm.owner)) return undefined;
+  const { groupMember, requests } = parts;
+  if (!isAlive(groupMember.machine, vm.owner)) return undefined;
   const deadlineMs = requests.clock() + mostMs;
   const answer = await parts.askOwner(vm, mostMs);
   if (answer.hasData === undefined) return undefined;
@@ -149,6 +149,6 @@ async function hasDataAtOwner(parts: RefusalParts, vm: VmRecord): Promise<boolea
   const { name, driver, diskMib } = vm.spec;
   if (kindOf(name) !== "vm" || (diskMib === 0 && driver !== "runner")) return false;
   // The volume moves with its VM.
-  if (levelOf(parts.replica.machine) >= volumeLevel && hasVolume(vm.spec)) return false;
+  if (levelOf(parts.groupMember.machine) >= volumeLevel && hasVolume(vm.spec)) return false;
   return (await parts.askOwner(vm)).hasData ?? mayHaveData(vm);
 }

@@ -62,7 +62,7 @@ async function listVolumes(
   context: CallContext,
 ): Promise<Init<VolumeListResponse>> {
   const freshness = await readAs(parts, read, context);
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const names = workerNames(machine);
   const view = (vm: string, uuid: string, node: NodeId, diskMib: number, state: string): Init<VolumeView> => {
     return { vm, uuid, nodeId: node, nodeName: names.get(node) ?? node, diskMib, state };
@@ -131,7 +131,7 @@ async function forgetVolume(
   requireVolumeLevel(parts);
   const vm = parseWorkload("vm", request.vm);
   const node = parts.resolveNode(request.node);
-  const copies = listCopies(parts.replica.machine).filter((copy) => copy.vm === vm && copy.node === node);
+  const copies = listCopies(parts.groupMember.machine).filter((copy) => copy.vm === vm && copy.node === node);
   const copy = copies.find(({ isForgotten }) => isForgotten !== true) ?? copies[0];
   if (copy === undefined)
     throw new UserError("NOT_FOUND", `worker ${request.node} keeps no copy of the disk of VM ${request.vm}`, {

@@ -97,7 +97,7 @@ async function writeBatch(
   const { reply, group } = await promiseOf(parts.shards.keys.submit(envelope, timeoutOf(context)));
   const { index } = reply;
   if (reply.ok) return { index, results: (reply.value as BatchWritten).items };
-  const refusal = { code: reply.code, message: reply.message, node: parts.replica.raft.self, group };
+  const refusal = { code: reply.code, message: reply.message, node: parts.groupMember.raft.self, group };
   return { index, results: reply.items ?? [], refusal };
 }
 
@@ -127,12 +127,12 @@ function swapOf({ key, value, ifVersion, ifValue }: KvCompareAndSwapRequest): Kv
   return { kind: "kv-cas", key, value, ...byVersion, ...(ifValue === null ? {} : { ifValue }) };
 }
 
-function errorIn({ replica }: ServiceParts, group: string, { code, message, phrase }: Refusal): UserError {
-  return new UserError(code, message, { node: replica.raft.self, group }, phrase);
+function errorIn({ groupMember }: ServiceParts, group: string, { code, message, phrase }: Refusal): UserError {
+  return new UserError(code, message, { node: groupMember.raft.self, group }, phrase);
 }
 
 /** Returns the group of a key for an error, if the cluster has shards. */
-function detailsOf({ replica: { machine }, shards }: ServiceParts, key: string): { readonly group?: string } {
+function detailsOf({ groupMember: { machine }, shards }: ServiceParts, key: string): { readonly group?: string } {
   return shards.keys.isSharded ? { group: shardName(shardOf(key, layoutOf(machine))) } : {};
 }
 
@@ -165,14 +165,14 @@ class ProgramSession implements SessionHandler {
     if (operation === null) throw new UserError("INVALID_ARGUMENT", "the request names no operation");
     if (operation.kind === "open") {
       this.#client = operation.value === "" ? "" : clientIdOf(this.#stream.caller, operation.value);
-      const { replica, shards } = this.#parts;
+      const { groupMember, shards } = this.#parts;
       const opened = (appliedIndex: number): void => {
         if (!this.#ended)
           this.#stream.respond({ sequence, result: { kind: "opened", value: operation.value }, appliedIndex });
       };
       return shards.keys.isSharded
         ? void promiseOf(shards.keys.lowestIndex()).then(opened)
-        : opened(replica.appliedIndex);
+        : opened(groupMember.appliedIndex);
     }
     if (this.#client === "") throw new UserError("INVALID_ARGUMENT", "a session must be opened before it is used");
     switch (operation.kind) {
@@ -201,7 +201,7 @@ class ProgramSession implements SessionHandler {
     const first = { client: this.#client, sequence, acknowledged: Math.max(1, acknowledged), command };
     const envelope = opened === null ? first : { ...first, opened };
     const group = this.#parts.shards.keys.localOf(command.key);
-    if (group?.replica.raft.role !== "Leader") return this.#later(envelope);
+    if (group?.groupMember.raft.role !== "Leader") return this.#later(envelope);
     group.attempts.propose("command", encodeEnvelope(envelope), sessionTimeoutMs, this.#ofWrite, sequence);
   }
 
@@ -264,12 +264,12 @@ class ProgramSession implements SessionHandler {
     };
     const group = keys.localOf(key);
     if (group === undefined) return slow();
-    const { replica, attempts } = group;
-    const consistent = needsLeader(replica, read);
+    const { groupMember, attempts } = group;
+    const consistent = needsLeader(groupMember, read);
     const answer = (): void => {
-      const { machine } = replica;
+      const { machine } = groupMember;
       if (machine.share.size > 0 && writeBlocker(machine, key) !== null) return slow();
-      this.#found(sequence, { freshness: freshness(replica, consistent), item: kvGet(machine, key) ?? null });
+      this.#found(sequence, { freshness: freshness(groupMember, consistent), item: kvGet(machine, key) ?? null });
     };
     if (!consistent) return answer();
     attempts.read(sessionTimeoutMs, (attempt) => (attempt.kind === "readable" ? answer() : slow()));

@@ -36,13 +36,13 @@ export function wholeTreeOf(meta: MachineState): TreeSize | null {
  * high, a repeated request may be applied twice. If it is far too low, the request may be refused.
  */
 export async function openedFor(
-  { replica, shards }: ServiceParts,
+  { groupMember, shards }: ServiceParts,
   keys: readonly string[],
   timeoutMs: number,
 ): Promise<number | null> {
   if (keys.length === 0 || !shards.keys.isSharded) return null;
   const { calls } = shards.keys;
-  const layout = layoutOf(replica.machine);
+  const layout = layoutOf(groupMember.machine);
   const owners = new Set(keys.map((key) => shardOf(key, layout)));
   // A batch over several shards is an entry of `meta`, too.
   const groups = owners.size > 1 ? [0, ...owners] : [...owners];
@@ -58,7 +58,7 @@ export async function transferInShard(
   context: CallContext,
 ): Promise<TransferLeadershipResponse> {
   const { keys } = parts.shards;
-  const { shard } = ledBy(parts.replica.machine, group, member);
+  const { shard } = ledBy(parts.groupMember.machine, group, member);
   await recordAccess(parts, context, "cluster-transfer", member === null ? group : `${group} to ${member.name}`);
   const question = { kind: "transfer", to: member?.id ?? null } as const;
   const leader = await promiseOf(
@@ -78,7 +78,7 @@ export async function preferInShard(
       next: withFlags`Leave out ${flag("group")}.`,
     });
   await parts.requests.linearize(timeoutOf(context));
-  const { shard } = ledBy(parts.replica.machine, group, member);
+  const { shard } = ledBy(parts.groupMember.machine, group, member);
   await recordAccess(parts, context, "cluster-prefer", `${member?.name ?? "none"} in ${group}`);
   const command = { kind: "shard-prefer", shard, node: member?.id ?? null } as const;
   const { index } = await parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context));

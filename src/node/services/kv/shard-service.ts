@@ -23,22 +23,22 @@ import {
 export type ShardHandlers = Pick<ServiceHandlers["cluster"], "setShards" | "recoverShard">;
 
 export function shardHandlers(parts: ServiceParts): ShardHandlers {
-  const { replica, requests, shards } = parts;
+  const { groupMember, requests, shards } = parts;
   return {
     async setShards(asked, context) {
       requireLevel(parts, shardLevel, "its keys can be in shards");
       const { count, depth, voters } = asked;
       const more = { ...(depth === null ? {} : { depth }), ...(voters === null ? {} : { voters }) };
       await executeAsked(parts, asked, { kind: "shards-set", count, ...more }, context);
-      return { sharding: shardingOf(replica.machine) };
+      return { sharding: shardingOf(groupMember.machine) };
     },
 
     async recoverShard(asked, context) {
       requireLevel(parts, shardLevel, "its keys can be in shards");
       await requests.linearize(timeoutOf(context));
-      const record = shardNamed(replica.machine, asked.group);
+      const record = shardNamed(groupMember.machine, asked.group);
       const survivors = await shards.survivors(record, memberTimeOf(context));
-      const command = recoveryOf(record, survivors, replica.raft.self, asked.empty);
+      const command = recoveryOf(record, survivors, groupMember.raft.self, asked.empty);
       if (!asked.dryRun) {
         const envelope = hashedEnvelope(parts, asked, command, context);
         await recordAccess(parts, context, "cluster-recover", asked.group);

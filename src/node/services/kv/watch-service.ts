@@ -20,23 +20,23 @@ export async function* watchKeys(
   request: KvWatchRequest,
   context: CallContext,
 ): AsyncIterable<Init<KvWatchResponse>> {
-  const { replica, shards, followers } = parts;
+  const { groupMember, shards, followers } = parts;
   const { keys } = shards;
   const { prefix, follow, position } = request;
   const { signal } = context;
   const isInMeta = (): boolean => !keys.isSharded && position === "";
   await checkStart(parts, request.since ?? 0, request.epoch, context, isInMeta);
-  if (isAhead(replica.machine, request.since, position)) await parts.requests.linearize(timeoutOf(context));
-  const identity = { epoch: parts.epoch(), nodeId: replica.raft.self };
-  let cursors = isInMeta() ? undefined : firstCursors(replica.machine, prefix, request.since, position);
+  if (isAhead(groupMember.machine, request.since, position)) await parts.requests.linearize(timeoutOf(context));
+  const identity = { epoch: parts.epoch(), nodeId: groupMember.raft.self };
+  let cursors = isInMeta() ? undefined : firstCursors(groupMember.machine, prefix, request.since, position);
   const feed: Feed<Init<KvWatchResponse>> = {
     page(after) {
       if (keys.isSharded) {
         cursors = new Map([[0, after]]);
         return { messages: [], reached: after, more: false, isOver: true };
       }
-      if (after < replica.watchCache.floor) throw compactedChanges(replica, after);
-      const { entries, ...rest } = replica.watchCache.after(after, prefix, pageEntries, pageBytes);
+      if (after < groupMember.watchCache.floor) throw compactedChanges(groupMember, after);
+      const { entries, ...rest } = groupMember.watchCache.after(after, prefix, pageEntries, pageBytes);
       return {
         ...rest,
         messages: entries.map(({ index, changes }) => ({ index, changes: changes.map(changeOf), ...identity })),
@@ -45,10 +45,10 @@ export async function* watchKeys(
     marker: (index) => ({ index, ...identity }),
   };
   if (cursors === undefined)
-    yield* followers.read(feed, { since: request.since ?? replica.appliedIndex, follow, signal });
+    yield* followers.read(feed, { since: request.since ?? groupMember.appliedIndex, follow, signal });
   if (cursors === undefined) return;
   const timeoutMs = Math.min(timeoutOf(context), firstAnswerMs);
-  const watch = { keys, meta: () => replica.machine, clock: monotonicClock, prefix, follow, signal, timeoutMs };
+  const watch = { keys, meta: () => groupMember.machine, clock: monotonicClock, prefix, follow, signal, timeoutMs };
   for await (const watched of followers.counted(watchShards(watch, cursors)))
     yield { ...watched, changes: watched.changes.map(changeOf), ...identity };
 }
@@ -70,7 +70,7 @@ export async function checkStart(
   isOfMeta = (): boolean => true,
 ): Promise<void> {
   requireCluster(parts);
-  const details = { node: parts.replica.raft.self, group: parts.replica.raft.group };
+  const details = { node: parts.groupMember.raft.self, group: parts.groupMember.raft.group };
   if (epoch !== 0 && epoch !== parts.epoch()) {
     throw new UserError(
       "WRONG_EPOCH",
@@ -81,7 +81,7 @@ export async function checkStart(
       },
     );
   }
-  const isUnknown = (): boolean => isOfMeta() && since > parts.replica.appliedIndex;
+  const isUnknown = (): boolean => isOfMeta() && since > parts.groupMember.appliedIndex;
   if (isUnknown()) await parts.requests.linearize(timeoutOf(context));
-  if (isUnknown()) throw notYet(parts.replica, since);
+  if (isUnknown()) throw notYet(parts.groupMember, since);
 }

@@ -10,7 +10,7 @@ import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 type RecordedCall = Pick<CallContext, "caller" | "deadlineMs">;
-type RecordParts = Pick<ServiceParts, "clusterId" | "replica" | "requests">;
+type RecordParts = Pick<ServiceParts, "clusterId" | "groupMember" | "requests">;
 
 /** How long a call waits for an optional access record. The entry can still be committed later. */
 const optionalRecordMs = 1_000;
@@ -27,13 +27,13 @@ export async function recordAccess(
   subject: string,
   always = false,
 ): Promise<void> {
-  const { replica, requests } = parts;
+  const { groupMember, requests } = parts;
   const { caller } = context;
-  if (parts.clusterId() === "" || levelOf(replica.machine) < auditLevel || !isClient(caller)) return;
-  const { leader, role, self } = replica.raft;
+  if (parts.clusterId() === "" || levelOf(groupMember.machine) < auditLevel || !isClient(caller)) return;
+  const { leader, role, self } = groupMember.raft;
   const mayFail = always || caller.kind === "local";
   if (mayFail && leader === null && role !== "Leader") return;
-  const envelope = clientEnvelope(replica.machine, { kind: "access", what, subject, node: self }, caller);
+  const envelope = clientEnvelope(groupMember.machine, { kind: "access", what, subject, node: self }, caller);
   const commitTimeoutMs = Math.min(timeoutOf(context), mayFail ? optionalRecordMs : ownCommitMs);
   await requests.execute(envelope, commitTimeoutMs).catch((error: unknown) => {
     if (mayFail) return;

@@ -44,7 +44,7 @@ export type UserHandlers = Pick<
 const defaultTtlSeconds = 3600;
 
 export function userHandlers(parts: UserServiceParts): UserHandlers {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const nameOf = (name: string) => parseName(name, "user name");
   return {
     addUser(asked, context) {
@@ -59,7 +59,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     },
     async listUsers({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const users = listUsers(replica.machine).map(({ name, keys, user }) => ({
+      const users = listUsers(groupMember.machine).map(({ name, keys, user }) => ({
         name,
         role: user.role,
         projects: user.projects,
@@ -95,7 +95,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
 /** Below the level of projects, every user has the whole cluster already. */
 function newProjects(parts: ServiceParts, { projects, allProjects }: SetUserRoleRequest) {
   if (!allProjects) return askedProjects(parts, projects);
-  if (projects.length === 0) return levelOf(parts.replica.machine) < projectRightsLevel ? {} : { projects: null };
+  if (projects.length === 0) return levelOf(parts.groupMember.machine) < projectRightsLevel ? {} : { projects: null };
   throw new UserError("INVALID_ARGUMENT", "the request asks for some projects and for all of them", {
     next: "Leave out one of the two.",
   });
@@ -117,10 +117,10 @@ async function issueToken(
   commandWith: (token: { readonly sha256: string; readonly ttlMs: number }) => Command,
 ): Promise<Init<UserTokenResponse>> {
   requireCluster(parts);
-  const { certificates, requests, replica } = parts;
+  const { certificates, requests, groupMember } = parts;
   // The user verifies this node by the pin, so wait until it has a certificate.
   await certificates.settle(timeoutOf(context));
-  const pin = signingPin(replica.machine);
+  const pin = signingPin(groupMember.machine);
   if (pin === null)
     throw new UserError("WRONG_STATE", "the nodes of this cluster have no keys, so users cannot connect by TLS", {
       next: "Run `blixard cluster secure`.",
@@ -135,7 +135,7 @@ async function issueToken(
   if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };
   // This is a repeated request, whose first response was lost together with the secret.
   const another: Command = { kind: "user-token", name: parseName(asked.name), sha256, ttlMs };
-  const envelope = clientEnvelope(replica.machine, another, context.caller);
+  const envelope = clientEnvelope(groupMember.machine, another, context.caller);
   const { expiresAtMs } = (await requests.execute<TokenIssued>(envelope, timeoutOf(context))).value;
   return { token, link, expiresAtMs };
 }
@@ -147,7 +147,7 @@ async function login(
 ): Promise<Init<LoginResponse>> {
   requireCluster(parts);
   const { caller } = context;
-  const { replica, requests } = parts;
+  const { groupMember, requests } = parts;
   await requests.linearize(timeoutOf(context));
   // The response to an earlier attempt may have been lost.
   const isKnown = caller.kind === "user" && caller.name === name;
@@ -157,18 +157,18 @@ async function login(
       throw new UserError("UNAUTHENTICATED", "the connection proves no new key", { next: "Use `blixard login`." });
     const command: Command = { kind: "user-login", name: parseName(name), sha256: hashOfSecret(secret), publicKey };
     // Check the token before it is proposed, so that invalid tokens cannot fill the log. Time 0 means the log's time.
-    const refusal = validateCommand(replica.machine, command, 0);
-    if (refusal !== undefined) throw new UserError(refusal.code, refusal.message, { node: replica.raft.self });
-    const { number = 0 } = getUser(replica.machine, name)?.user ?? {};
+    const refusal = validateCommand(groupMember.machine, command, 0);
+    if (refusal !== undefined) throw new UserError(refusal.code, refusal.message, { node: groupMember.raft.self });
+    const { number = 0 } = getUser(groupMember.machine, name)?.user ?? {};
     const envelope = oneTimeEnvelope(command, clientOfUser(number, randomUUID()));
     const sender = { ...caller, credential: credentialId("key", publicKey) };
-    await requests.execute(withOrigin(replica.machine, envelope, sender), timeoutOf(context));
+    await requests.execute(withOrigin(groupMember.machine, envelope, sender), timeoutOf(context));
   }
-  return { role: getUser(replica.machine, name)?.user.role ?? "", contacts: contactsOf(parts) };
+  return { role: getUser(groupMember.machine, name)?.user.role ?? "", contacts: contactsOf(parts) };
 }
 
-function contactsOf({ replica, clusterId }: ServiceParts): Init<ContactsResponse> {
-  const { machine, raft } = replica;
+function contactsOf({ groupMember, clusterId }: ServiceParts): Init<ContactsResponse> {
+  const { machine, raft } = groupMember;
   const { configuration } = committedConfiguration(raft);
   return {
     clusterId: clusterId(),

@@ -42,21 +42,24 @@ export interface WebParts extends ServiceParts {
 export type WebHandlers = Pick<ServiceHandlers["cluster"], "getWeb" | "setWeb">;
 
 export function webHandlers(parts: WebParts): WebHandlers {
-  const { replica, requests, certificates } = parts;
+  const { groupMember, requests, certificates } = parts;
   return {
     getWeb: async (_asked, context) => (requireCluster(parts), statusOf(parts, context)),
     async setWeb(asked, context) {
       await readAs(parts, { consistent: true }, context);
       requireLevel(parts, webLevel, "voters serve the web console");
       for (const { projects } of asked.oidc?.roles ?? []) askedProjects(parts, projects);
-      const { oidc } = changedSettings(webSettingsOf(replica.machine), asked);
+      const { oidc } = changedSettings(webSettingsOf(groupMember.machine), asked);
       if (asked.oidc !== null && oidc !== undefined) await new OidcProvider().check(oidc);
       if (asked.isOn === true) await certificates.settle(timeoutOf(context));
-      if (asked.isOn === true && signingPin(replica.machine) === null)
+      if (asked.isOn === true && signingPin(groupMember.machine) === null)
         throw new UserError("WRONG_STATE", "the nodes of this cluster have no keys, so it can have no users", {
           next: "Run `blixard cluster secure`.",
         });
-      const command = { kind: "web-set", settings: changedSettings(webSettingsOf(replica.machine), asked) } as const;
+      const command = {
+        kind: "web-set",
+        settings: changedSettings(webSettingsOf(groupMember.machine), asked),
+      } as const;
       const { value } = await executeAsked<{ readonly changed: boolean }>(parts, asked, command, context);
       await requests.linearize(timeoutOf(context));
       return value;
@@ -71,7 +74,7 @@ export async function welcomeLink(
   secret: string,
   context: CallContext,
 ): Promise<string> {
-  const { isOn, urls = [] } = webSettingsOf(parts.replica.machine);
+  const { isOn, urls = [] } = webSettingsOf(parts.groupMember.machine);
   if (!isOn) return "";
   const url =
     urls[0] ?? (parts.webDuty.status.url || (await serversOf(parts, context)).find((server) => server.url)?.url);
@@ -79,7 +82,7 @@ export async function welcomeLink(
 }
 
 async function statusOf(parts: WebParts, context: CallContext): Promise<Init<messages.WebStatus>> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const servers = webSettingsOf(machine).isOn ? await serversOf(parts, context) : [];
   const { isOn, port, loginMs, urls = [], proxies = [], files = null, oidc } = webSettingsOf(machine);
   const authority = files === null ? machine.web.get(webKey)?.authority : undefined;
@@ -99,18 +102,18 @@ async function statusOf(parts: WebParts, context: CallContext): Promise<Init<mes
 }
 
 function serversOf(
-  { replica, dialNode, webDuty }: WebParts,
+  { groupMember, dialNode, webDuty }: WebParts,
   context: CallContext,
 ): Promise<readonly Partial<messages.WebServer>[]> {
-  const settingsIndex = replica.machine.web.get(webKey)?.settingsIndex ?? 0;
+  const settingsIndex = groupMember.machine.web.get(webKey)?.settingsIndex ?? 0;
   const ask = async ({ id, name }: Member): Promise<Partial<messages.WebServer>> => {
-    const member = id === replica.raft.self ? null : dialNode(id, memberTimeOf(context));
+    const member = id === groupMember.raft.self ? null : dialNode(id, memberTimeOf(context));
     const status = await tryCall(member, ({ cluster }) => cluster.nodeStatus({}));
-    const web = id === replica.raft.self ? webDuty.status : status?.web;
+    const web = id === groupMember.raft.self ? webDuty.status : status?.web;
     if (web === undefined || web === null) return { name, state: "unknown" };
     return web.state === "off" || web.settingsIndex < settingsIndex ? { name, state: "starting" } : { ...web, name };
   };
-  const voters = allVoters(configurationInForce(replica.raft).configuration);
+  const voters = allVoters(configurationInForce(groupMember.raft).configuration);
   return Promise.all(voters.toSorted((one, other) => (one.name < other.name ? -1 : 1)).map(ask));
 }
 

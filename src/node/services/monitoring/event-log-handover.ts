@@ -33,14 +33,14 @@ async function handOver(
   entering: readonly string[],
   context: CallContext,
 ): Promise<CallContext> {
-  const { replica, requests } = parts;
-  const { configuration } = configurationInForce(replica.raft);
+  const { groupMember, requests } = parts;
+  const { configuration } = configurationInForce(groupMember.raft);
   const nameOf = new Map(members(configuration).map(({ id, name }) => [id, name]));
   const named = (names: readonly string[]): readonly NodeId[] =>
     [...nameOf].filter(([id, name]) => names.includes(id) || names.includes(name)).map(([id]) => id);
   const losesVoter = allVoters(configuration).some(({ id }) => named(leaving).includes(id));
   // Until the state deletes events, every member has all of them.
-  if (!losesVoter || eventFloor(replica.machine) === 0) return context;
+  if (!losesVoter || eventFloor(groupMember.machine) === 0) return context;
   const beganMs = requests.clock();
   const timeoutMs = memberTimeOf(context);
   const asked = askNextVoters(parts, {

@@ -21,7 +21,7 @@ import type { Ports } from "../../host/daemon-ports.ts";
 import { callAndClose } from "../../host/member-call.ts";
 import type { InForce } from "../../host/reload.ts";
 
-export interface KeeperParts extends Ports<"self" | "replica" | "dialNode" | "clock" | "wallClock" | "log"> {
+export interface KeeperParts extends Ports<"self" | "groupMember" | "dialNode" | "clock" | "wallClock" | "log"> {
   readonly inForce: InForce;
   readonly epoch: () => number;
   readonly isConnected: (node: NodeId) => boolean;
@@ -49,18 +49,18 @@ export class EventLogKeeper {
   #retry = { atMs: 0, pauseMs: retryPause.firstMs };
 
   static async open(parts: KeeperParts): Promise<EventLogKeeper> {
-    const { self, replica, inForce, epoch, log } = parts;
+    const { self, groupMember, inForce, epoch, log } = parts;
     // A new node in the directory of a former one must not take over entries that a recovery has lost.
     const path = join(inForce.config.dataDir, "history", self);
     const onDamage = (file: string, reason: string): void =>
       log.warn("a file of the history is damaged; this node asks the other voters for a copy", { file, reason });
-    return new EventLogKeeper(parts, await EventLog.open({ path, epoch, onDamage }, replica.machine));
+    return new EventLogKeeper(parts, await EventLog.open({ path, epoch, onDamage }, groupMember.machine));
   }
 
   private constructor(parts: KeeperParts, eventLog: EventLog) {
     this.#parts = parts;
     this.eventLog = eventLog;
-    parts.replica.onEvents(() => this.record());
+    parts.groupMember.onEvents(() => this.record());
   }
 
   /** The other voters, the connected ones first. */
@@ -84,8 +84,8 @@ export class EventLogKeeper {
   }
 
   record(): void {
-    const { replica } = this.#parts;
-    if (this.#isKeeping) this.eventLog.record(replica.machine, replica.appliedIndex);
+    const { groupMember } = this.#parts;
+    if (this.#isKeeping) this.eventLog.record(groupMember.machine, groupMember.appliedIndex);
   }
 
   /** Keeps the event log for `standbyMs`, even if this node is a learner. */
@@ -131,7 +131,7 @@ export class EventLogKeeper {
   }
 
   get #voters(): readonly NodeId[] {
-    return allVoters(configurationInForce(this.#parts.replica.raft).configuration).map(({ id }) => id);
+    return allVoters(configurationInForce(this.#parts.groupMember.raft).configuration).map(({ id }) => id);
   }
 
   get #isKeeping(): boolean {
@@ -140,8 +140,8 @@ export class EventLogKeeper {
 
   /** Both this machine and the log must say that events are old, so one wrong clock does not delete every copy. */
   get #retention(): Retention {
-    const { replica, inForce, wallClock } = this.#parts;
-    const nowMs = Math.min(wallClock(), momentOf(replica.machine, replica.appliedIndex, 0).dateMs);
+    const { groupMember, inForce, wallClock } = this.#parts;
+    const nowMs = Math.min(wallClock(), momentOf(groupMember.machine, groupMember.appliedIndex, 0).dateMs);
     return { sinceMs: nowMs - inForce.config.auditRetentionMs, budgetBytes: inForce.config.eventBudgetBytes };
   }
 
@@ -193,10 +193,10 @@ export class EventLogKeeper {
 
   /** A learner that has voted before still has its files. */
   #holders(): readonly NodeId[] {
-    const { replica } = this.#parts;
-    const { learners } = configurationInForce(replica.raft).configuration;
+    const { groupMember } = this.#parts;
+    const { learners } = configurationInForce(groupMember.raft).configuration;
     if (learners.length === 0) return this.otherVoters;
-    const { events } = eventsAfter(replica.machine, 0, Infinity);
+    const { events } = eventsAfter(groupMember.machine, 0, Infinity);
     const demoted = new Set(events.filter(({ what }) => what === "demoted").map(({ node }) => node));
     return [
       ...this.otherVoters,

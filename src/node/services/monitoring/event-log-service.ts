@@ -48,7 +48,7 @@ export async function* readEventLog(
   if (!parts.eventLogKeeper.isVoter) return yield* askVoter(parts, request, context);
   const { caller } = context;
   const reader = await openReader(parts, context);
-  const scope = ProjectScope.of(parts.replica, caller);
+  const scope = ProjectScope.of(parts.groupMember, caller);
   const lives = request.vm ? await findLives(parts, reader, request.vm, scope) : [];
   const empty = { epoch: 0, events: [], gap: null, sourcesOmitted: !maySeeSources(caller), vms: [], members: [] };
   const members = Object.entries(parts.eventLogKeeper.eventLog.notes.names).map(([id, name]) => ({ id, name }));
@@ -103,7 +103,7 @@ async function findLives(
   scope: ProjectScope | null,
 ): Promise<readonly Life[]> {
   const all = await reader.lives(id, (one) => {
-    const { machine } = parts.replica;
+    const { machine } = parts.groupMember;
     const vm = machine.vms.get(one) ?? getVmByUuid(machine, one);
     return vm && { uuid: vm.uuid, name: vm.spec.name };
   });
@@ -111,7 +111,7 @@ async function findLives(
   if (lives.length > 0) return lives;
   const message = `the history has no ${titleOf(id.slice(0, 80))}`;
   const details = {
-    node: parts.replica.raft.self,
+    node: parts.groupMember.raft.self,
     next: "Check the name. `blixard events --from 400d --kind vm` shows all VMs, and the gaps of the history.",
   };
   if (scope === null) throw new UserError("NOT_FOUND", message, details);
@@ -125,11 +125,11 @@ function hasLife(scope: ProjectScope, { uuid, deleted }: Life): boolean {
 
 /** Tries the next voter only before the first message, because a second answer would repeat events. */
 async function* askVoter(
-  { eventLogKeeper, dialNode, replica }: EventLogParts,
+  { eventLogKeeper, dialNode, groupMember }: EventLogParts,
   request: Partial<HistoryRequest>,
   { caller, signal }: CallContext,
 ): AsyncGenerator<HistoryResponse> {
-  const node = replica.raft.self;
+  const node = groupMember.raft.self;
   if (request.isForwarded === true) throw new UserError("WRONG_STATE", "this member does not vote", { node });
   const client = caller.kind === "node" ? undefined : caller;
   let reason = "this node knows no voter";

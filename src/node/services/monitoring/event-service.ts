@@ -8,7 +8,7 @@ import { keyEventsOf } from "../../../machine/key-requests.ts";
 import { eventFloor, eventsAfter, type ShownEvent, withPhrase } from "../../../machine/state/events.ts";
 import { getShard, layoutOf } from "../../../machine/state/shards.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
+import type { GroupMember } from "../../../member/group-member.ts";
 import type { ClusterEvent, EventsRequest, EventsResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -16,7 +16,7 @@ import type { Feed } from "../../requests/followers.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import { mergedEvents, type EventLogs, type EventPage } from "../../shards/merged-events.ts";
 import { parsePosition } from "../../../shell/shards/position.ts";
-import { requestPage } from "../../../replica/request-page.ts";
+import { requestPage } from "../../../member/request-page.ts";
 import { compacted } from "../../../shell/shards/tree-questions.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { checkStart } from "../kv/watch-service.ts";
@@ -41,14 +41,14 @@ export async function* readEvents(
   { since, position, follow, by, ...request }: EventsRequest,
   context: CallContext,
 ): AsyncIterable<Init<EventsResponse>> {
-  const { replica, followers, shards } = parts;
+  const { groupMember, followers, shards } = parts;
   const cursors = position === "" ? new Map([[0, since]]) : parsePosition(position);
   await checkStart(parts, cursors.get(0) ?? 0, request.epoch, context);
   const kinds = new Set(request.kinds);
   // Only operators may read keys.
   const mayReadKeys = context.caller.kind !== "user" || context.caller.role !== "viewer";
   const wanted = { kinds, by, hasKeys: mayReadKeys && (kinds.has("key") || (by !== "" && kinds.size === 0)) };
-  if (wanted.hasKeys) checkCursors(replica.machine, cursors, position !== "");
+  if (wanted.hasKeys) checkCursors(groupMember.machine, cursors, position !== "");
   const epoch = parts.epoch();
   const shown = (event: ShownEvent): ClusterEvent => eventOf(event, context.caller);
   let needsShards = false;
@@ -57,9 +57,9 @@ export async function* readEvents(
       cursors.set(0, after);
       needsShards = wanted.hasKeys && shards.keys.isSharded;
       if (needsShards) return { messages: [], reached: after, more: false, isOver: true };
-      const floor = eventFloor(replica.machine);
-      if (after < floor) throw compacted(replica, "events", after, floor, "Older ones were deleted.");
-      const { entries, reached, more } = pageOfMeta(replica, after, wanted);
+      const floor = eventFloor(groupMember.machine);
+      if (after < floor) throw compacted(groupMember, "events", after, floor, "Older ones were deleted.");
+      const { entries, reached, more } = pageOfMeta(groupMember, after, wanted);
       const messages = entries.map((events) => ({ index: events[0]?.index ?? 0, epoch, events: events.map(shown) }));
       return { messages, reached, more };
     },
@@ -84,36 +84,36 @@ function checkCursors(meta: MachineState, cursors: ReadonlyMap<number, number>, 
     });
 }
 
-function logsOf({ replica, shards: { keys } }: ServiceParts, wanted: Wanted, timeoutMs: number): EventLogs {
+function logsOf({ groupMember, shards: { keys } }: ServiceParts, wanted: Wanted, timeoutMs: number): EventLogs {
   const ask = (shard: number, cursor: number, mayOmit: boolean) =>
     promiseOf(
       keys.persist(timeoutMs, (leftMs) => {
-        const { parted = 0, quiet = 0, opened = 0 } = getShard(replica.machine, shard)?.indexes ?? {};
+        const { parted = 0, quiet = 0, opened = 0 } = getShard(groupMember.machine, shard)?.indexes ?? {};
         // A shard gets no requests before it is open.
         const after = Math.max(cursor, parted) >= quiet ? Math.max(cursor, opened) : cursor;
         return keys.calls.attempt(shard, { kind: "requests", after, mayOmit }, leftMs);
       }),
     );
   return {
-    shards: () => layoutOf(replica.machine).count,
+    shards: () => layoutOf(groupMember.machine).count,
     pause: () => new Promise((resolve) => setTimeout(resolve, pauseMs)),
     async page(shard, after) {
-      if (shard === 0) return pageOfMeta(replica, after, wanted);
+      if (shard === 0) return pageOfMeta(groupMember, after, wanted);
       // The first question goes to all members, until one has the entries.
       const { requests, ...page } = await ask(shard, after, false).catch((error: unknown) =>
         error instanceof UserError && error.code === "COMPACTED" ? ask(shard, after, true) : Promise.reject(error),
       );
-      const entries = requests.map((request) => keyEventsOf(replica.machine, request, wanted.by));
+      const entries = requests.map((request) => keyEventsOf(groupMember.machine, request, wanted.by));
       return { ...page, entries: entries.filter((events) => events.length > 0) };
     },
   };
 }
 
-function pageOfMeta(replica: Replica, after: number, { kinds, by, hasKeys }: Wanted): EventPage {
-  const { machine } = replica;
+function pageOfMeta(groupMember: GroupMember, after: number, { kinds, by, hasKeys }: Wanted): EventPage {
+  const { machine } = groupMember;
   const { events, reached, more } = eventsAfter(machine, after, eventsPerPage);
-  const end = more ? reached : Math.max(after, replica.appliedIndex);
-  const keys = hasKeys ? requestPage(replica, after, end) : { requests: [], reached: end, missingUpTo: 0 };
+  const end = more ? reached : Math.max(after, groupMember.appliedIndex);
+  const keys = hasKeys ? requestPage(groupMember, after, end) : { requests: [], reached: end, missingUpTo: 0 };
   const shown = events.filter(
     (event) =>
       (kinds.size === 0 || kinds.has(event.kind)) && (by === "" || event.by === by) && event.index <= keys.reached,

@@ -32,7 +32,7 @@ export interface NotifyParts extends ServiceParts {
 const mostListed = 500;
 
 export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
-  const { replica, config } = parts;
+  const { groupMember, config } = parts;
   const nameOf = ({ name }: { readonly name: string }) => parseName(name, "target name");
   const execute = async (asked: Asked, command: NotifyCommand, context: CallContext) => {
     requireLevel(parts, notifyLevel, "there are notifications");
@@ -44,7 +44,7 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
       const name = nameOf(asked);
       // The default format depends on the present settings.
       await readAs(parts, { consistent: true }, context);
-      const settings = settingsOf(replica.machine, asked);
+      const settings = settingsOf(groupMember.machine, asked);
       if (settings.format !== undefined || settings.authorities !== undefined)
         requireLevel(parts, targetOptionLevel, "a target can have a format and certificate authorities");
       const answer = await execute(asked, { kind: "notify-set", name, settings }, context);
@@ -55,7 +55,7 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
     async testNotifyTarget(asked, context) {
       await readAs(parts, { consistent: true }, context);
       const name = nameOf(asked);
-      const settings = replica.machine.targets.get(name)?.settings;
+      const settings = groupMember.machine.targets.get(name)?.settings;
       if (settings === undefined)
         throw new UserError("NOT_FOUND", `there is no notification target ${name}`, {
           next: "See `blixard notify list`.",
@@ -70,9 +70,9 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
     },
     async listNotifyTargets({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const open = changesAfter(replica.machine, 0).filter(({ incident }) => incident.over === undefined);
+      const open = changesAfter(groupMember.machine, 0).filter(({ incident }) => incident.over === undefined);
       const { notices = [] } = open.length === 0 ? {} : messageOf("", parts.epoch(), open.slice(0, mostListed));
-      return { freshness, targets: targetViews(replica.machine), incidents: notices, incidentCount: open.length };
+      return { freshness, targets: targetViews(groupMember.machine), incidents: notices, incidentCount: open.length };
     },
   };
 }

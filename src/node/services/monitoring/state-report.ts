@@ -11,7 +11,7 @@ import { peers } from "../../../metrics/table.ts";
 import type { Report } from "../../../metrics/registry.ts";
 import { type Configuration, allVoters, isVoter, members } from "../../../raft/configuration.ts";
 import { type RaftState, committedConfiguration } from "../../../raft/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
+import type { GroupMember } from "../../../member/group-member.ts";
 import type { Storage } from "../../../storage/storage.ts";
 import type { RunningServer } from "../../../transport/server.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
@@ -36,7 +36,7 @@ import type { MemberReports } from "../troubles/member-reports.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly shards: { readonly groups: Pick<Groups, "shards"> };
   readonly storage: Storage;
   readonly keys: Pick<NodeKeys, "own" | "authorities">;
@@ -52,39 +52,39 @@ export interface ReportParts {
 const mib = 2 ** 20;
 
 export function reportState(parts: ReportParts, report: Report): void {
-  const { config, replica, checkDuty } = parts;
+  const { config, groupMember, checkDuty } = parts;
   report("blixard_build_info", { node: config.name, version: build.version, commit: build.commit ?? "" }, 1);
   report("blixard_program_level", {}, config.newestLevel);
   reportDisk(parts, report);
   reportConnections(parts, report);
   if (checkDuty.status !== null) reportCheck(checkDuty.status, report);
   // A node that belongs to no cluster has no leader, and that is no failure.
-  if (committedConfiguration(replica.raft).configuration.voters.length === 0) return;
-  reportGroup(replica, report);
+  if (committedConfiguration(groupMember.raft).configuration.voters.length === 0) return;
+  reportGroup(groupMember, report);
   // For a moment, a node may have a lost shard beside the recovered one.
-  const shards = new Map(parts.shards.groups.shards.map(({ id, replica: own }) => [groupName(id), own]));
+  const shards = new Map(parts.shards.groups.shards.map(({ id, groupMember: own }) => [groupName(id), own]));
   for (const shard of shards.values()) reportGroup(shard, report);
-  reportShards(replica.machine, report);
-  reportCluster(replica.machine, parts.waiting, report);
+  reportShards(groupMember.machine, report);
+  reportCluster(groupMember.machine, parts.waiting, report);
   const { ownOffsetMs, frozenGuests } = parts.reports;
   report("blixard_vms_frozen", {}, frozenGuests);
   if (ownOffsetMs !== undefined) report("blixard_clock_offset_seconds", {}, ownOffsetMs / 1000);
-  if (replica.raft.role !== "Leader") return;
+  if (groupMember.raft.role !== "Leader") return;
   reportWorkers(parts, report);
   reportTroubles(surveyTroubles(parts), report);
-  reportFailovers(replica.machine, parts.failovers, report);
+  reportFailovers(groupMember.machine, parts.failovers, report);
 }
 
-function reportGroup(replica: Replica, report: Report): void {
-  const { raft, appliedIndex } = replica;
+function reportGroup(groupMember: GroupMember, report: Report): void {
+  const { raft, appliedIndex } = groupMember;
   const group = groupName(raft.group);
   const { configuration } = committedConfiguration(raft);
   report("blixard_raft_has_leader", { group }, raft.leader === null ? 0 : 1);
   report("blixard_raft_is_leader", { group }, raft.role === "Leader" ? 1 : 0);
   report("blixard_raft_term", { group }, raft.currentTerm);
   report("blixard_raft_applied_index", { group }, appliedIndex);
-  const lagMs = lagOf(replica);
-  const tree = treeSizeOf(replica.machine);
+  const lagMs = lagOf(groupMember);
+  const tree = treeSizeOf(groupMember.machine);
   if (lagMs !== null) report("blixard_raft_lag_seconds", { group }, lagMs / 1000);
   report("blixard_keys_bytes", { group }, tree.bytes);
   report("blixard_keys_limit_bytes", { group }, tree.limitBytes);
@@ -207,8 +207,8 @@ export function reportFailovers(machine: MachineState, surveys: BlockedFailoverS
   if (!isPending) report("blixard_cluster_failover_blocked", {}, Number(first.length > 0));
 }
 
-function reportWorkers({ replica, health }: ReportParts, report: Report): void {
-  const workers = listWorkers(replica.machine).map(({ worker: { node, name, admin } }) => ({
+function reportWorkers({ groupMember, health }: ReportParts, report: Report): void {
+  const workers = listWorkers(groupMember.machine).map(({ worker: { node, name, admin } }) => ({
     name,
     admin,
     ...health(node),

@@ -32,14 +32,16 @@ interface Subject {
 }
 
 export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => NodeId): UsageHandlers {
-  const { replica, requests, usage } = parts;
+  const { groupMember, requests, usage } = parts;
   return {
     vm: {
       async usage(asked, context) {
         requireCluster(parts);
         const { name, localId } = asked;
         const vm =
-          localId === "" ? getVm(replica.machine, parseName(name, "VM name")) : getVmByUuid(replica.machine, localId);
+          localId === ""
+            ? getVm(groupMember.machine, parseName(name, "VM name"))
+            : getVmByUuid(groupMember.machine, localId);
         if (vm !== undefined) return usageOf(parts, { node: vm.owner, vm }, asked, context);
         throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
       },
@@ -48,11 +50,11 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
       async usage(asked, context) {
         requireCluster(parts);
         const node = asked.localId === "" ? resolveNode(asked.name) : parts.self.id;
-        if (replica.machine.workers.has(node)) return usageOf(parts, { node }, asked, context);
+        if (groupMember.machine.workers.has(node)) return usageOf(parts, { node }, asked, context);
         throw new UserError("NOT_FOUND", `node ${asked.name} is no worker`, { next: "See `blixard worker list`." });
       },
       async handOverSamples({ uuid, samples }, context) {
-        const isOwner = (): boolean => getVmByUuid(replica.machine, uuid)?.owner === parts.self.id;
+        const isOwner = (): boolean => getVmByUuid(groupMember.machine, uuid)?.owner === parts.self.id;
         if (!isOwner()) await requests.linearize(timeoutOf(context));
         if (!isOwner()) throw new UserError("WRONG_STATE", "this worker does not have the VM of these samples");
         const timeSeries = TimeSeries.decode(samples);
@@ -69,7 +71,7 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
 async function usageOf(parts: UsageParts, subject: Subject, asked: UsageRequest, context: CallContext) {
   const { node, vm } = subject;
   const range = rangeOf(asked.range);
-  const worker = parts.replica.machine.workers.get(node)?.name ?? node;
+  const worker = parts.groupMember.machine.workers.get(node)?.name ?? node;
   const { stepMs, points } = ranges[range];
   const untilMs = Date.now();
   const empty = {
@@ -137,7 +139,10 @@ async function localUsage(parts: UsageParts, { vm }: Subject, worker: string, ra
 
 const natNote = "traffic through NAT is not counted, because no guest agent (qemu-guest-agent) reports it";
 
-function absentWorkers({ replica: { machine } }: UsageParts, annotations: readonly Annotation[]): readonly string[] {
+function absentWorkers(
+  { groupMember: { machine } }: UsageParts,
+  annotations: readonly Annotation[],
+): readonly string[] {
   const workers = new Set<string | undefined>(machine.workers.keys().map((node) => machine.workers.get(node)?.name));
   return [...new Set(annotations.flatMap(({ from, isComplete }) => (isComplete ? [] : from)))].map((name) =>
     workers.has(name)

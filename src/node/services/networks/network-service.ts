@@ -21,7 +21,7 @@ import { type ClaimParts, knownNodes, refuseNodeInPool } from "../vms/node-claim
 export type NetworkHandlers = Pick<ServiceHandlers["cluster"], "createNetwork" | "deleteNetwork" | "listNetworks">;
 
 export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandlers {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const change = (kind: NetworkCommand["kind"]) => async (asked: NetworkRequest, context: CallContext) => {
     requireLevel(parts, overlayLevel, "there are networks");
     const name = parseName(asked.name, "network name");
@@ -29,15 +29,15 @@ export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandle
     if (kind === "network-create" && asked.settings?.poolFirst)
       refuseNodeInPool(knownNodes(parts), asked.settings.poolFirst, asked.settings.poolLast);
     const { index } = await executeAsked<WorkerAnswered>(parts, asked, { kind, name, ...settings }, context);
-    const network = replica.machine.networks.get(name);
-    return { index, network: network === undefined ? null : viewOf(replica.machine, network) };
+    const network = groupMember.machine.networks.get(name);
+    return { index, network: network === undefined ? null : viewOf(groupMember.machine, network) };
   };
   return {
     createNetwork: change("network-create"),
     deleteNetwork: change("network-delete"),
     async listNetworks({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const { machine } = replica;
+      const { machine } = groupMember;
       return { freshness, networks: listNetworks(machine).map((network) => viewOf(machine, network)) };
     },
   };

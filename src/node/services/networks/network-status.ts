@@ -45,11 +45,11 @@ export async function networkStatus(
 ): Promise<Init<NetworkStatusResponse>> {
   requireLevel(parts, overlayLevel, "there are networks");
   const name = parseName(asked.name, "network name");
-  const isKnown = parts.replica.machine.networks.get(name) !== undefined;
+  const isKnown = parts.groupMember.machine.networks.get(name) !== undefined;
   await parts.requests
     .linearize(Math.min(isKnown ? catchUpMs : Infinity, memberTimeOf(context)))
     .catch(ignore("no-quorum"));
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const network = machine.networks.get(name);
   if (network === undefined)
     throw new UserError("NOT_FOUND", `there is no network ${name}`, { next: "See `blixard network list`." });
@@ -77,7 +77,7 @@ export async function networkStatus(
 }
 
 /** A worker that cannot take part has no published ports either. */
-function absences({ replica: { machine } }: NetworkStatusParts, network: NetworkRecord): readonly NetworkFinding[] {
+function absences({ groupMember: { machine } }: NetworkStatusParts, network: NetworkRecord): readonly NetworkFinding[] {
   return machine.workers.keys().flatMap((node) => {
     const worker = machine.workers.get(node);
     const problem = worker?.drivers.includes("qemu") === true ? overlayProblem(worker, network) : null;
@@ -89,7 +89,7 @@ function absences({ replica: { machine } }: NetworkStatusParts, network: Network
 
 async function partOf(parts: NetworkStatusParts, { node }: NetworkMember, name: string, context: CallContext) {
   if (node === parts.self.id) return ownPart(parts, name);
-  const worker = parts.replica.machine.workers.get(node)?.name ?? node;
+  const worker = parts.groupMember.machine.workers.get(node)?.name ?? node;
   const there = parts.dialNode(node, Math.ceil(timeoutOf(context) * 0.75), context.caller);
   try {
     if (there === null) throw new UserError("UNREACHABLE", "it is no member of the cluster");
@@ -107,7 +107,7 @@ async function partOf(parts: NetworkStatusParts, { node }: NetworkMember, name: 
 async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part> {
   const { name } = parts.self;
   // Only a guest that ran before the check must have its tap.
-  const running = vmsIn(parts.replica.machine, network).filter(
+  const running = vmsIn(parts.groupMember.machine, network).filter(
     ({ uuid, observed }) => observed === "running" && parts.localPid(uuid) !== 0,
   );
   const pids = new Map(running.map(({ uuid }) => [uuid, parts.localPid(uuid)]));
@@ -130,7 +130,7 @@ async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part
   return { pid: here.pid, probes: [...here.probes], findings: [...ports, ...cutOff, ...keyFindings(parts, network)] };
 }
 
-function keyFindings({ replica: { machine }, self, encryption }: NetworkStatusParts, network: string) {
+function keyFindings({ groupMember: { machine }, self, encryption }: NetworkStatusParts, network: string) {
   const problems = machine.networks.get(network)?.encrypted === true ? encryption.keys.problems() : [];
   return problems.map(({ node, problem }): NetworkFinding => {
     const peer = machine.workers.get(node)?.name ?? node;

@@ -80,7 +80,7 @@ class ProjectWall {
     const parts = this.#parts;
     const field = /^vm (.*)/.exec(method.project ?? "")?.[1];
     return (request, context) => {
-      const scope = ProjectScope.of(parts.replica, context.caller);
+      const scope = ProjectScope.of(parts.groupMember, context.caller);
       if (scope === null) return handle(request, context);
       const call: Call = {
         method,

@@ -23,13 +23,13 @@ async function sumOver<T>(items: readonly T[], amountOf: (item: T) => Promise<nu
 }
 
 export function projectSnapshotMib(parts: VmServiceParts, project: string, context: CallContext): Promise<number> {
-  const vms = listVms(parts.replica.machine).filter(({ spec }) => spec.project === project);
+  const vms = listVms(parts.groupMember.machine).filter(({ spec }) => spec.project === project);
   return sumOver(vms, (vm) => vmSnapshotMib(parts, vm, context));
 }
 
 /** A pool in Ceph has the snapshots of all workers, any other one only those of this worker. */
 export function poolSnapshotMib(parts: VmServiceParts, pool: Name, context: CallContext): Promise<number> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const isInCeph = machine.cephPools.has(pool);
   const vms = listVms(machine, isInCeph ? undefined : parts.self).filter((vm) => presentPoolOf(vm) === pool);
   if (isInCeph) return sumOver(vms, (vm) => vmSnapshotMib(parts, vm, context));
@@ -40,7 +40,7 @@ export function poolSnapshotMib(parts: VmServiceParts, pool: Name, context: Call
 
 /** For a worker that does not answer, its last report counts. */
 async function vmSnapshotMib(parts: VmServiceParts, vm: VmRecord, context: CallContext): Promise<number> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const reportOf = (node: NodeId) => ({ count: 0, first: [], ...machine.workers.get(node)?.snapshots });
   const reportedMib = (node: NodeId): number =>
     sum(reportOf(node).first.map(({ uuid, usedMib }) => (uuid === vm.uuid ? usedMib : 0)));

@@ -94,7 +94,7 @@ export const vmRules: Rules<"vm"> = {
   },
   // Without a disk, no worker has chosen the uuid. It must not be that of a deleted VM, whose copies may still exist.
   createWithDisk(request, { pass, parts }) {
-    const isChosen = request.bytes === 0 && request.nodeId === parts.replica.raft.self;
+    const isChosen = request.bytes === 0 && request.nodeId === parts.groupMember.raft.self;
     return pass(isChosen ? { ...request, uuid: derivedUuid(request.uuid) } : request);
   },
   async replaceDisk(request, { pass, scope, parts }) {

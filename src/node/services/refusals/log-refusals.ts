@@ -7,13 +7,13 @@ import type { Envelope, Reply } from "../../../machine/model/commands.ts";
 import { levelOf, refusalLevel } from "../../../machine/model/level.ts";
 import { requesterOf } from "../../../machine/model/access/requester.ts";
 import { subjectOfCommand } from "../../../machine/state/author.ts";
-import type { Replica } from "../../../replica/replica.ts";
+import type { GroupMember } from "../../../member/group-member.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import { type Budget, entryBudget, fullBudget, refill, type Refusal } from "./refusal-counts.ts";
 import { forbiddenCall } from "./refused-call.ts";
 
 interface LogRefusalParts {
-  readonly replica: Pick<Replica, "machine">;
+  readonly groupMember: Pick<GroupMember, "machine">;
   readonly clock: Clock;
   readonly count: (refusal: Refusal) => void;
 }
@@ -29,8 +29,8 @@ export class LogRefusals {
 
   /** Submits the envelope with `send`. */
   submit(envelope: Envelope, send: (envelope: Envelope) => Promise<Reply>): Promise<Reply> {
-    const { replica, clock } = this.#parts;
-    if (!hasEvents(envelope) || levelOf(replica.machine) < refusalLevel) return send(envelope);
+    const { groupMember, clock } = this.#parts;
+    if (!hasEvents(envelope) || levelOf(groupMember.machine) < refusalLevel) return send(envelope);
     const requester = requesterOf(envelope.client);
     if (requester.kind !== "user") return send(envelope);
     const budget = this.#budgets.get(requester.number) ?? fullBudget(clock());

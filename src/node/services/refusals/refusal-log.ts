@@ -16,7 +16,7 @@ import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { ServiceParts } from "../service-parts.ts";
 import { type Refusal, RefusalCounts } from "./refusal-counts.ts";
 
-interface RefusalParts extends Pick<ServiceParts, "replica" | "requests"> {
+interface RefusalParts extends Pick<ServiceParts, "groupMember" | "requests"> {
   readonly clock: Clock;
   readonly log: Pick<Log, "warn">;
 }
@@ -36,8 +36,8 @@ export class RefusalLog {
   }
 
   add(refusal: Refusal | null): void {
-    const { replica, clock } = this.#parts;
-    if (refusal === null || levelOf(replica.machine) < refusalLevel) return;
+    const { groupMember, clock } = this.#parts;
+    if (refusal === null || levelOf(groupMember.machine) < refusalLevel) return;
     this.#counts.add(refusal, clock());
     this.maintain();
   }
@@ -60,7 +60,7 @@ export class RefusalLog {
   }
 
   #prepare(refusals: readonly Refusal[]): void {
-    const { machine, raft } = this.#parts.replica;
+    const { machine, raft } = this.#parts.groupMember;
     for (const { user, calls: _, ...fields } of refusals) {
       const command = { kind: "access-refused", ...fields, node: raft.self } as const;
       const envelope = oneTimeEnvelope(command, clientOfUser(user.number, randomUUID()));

@@ -84,8 +84,8 @@ export async function rollBack(
   const snapshot = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
   requireWholeSnapshot(snapshot);
   const present = unchangedVm(parts, vm);
-  const saved = savedLayout(parts.replica.machine, present, snapshot);
-  requireSameHistory(parts.replica.machine, present, snapshot, saved);
+  const saved = savedLayout(parts.groupMember.machine, present, snapshot);
+  requireSameHistory(parts.groupMember.machine, present, snapshot, saved);
   const savedBytes = contentOfSnapshot(snapshot)?.bytes ?? snapshot.bytes;
   const former = datedName("before");
   const incomplete = await parts.snapshots.revert(present, {
@@ -113,7 +113,7 @@ async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, cont
   const deleted = disksOnlyIn(saved, vm.spec);
   const detached = deleted.filter(({ isDetached }) => isDetached === true);
   const revived = deleted.map((disk) => ({ name: disk.name, originMib: originOf(vm, disk) }));
-  const origins = levelOf(parts.replica.machine) < revivalLevel ? {} : { revived };
+  const origins = levelOf(parts.groupMember.machine) < revivalLevel ? {} : { revived };
   const commands: readonly Command[] = [
     ...(volumes.length === 0 ? [] : [{ kind: "vm-set", name, volumes, ...origins } as const]),
     ...detached.map((disk) => ({ kind: "volume-attach", name, disk: disk.name, isAttached: false }) as const),
@@ -122,8 +122,8 @@ async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, cont
 }
 
 /** Throws if the VM was started, moved or deleted during the search for the snapshot, which can take seconds. */
-function unchangedVm({ replica }: VmServiceParts, { uuid, generation, spec }: VmRecord): VmRecord {
-  const now = getVmByUuid(replica.machine, uuid);
+function unchangedVm({ groupMember }: VmServiceParts, { uuid, generation, spec }: VmRecord): VmRecord {
+  const now = getVmByUuid(groupMember.machine, uuid);
   if (now?.generation === generation && now.migration === undefined) return now;
   throw new UserError("CONFLICT", `${titleOf(spec.name)} was started, moved or deleted meanwhile`, {
     next: `Its disk is unchanged. See \`blixard vm status ${spec.name}\`.`,

@@ -23,7 +23,7 @@ export interface Search {
 }
 
 export async function searchSnapshots(parts: VmServiceParts, vm: VmRecord, context: CallContext): Promise<Search> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const answers = await Promise.all(
     snapshotWorkers(machine, vm).map(async (node): Promise<Search> => {
       const nodeName = machine.workers.get(node)?.name ?? node;

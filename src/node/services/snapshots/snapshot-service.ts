@@ -82,7 +82,7 @@ async function listSnapshots(
   context: CallContext,
 ): Promise<Init<SnapshotListResponse>> {
   await readAs(parts, { consistent: true }, context);
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const vm = vmNamed(parts, parseWorkload("vm", request.name));
   const { found, unreachable } = await searchSnapshots(parts, vm, context);
   // If no worker answers, there is no list.

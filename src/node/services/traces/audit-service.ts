@@ -35,7 +35,7 @@ export async function* exportAudit(
   requireCluster(parts);
   const nowMs = wallClock();
   checkRequest(asked, nowMs);
-  const { raft, machine } = parts.replica;
+  const { raft, machine } = parts.groupMember;
   const key = signingKey(parts, nowMs);
   if (asked.toMs > nowMs) yield { warnings: ["the period has not ended yet, so the export ends now"] };
   const job = {
@@ -70,8 +70,8 @@ function checkRequest({ fromMs, toMs, group }: ExportAuditRequest, nowMs: number
     refuse(`${JSON.stringify(group.slice(0, 80))} is no name of a group`, "Give one such as `meta` or `shard-2`.");
 }
 
-function membersOf({ replica }: AuditParts): readonly ExportMember[] {
-  const { configuration } = configurationInForce(replica.raft);
+function membersOf({ groupMember }: AuditParts): readonly ExportMember[] {
+  const { configuration } = configurationInForce(groupMember.raft);
   return members(configuration).map(({ id, name }) => ({
     node: id,
     name,
@@ -80,7 +80,7 @@ function membersOf({ replica }: AuditParts): readonly ExportMember[] {
 }
 
 /** Returns null if no authority has certified this node, as in a cluster without keys. */
-function signingKey({ keys: { own }, replica }: AuditParts, nowMs: number): SigningKey | null {
+function signingKey({ keys: { own }, groupMember }: AuditParts, nowMs: number): SigningKey | null {
   // The chain has the certificate of the node, and then that of its authority.
   const [, issuer] = String(own?.tls.cert).match(/-----BEGIN [^]*?-----END CERTIFICATE-----/g) ?? [];
   if (own === null || issuer === undefined) return null;
@@ -89,7 +89,7 @@ function signingKey({ keys: { own }, replica }: AuditParts, nowMs: number): Sign
     return { privateKey: pair.privateKey, certificate, authority: new X509Certificate(issuer) };
   const valid = `its certificate is valid from ${certificate.validFrom} to ${certificate.validTo}`;
   throw new UserError("WRONG_STATE", `this node cannot sign an export now: ${valid}`, {
-    node: replica.raft.self,
+    node: groupMember.raft.self,
     next: either(
       "Check the clock of its machine and `blixard cluster health`",
       withFlags`ask another member with ${flag("addr")}`,

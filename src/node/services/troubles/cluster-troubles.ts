@@ -14,7 +14,7 @@ import { troublesOfVm } from "../views.ts";
 import { type HealthParts, silenceBy } from "../workers/worker-health.ts";
 import type { MemberReports } from "./member-reports.ts";
 
-export interface TroubleParts extends Pick<HealthParts, "replica" | "health"> {
+export interface TroubleParts extends Pick<HealthParts, "groupMember" | "health"> {
   readonly reports: Pick<MemberReports, "knownGuests" | "knownOffsets" | "hasReport">;
 }
 
@@ -26,11 +26,11 @@ export function troublesOfNode(machine: MachineState, node: NodeId, known: NodeF
 }
 
 /** Returns the troubles of all VMs, services and members. Valid only on the leader. */
-export function surveyTroubles({ replica, health, reports }: TroubleParts): TroubleSurvey {
-  const { machine, raft } = replica;
+export function surveyTroubles({ groupMember, health, reports }: TroubleParts): TroubleSurvey {
+  const { machine, raft } = groupMember;
   const guestOf = reports.knownGuests();
   const offsets = reports.knownOffsets();
-  const silenceOf = silenceBy(replica, health);
+  const silenceOf = silenceBy(groupMember, health);
   const ofVm = (vm: VmRecord) => ({
     id: vm.uuid,
     name: vm.spec.name,

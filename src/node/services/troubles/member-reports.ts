@@ -38,7 +38,7 @@ interface WatchedGuest extends DiskWaits {
   readonly freezer?: { readonly isFrozen: boolean } | undefined;
 }
 
-export interface ReportParts extends Ports<"self" | "replica" | "clock" | "wallClock"> {
+export interface ReportParts extends Ports<"self" | "groupMember" | "clock" | "wallClock"> {
   readonly executor: {
     handles(): ReadonlyMap<string, WatchedGuest>;
     cutOffOf(uuid: string): Promise<string | undefined>;
@@ -84,13 +84,13 @@ export class MemberReports {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { replica, clock, self } = this.#parts;
+    const { groupMember, clock, self } = this.#parts;
     const nowMs = clock();
     if (nowMs < this.#lookAtMs) return;
     this.#lookAtMs = nowMs + lookEveryMs;
     if (nowMs >= this.#checkAtMs) void this.#checkNetworks().catch(logUnexpected);
     this.#noteLeader();
-    const { leader } = replica.raft;
+    const { leader } = groupMember.raft;
     if (leader === null || leader === self || this.#isSending) return;
     const report = { guests: this.#ownGuests(), aheadMs: this.#aheadMs };
     if (this.#isDue(report, nowMs)) void this.#send(leader, report).catch(logUnexpected);
@@ -121,7 +121,7 @@ export class MemberReports {
     const reports = this.#current();
     const isMeasured = (report: Report | undefined): boolean => report?.aheadMs !== undefined;
     if (node !== this.#parts.self) return isMeasured(reports.get(node));
-    return this.#parts.replica.raft.progress.size === 0 || [...reports.values()].some(isMeasured);
+    return this.#parts.groupMember.raft.progress.size === 0 || [...reports.values()].some(isMeasured);
   }
 
   /** Returns what this node knows without a request. On the leader, that covers all workers. */
@@ -149,16 +149,16 @@ export class MemberReports {
   }
 
   get #isLeader(): boolean {
-    return this.#parts.replica.raft.role === "Leader";
+    return this.#parts.groupMember.raft.role === "Leader";
   }
 
   async #askLeader(question: ReportQuestion, timeoutMs: number): Promise<ReportAnswer> {
-    const { leader } = this.#parts.replica.raft;
+    const { leader } = this.#parts.groupMember.raft;
     return leader === null || this.#isLeader ? {} : this.#parts.ask(leader, question, timeoutMs);
   }
 
   #noteLeader(): void {
-    const { leader, currentTerm } = this.#parts.replica.raft;
+    const { leader, currentTerm } = this.#parts.groupMember.raft;
     const reign = `${leader} ${currentTerm}`;
     if (reign === this.#reign) return;
     this.#reign = reign;

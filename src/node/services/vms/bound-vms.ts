@@ -41,7 +41,7 @@ export async function releaseBoundVms(
   context: CallContext,
 ): Promise<void> {
   await readAs(parts, { consistent: true }, context);
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const lease = machine.leases.get(node);
   if (lease === undefined || boundTo(machine, node).length === 0) return;
   await refuseAnswering(parts, node);
@@ -52,8 +52,8 @@ export async function releaseBoundVms(
 }
 
 /** Throws if the machine answers TCP, even with a reset. At a local address, only an accepted connection counts. */
-async function refuseAnswering({ replica }: ServiceParts, node: NodeId): Promise<void> {
-  const member = members(configurationInForce(replica.raft).configuration).find(({ id }) => id === node);
+async function refuseAnswering({ groupMember }: ServiceParts, node: NodeId): Promise<void> {
+  const member = members(configurationInForce(groupMember.raft).configuration).find(({ id }) => id === node);
   if (member === undefined) return;
   const { name, address } = member;
   const { host, port } = parseAddress(address);

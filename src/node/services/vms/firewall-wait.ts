@@ -14,7 +14,7 @@ const pauseMs = 100;
 
 /** Returns a warning if the rules of the VM are not known to be in force after `waitMs`. */
 export async function awaitFirewall(
-  { askOwner, replica }: Pick<VmServiceParts, "askOwner" | "replica">,
+  { askOwner, groupMember }: Pick<VmServiceParts, "askOwner" | "groupMember">,
   vm: VmRecord,
   waitMs: number,
 ): Promise<readonly string[]> {
@@ -25,7 +25,7 @@ export async function awaitFirewall(
     if (problem === null) return [];
     if (performance.now() + pauseMs >= endMs) {
       const { name } = vm.spec;
-      const what = `${workerName(replica.machine, vm.owner)} has not confirmed the firewall rules of ${titleOf(name)}`;
+      const what = `${workerName(groupMember.machine, vm.owner)} has not confirmed the firewall rules of ${titleOf(name)}`;
       return [`warning: ${what}: ${problem}; the former rules may still apply, see \`blixard vm status ${name}\``];
     }
     await delay(pauseMs);

@@ -24,12 +24,12 @@ const jobEndMs = 2_000;
  * `adoptionTimeoutMs`: how long a restarted daemon may take to adopt the VM and to ask its QEMU.
  */
 export async function guestField(
-  { replica, askOwner }: Pick<VmServiceParts, "replica" | "askOwner">,
+  { groupMember, askOwner }: Pick<VmServiceParts, "groupMember" | "askOwner">,
   name: string,
   adoptionTimeoutMs = 3_000,
 ): Promise<{ readonly guest?: Guest }> {
-  if (levelOf(replica.machine) < processorLevel) return {};
-  const vm = getVm(replica.machine, name);
+  if (levelOf(groupMember.machine) < processorLevel) return {};
+  const vm = getVm(groupMember.machine, name);
   if (vm?.spec.driver !== "qemu" || vm.observed !== "running" || vm.observedGeneration !== vm.generation)
     return { guest: null };
   const endMs = performance.now() + adoptionTimeoutMs;
@@ -44,14 +44,14 @@ export async function guestField(
 
 /** Returns the `guest` field for a live migration. Throws for blockers that the dry run sees but the state cannot. */
 export async function movableGuest(
-  parts: Pick<VmServiceParts, "replica" | "askOwner">,
+  parts: Pick<VmServiceParts, "groupMember" | "askOwner">,
   name: string,
   timeoutMs: number,
 ): Promise<ReturnType<typeof guestFieldOf>> {
   const endMs = performance.now() + Math.min(jobEndMs, timeoutMs);
   for (; ; await delay(pauseMs)) {
     const { guest } = await guestField(parts, name, timeoutMs);
-    const vm = getVm(parts.replica.machine, name);
+    const vm = getVm(parts.groupMember.machine, name);
     if (vm === undefined) return guestFieldOf(guest);
     const obstacle = lastingObstacle(vm, guest);
     if (obstacle !== null)

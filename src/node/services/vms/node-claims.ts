@@ -15,12 +15,12 @@ import { portText } from "../../../machine/state/ports.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { type Member, members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
+import type { GroupMember } from "../../../member/group-member.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 
 export interface ClaimParts {
-  readonly replica: Replica;
+  readonly groupMember: GroupMember;
   readonly config: KnownNodes["config"];
 }
 
@@ -31,7 +31,7 @@ export interface KnownNodes {
   readonly config: Pick<DaemonConfig, "listen" | "metrics" | "diskPorts">;
 }
 
-export function knownNodes({ replica: { machine, raft }, config }: ClaimParts): KnownNodes {
+export function knownNodes({ groupMember: { machine, raft }, config }: ClaimParts): KnownNodes {
   return { machine, members: members(configurationInForce(raft).configuration), config };
 }
 

@@ -18,7 +18,7 @@ export type ProjectHandlers = Pick<
 >;
 
 export function projectHandlers(parts: ServiceParts): ProjectHandlers {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const change = (kind: ProjectCommand["kind"]) => async (asked: ProjectRequest, context: CallContext) => {
     requireLevel(parts, projectLevel, "there are projects");
     const name = parseName(asked.name, "project name");
@@ -27,7 +27,7 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
         ? { kind, name }
         : { kind, name, limits: limitsOf(asked.limits), ...portsOf(parts, asked), ...storageLimitsOf(parts, asked) };
     const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
-    const { machine } = replica;
+    const { machine } = groupMember;
     const project = machine.projects.has(name) ? viewOf(machine, name) : null;
     return {
       index,
@@ -42,7 +42,7 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
     deleteProject: change("project-delete"),
     async listProjects({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const { machine } = replica;
+      const { machine } = groupMember;
       return { freshness, projects: machine.projects.keys().map((name) => viewOf(machine, name)) };
     },
   };
@@ -60,7 +60,7 @@ function limitsOf(asked: readonly ProjectResource[]): Readonly<Record<string, nu
 /** Below the level of such ports, no project has any that could be removed. */
 function portsOf(parts: ServiceParts, { ports }: ProjectRequest): { readonly ports?: string | null } {
   if (ports === null) return {};
-  if (ports === "") return levelOf(parts.replica.machine) < projectRightsLevel ? {} : { ports: null };
+  if (ports === "") return levelOf(parts.groupMember.machine) < projectRightsLevel ? {} : { ports: null };
   requireLevel(parts, projectRightsLevel, "projects can have ports");
   return { ports: parsePortRanges(ports) };
 }
@@ -69,7 +69,7 @@ function portsOf(parts: ServiceParts, { ports }: ProjectRequest): { readonly por
 function storageLimitsOf(parts: ServiceParts, { snapshots, pools }: ProjectRequest) {
   if (snapshots?.isLimited === true || Boolean(pools))
     requireLevel(parts, projectIdLevel, "projects can have limits for snapshots and pools");
-  if (levelOf(parts.replica.machine) < projectIdLevel) return {};
+  if (levelOf(parts.groupMember.machine) < projectIdLevel) return {};
   const names = pools ? pools.split(",").map((pool) => parseName(pool.trim(), "pool name")) : null;
   return {
     ...(snapshots !== null && { snapshotMib: snapshots.isLimited ? snapshots.limit : null }),

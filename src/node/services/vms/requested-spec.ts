@@ -45,7 +45,7 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
     name: parseWorkload("vm", request.name),
     driver,
     cpus: cpus === 0 ? 1 : cpus,
-    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.replica.machine, request) : memoryMib,
+    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.groupMember.machine, request) : memoryMib,
     diskMib,
     image: parseName(request.image === "" ? "default" : request.image, "image name"),
     ...(request.imageDigest === "" ? {} : { imageDigest: request.imageDigest }),
@@ -58,8 +58,8 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
 }
 
 /** As with keys, a VM that has such a setting keeps it. */
-function refuseOwnGateway({ replica }: ServiceParts, spec: VmSpec): void {
-  const vm = getVm(replica.machine, spec.name);
+function refuseOwnGateway({ groupMember }: ServiceParts, spec: VmSpec): void {
+  const vm = getVm(groupMember.machine, spec.name);
   const present = vm === undefined ? [] : ownGateways(withNextSettings(vm).spec);
   const gateway = ownGateways(spec).find((one) => !present.includes(one));
   if (gateway === undefined) return;
@@ -75,12 +75,12 @@ function ownGateways(spec: VmSpec): readonly string[] {
 }
 
 /** Only requests are checked, and only for keys that the VM lacks: its record, its backups and the log stay valid. */
-function requireWholeKeys({ replica }: ServiceParts, { name, cloudInit }: VmSpec): void {
+function requireWholeKeys({ groupMember }: ServiceParts, { name, cloudInit }: VmSpec): void {
   for (const key of cloudInit?.sshKeys ?? []) {
     // The check of the command refuses a line of another form.
     const [, type, base64] = /^(\S+) ([A-Za-z0-9+/=]+)(?: |$)/.exec(key) ?? [];
     if (type === undefined || base64 === undefined || isWholeSshKey(type, base64)) continue;
-    const vm = getVm(replica.machine, name);
+    const vm = getVm(groupMember.machine, name);
     if (vm !== undefined && withNextSettings(vm).spec.cloudInit?.sshKeys?.includes(key) === true) continue;
     const shown = `${type.slice(0, 40)} …${base64.slice(-12)}`;
     throw new UserError("INVALID_ARGUMENT", `the public SSH key "${shown}" is incomplete or damaged`, {
@@ -92,7 +92,7 @@ function requireWholeKeys({ replica }: ServiceParts, { name, cloudInit }: VmSpec
 /** Throws if the cluster is below the level that has introduced a setting of the specification. */
 export function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
   if (spec.nics?.some(({ network }) => network !== undefined)) requireLevel(parts, overlayLevel, "there are networks");
-  for (let level = lastLevel; level > levelOf(parts.replica.machine); level -= 1) {
+  for (let level = lastLevel; level > levelOf(parts.groupMember.machine); level -= 1) {
     const added = laterFields(level - 1, "vm-create");
     const setting = plainSettings.find(({ field }) => spec[field] !== undefined && added.includes(`spec.${field}`));
     if (setting !== undefined) requireLevel(parts, level, `VMs can have the setting ${setting.name}`);

@@ -28,10 +28,10 @@ export async function inspectVm(
 ): Promise<Init<VmInspectResponse>> {
   const processOf = await knownProcesses(parts, timeoutOf(context));
   const vm = vmNamed(parts, name);
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const { events } = pastIn(eventsAfter(machine, 0, Infinity).events, vm.spec.name, vm.uuid);
   const answer = {
-    freshness: freshness(parts.replica, false),
+    freshness: freshness(parts.groupMember, false),
     vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", processOf(vm)),
     record: JSON.stringify(vmInWords(vm, levelOf(machine))),
     history: JSON.stringify(

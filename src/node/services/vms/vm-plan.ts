@@ -58,7 +58,7 @@ export async function planOf(
   command: Extract<VmCommand, { kind: "vm-create" }>,
   context: CallContext,
 ): Promise<PlannedCreate> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const { spec: asked, node, volumes = [] } = command;
   const imageDigest = asked.imageDigest ?? keptDigest(machine, asked);
   const pinned = pinImage(machine, imageDigest === undefined ? asked : { ...asked, imageDigest });
@@ -97,7 +97,7 @@ async function outcomeOf(
   differences: readonly Difference[],
   context: CallContext,
 ): Promise<Pick<PlannedChange, "refusal" | "nextStart" | "notes" | "phrasedNotes">> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => {
     const phrasedNotes = changeNotes(machine, vm, after);
     return {

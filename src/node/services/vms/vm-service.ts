@@ -107,9 +107,9 @@ export async function* listKind(
 ): InParts<VmListResponse> {
   yield { freshness: await readAs(parts, read, context) };
   const processOf = await knownProcesses(parts, timeoutOf(context));
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const names = workerNames(machine);
-  const scope = ProjectScope.of(parts.replica, context.caller);
+  const scope = ProjectScope.of(parts.groupMember, context.caller);
   const records = scope === null ? listVms(machine) : listVms(machine).filter((vm) => scope.hasVm(vm));
   const isAsked = ({ spec }: VmRecord): boolean =>
     kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after);
@@ -207,12 +207,13 @@ async function migrateVm(
   const pool = request.storage === "" ? undefined : { storage: parseName(request.storage, "pool name") };
   if (pool !== undefined) requireLevel(parts, storageLevel, "disks can move to another pool");
   const [first, last] =
-    (pool && localMoveOf(parts.replica.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ?? [];
+    (pool && localMoveOf(parts.groupMember.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ??
+    [];
   if (first !== undefined && last !== undefined)
-    await parts.requests.execute(clientEnvelope(parts.replica.machine, first, context.caller), timeoutOf(context));
+    await parts.requests.execute(clientEnvelope(parts.groupMember.machine, first, context.caller), timeoutOf(context));
   if (first !== undefined) return changeVm(parts, request, last ?? first, context);
   await refuseMigrationFromVolume(parts, name, place.to);
-  const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
+  const disk = levelOf(parts.groupMember.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
     ? {
         kind: "vm-carry",
@@ -239,9 +240,9 @@ async function planMigrate(parts: VmServiceParts, name: Name, context: CallConte
   await readAs(parts, { consistent: true }, context);
   await refuseMigrationFromVolume(parts, name);
   const { guest } = await guestField(parts, name, timeoutOf(context) / 2);
-  const vm = getVm(parts.replica.machine, name);
+  const vm = getVm(parts.groupMember.machine, name);
   if (vm === undefined) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
-  return planMigration(parts.replica.machine, vm, guest);
+  return planMigration(parts.groupMember.machine, vm, guest);
 }
 
 async function renameVm(
@@ -333,10 +334,10 @@ async function createVm(
   if (takesMemoryOfImage(request) || ((bindsDisk || choosesStopTimeout) && image !== "" && image !== builtInImage))
     await readAs(parts, { consistent: true }, context);
   const created = createCommand(parts, request);
-  const uuid = ProjectScope.of(parts.replica, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
-  const asked = withKeptVariables(parts.replica.machine, { ...created, uuid });
-  const command = choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
-  return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.replica.machine, command) : command, context);
+  const uuid = ProjectScope.of(parts.groupMember, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
+  const asked = withKeptVariables(parts.groupMember.machine, { ...created, uuid });
+  const command = choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
+  return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.groupMember.machine, command) : command, context);
 }
 
 /**
@@ -364,23 +365,23 @@ export function uuidOf(request: RequestId | null): string {
 
 /** Response with the VM as this node has applied it. */
 function respond(
-  { replica }: VmServiceParts,
+  { groupMember }: VmServiceParts,
   name: string,
   index: number,
   consistent: boolean,
   here: VmHere & JobsHere & Silence = { pid: 0, doing: "" },
 ): Init<VmResponse> {
-  const vm = getVm(replica.machine, name);
-  const fresh = freshness(replica, consistent);
+  const vm = getVm(groupMember.machine, name);
+  const fresh = freshness(groupMember, consistent);
   if (vm === undefined) return { index, freshness: fresh };
-  const owner = workerNames(replica.machine).get(vm.owner) ?? "";
-  const warnings = [...(here.qemuWarnings ?? []), ...qemuWarnings(replica.machine, vm)];
-  const view = vmView(replica.machine, vm, owner, { ...here, qemuWarnings: warnings });
+  const owner = workerNames(groupMember.machine).get(vm.owner) ?? "";
+  const warnings = [...(here.qemuWarnings ?? []), ...qemuWarnings(groupMember.machine, vm)];
+  const view = vmView(groupMember.machine, vm, owner, { ...here, qemuWarnings: warnings });
   // When a worker has lost a VM and restarts it, the record still says `running`.
-  const observed = here.isUp === false && ranUnderFormerLease(replica.machine, vm) ? "pending" : view.observed;
+  const observed = here.isUp === false && ranUnderFormerLease(groupMember.machine, vm) ? "pending" : view.observed;
   const { diskFault } = here;
   const advice =
-    diskFault === undefined ? volumeAdvice(replica.machine, vm) : faultAdvice(replica.machine, vm, diskFault);
+    diskFault === undefined ? volumeAdvice(groupMember.machine, vm) : faultAdvice(groupMember.machine, vm, diskFault);
   return {
     index,
     freshness: fresh,
@@ -388,7 +389,7 @@ function respond(
       ...view,
       observed,
       doing: here.doing,
-      jobs: jobViews(replica.machine, vm, here),
+      jobs: jobViews(groupMember.machine, vm, here),
       advice: standardText(advice),
       advicePhrase: phraseField(advice),
     },

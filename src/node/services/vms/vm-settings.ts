@@ -59,7 +59,7 @@ export async function setVm(
   if (request.isService) requireHostAccess(context.caller, "process");
   const patch = request.settings.length === 0 ? {} : await requestedPatch(parts, name, request, context);
   refuseNodeClaims(knownNodes(parts), name, patch.settings ?? {});
-  const before = getVm(parts.replica.machine, name);
+  const before = getVm(parts.groupMember.machine, name);
   if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSettings(before).spec, memoryMib });
   const command: VmCommand = {
     kind: "vm-set",
@@ -100,7 +100,7 @@ export async function setVm(
     settings: request.settings,
     nextStart: pendingSettings(vm),
     notes: [
-      ...changeNotes(parts.replica.machine, before ?? vm, vm).map((note) => textOf(note)),
+      ...changeNotes(parts.groupMember.machine, before ?? vm, vm).map((note) => textOf(note)),
       ...ignoredValues(request),
       ...unconfirmed,
       ...scheduleWarnings(name, value).map((text) => `warning: ${text}`),

@@ -22,7 +22,7 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
   return {
     async getFailover(_request, context) {
       await readAs(parts, { consistent: true }, context);
-      return timesOf(parts.replica.machine);
+      return timesOf(parts.groupMember.machine);
     },
     async setFailover(asked, context) {
       const { afterMs, onLeaseLoss } = asked;
@@ -35,7 +35,7 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
         await readAs(parts, { consistent: true }, context);
         requireLevel(parts, freezeLevel, "guests can be frozen at the end of their lease");
         await executeAsked(parts, asked, { kind: "freeze-set", action }, context);
-        return timesOf(parts.replica.machine);
+        return timesOf(parts.groupMember.machine);
       }
       if (afterMs !== 0 && (afterMs < failoverLimits.leastMs || afterMs > failoverLimits.mostMs))
         throw new UserError("INVALID_ARGUMENT", `the failover time cannot be ${afterMs} ms`, {
@@ -45,7 +45,7 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
       requireLevel(parts, termsLevel, "the failover time can change while VMs run");
       const command = { kind: "failover-set", afterMs } as const;
       await executeAsked(parts, asked, command, context);
-      return timesOf(parts.replica.machine);
+      return timesOf(parts.groupMember.machine);
     },
   };
 }

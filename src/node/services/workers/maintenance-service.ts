@@ -52,7 +52,7 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
       await prepare(context);
       const { plan, machines } = await planOf(parts, asked, context);
       // If a round is running, let the state machine decide: only it can tell a second round from a repeated request.
-      const [problem] = runningRound(parts.replica.machine) === undefined ? plan.problems : [];
+      const [problem] = runningRound(parts.groupMember.machine) === undefined ? plan.problems : [];
       if (problem !== undefined)
         throw new UserError("WRONG_STATE", problem, {
           next: sentences("Nothing was changed.", withFlags`${flag("dry-run")} shows the whole plan.`),
@@ -83,7 +83,7 @@ function settingsOf({ run, reboot, ifNotLive, stepTimeoutMs }: MaintenanceReques
 }
 
 async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallContext) {
-  const { machine, raft } = parts.replica;
+  const { machine, raft } = parts.groupMember;
   const settings = settingsOf(asked);
   const only = asked.only.map(parts.resolveNode);
   const survey = await surveyMembers(parts, memberTimeOf(context));
@@ -137,10 +137,10 @@ function unprotectedWithout(machine: MachineState, node: NodeId, moves: readonly
 }
 
 async function statusOf(parts: Parts, withWait: boolean, context: CallContext): Promise<Init<MaintenanceStatus>> {
-  const running = runningRound(parts.replica.machine);
+  const running = runningRound(parts.groupMember.machine);
   const survey =
     withWait && running !== undefined && needsSurvey(running) ? await surveyMembers(parts, memberTimeOf(context)) : [];
-  const { machine: state, raft } = parts.replica;
+  const { machine: state, raft } = parts.groupMember;
   const round = state.rounds.get(roundKey);
   if (round === undefined) return { state: "none" };
   const { sinceIndex, settings, done, turn, end } = round;

@@ -29,7 +29,7 @@ export async function planned<Result>(parts: PlanParts, planning: Planning<Resul
   const silent = new Set<NodeId>();
   const guestOf = async ({ uuid, owner, spec, observed }: VmRecord): Promise<Guest> => {
     if (guests.has(uuid)) return guests.get(uuid);
-    if (silent.has(owner) || isExpired(parts.replica.machine, owner)) return null;
+    if (silent.has(owner) || isExpired(parts.groupMember.machine, owner)) return null;
     const { guest } = await guestField(parts, spec.name);
     // Each further question to a worker that does not answer would take seconds.
     if (guest === null && spec.driver === "qemu" && observed === "running") silent.add(owner);
@@ -60,7 +60,7 @@ function moveView(machine: MachineState, { vm, action, to = "", reason, waits = 
 }
 
 export async function balanceView(parts: PlanParts, mostMoves: number): Promise<BalancePlanResponse> {
-  const { machine } = parts.replica;
+  const { machine } = parts.groupMember;
   const limit = Math.min(listedMoves, mostMoves || defaultMoves);
   const { moves, before, after, isEven } = await planned(parts, planBalance(machine, limit));
   const useView = ({ worker: { node, name, memoryMib }, usedMib }: MemoryUse) => {

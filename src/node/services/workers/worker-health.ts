@@ -12,7 +12,7 @@ import type { Silence } from "../views.ts";
 
 export type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs">;
 
-export interface HealthParts extends Pick<ServiceParts, "replica"> {
+export interface HealthParts extends Pick<ServiceParts, "groupMember"> {
   /** Health of workers as this node sees it. Valid only on the leader. */
   readonly health: HealthOf;
   readonly dialNode: DialNode;
@@ -22,7 +22,7 @@ const unknownHealth: HealthOf = () => ({ health: "unknown", silentMs: 0 });
 
 /** Returns the health of all workers. It is unknown if the leader does not answer in time. */
 export async function healthByNode(parts: HealthParts, timeoutMs: number): Promise<HealthOf> {
-  const { raft } = parts.replica;
+  const { raft } = parts.groupMember;
   if (raft.role === "Leader") return parts.health;
   const leader = raft.leader === null ? null : parts.dialNode(raft.leader, timeoutMs);
   const listed = await tryCall(leader, ({ worker }) => worker.list({ read: { consistent: false } }, { timeoutMs }));
@@ -44,19 +44,19 @@ export function leaderWaitMs(leftMs: number): number {
 
 /** Finds the workers whose reports may be outdated. `leftMs` is the time that the call has. */
 export async function silences(parts: HealthParts, leftMs: number): Promise<SilenceOf> {
-  const { machine, raft } = parts.replica;
+  const { machine, raft } = parts.groupMember;
   if (machine.leases.keys().every((node) => node === raft.self)) return () => ({});
-  return silenceBy(parts.replica, await healthByNode(parts, leaderWaitMs(leftMs)));
+  return silenceBy(parts.groupMember, await healthByNode(parts, leaderWaitMs(leftMs)));
 }
 
 /** Returns for how long this node has known no leader; 0 if it knows one. */
-export function leaderlessMsOf(replica: HealthParts["replica"]): number {
-  return replica.raft.leader === null ? (lagOf(replica) ?? process.uptime() * 1000) : 0;
+export function leaderlessMsOf(groupMember: HealthParts["groupMember"]): number {
+  return groupMember.raft.leader === null ? (lagOf(groupMember) ?? process.uptime() * 1000) : 0;
 }
 
-export function silenceBy(replica: HealthParts["replica"], healthOf: HealthOf): SilenceOf {
-  const { machine, raft } = replica;
-  const leaderlessMs = leaderlessMsOf(replica);
+export function silenceBy(groupMember: HealthParts["groupMember"], healthOf: HealthOf): SilenceOf {
+  const { machine, raft } = groupMember;
+  const leaderlessMs = leaderlessMsOf(groupMember);
   return (node) => {
     const lease = machine.leases.get(node);
     if (node === raft.self || lease?.held !== true) return {};

@@ -73,7 +73,7 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
 export function workerService(
   parts: WorkerServiceParts,
 ): Omit<ServiceHandlers["worker"], "usage" | "handOverSamples" | keyof PoolHandlers> {
-  const { replica } = parts;
+  const { groupMember } = parts;
   return {
     register: (request, context) => register(parts, request, context),
     setAdmin: (request, context) => setAdmin(parts, request, context),
@@ -81,14 +81,14 @@ export function workerService(
       await readAs(parts, { consistent: true }, context);
       const worker = workerNamed(parts, node);
       await refuseDrain(parts, worker, context);
-      const planning = planDrain(replica.machine, worker, { by: "operator", ...(live && { fallback: "restart" }) });
-      return movePlanView(replica.machine, await planned(parts, planning));
+      const planning = planDrain(groupMember.machine, worker, { by: "operator", ...(live && { fallback: "restart" }) });
+      return movePlanView(groupMember.machine, await planned(parts, planning));
     },
     async planFailover({ node }, context) {
       await readAs(parts, { consistent: true }, context);
       return failoverPlanView(
-        replica.machine,
-        configurationInForce(replica.raft).configuration,
+        groupMember.machine,
+        configurationInForce(groupMember.raft).configuration,
         workerNamed(parts, node),
       );
     },
@@ -101,33 +101,35 @@ export function workerService(
       await readAs(parts, { consistent: true }, context);
       const { node } = asked;
       const id = workerNamed(parts, node);
-      const named = { id, name: getWorker(replica.machine, id)?.worker.name ?? node };
-      refuseSnapshotLoss(replica.machine, named);
-      if (getWorker(replica.machine, id)?.usage.vms === 0)
+      const named = { id, name: getWorker(groupMember.machine, id)?.worker.name ?? node };
+      refuseSnapshotLoss(groupMember.machine, named);
+      if (getWorker(groupMember.machine, id)?.usage.vms === 0)
         await guardCopies(parts, { kind: "remove", node: id }, memberTimeOf(context));
       return changed(parts, asked, { kind: "worker-remove", node: id }, context).catch((error: unknown) => {
         // The refusal names what the worker still has; `refuseOccupied` adds what the operator can do.
-        if (error instanceof UserError && error.code === "WRONG_STATE") refuseOccupied(replica.machine, named);
+        if (error instanceof UserError && error.code === "WRONG_STATE") refuseOccupied(groupMember.machine, named);
         throw error;
       });
     },
     async reservations({ read }, context) {
       const fresh = await readAs(parts, read, context);
-      const names = workerNames(replica.machine);
+      const names = workerNames(groupMember.machine);
       return {
         freshness: fresh,
-        reservations: listReservations(replica.machine).map((one) => reservationView(one, names.get(one.node) ?? "")),
+        reservations: listReservations(groupMember.machine).map((one) =>
+          reservationView(one, names.get(one.node) ?? ""),
+        ),
       };
     },
     async list({ read }, context) {
       const fresh = await readAs(parts, read, context);
       const timeoutMs = memberTimeOf(context);
       const [healthOf, offsets] = await Promise.all([healthByNode(parts, timeoutMs), parts.reports.offsets(timeoutMs)]);
-      const workers = listWorkers(replica.machine).map((worker) => {
+      const workers = listWorkers(groupMember.machine).map((worker) => {
         const { node } = worker.worker;
         const { health, silentMs } = healthOf(node);
-        const troubles = troublesOfNode(replica.machine, node, { health, clockOffsetMs: offsets.get(node) });
-        return { ...viewOf(replica.machine, worker), health, silentMs, troubles };
+        const troubles = troublesOfNode(groupMember.machine, node, { health, clockOffsetMs: offsets.get(node) });
+        return { ...viewOf(groupMember.machine, worker), health, silentMs, troubles };
       });
       return { freshness: fresh, workers };
     },
@@ -151,13 +153,13 @@ async function setAdmin(
     return changed(parts, asked, { kind: "worker-admin", node, admin, ...(returnVms && { returns: true }) }, context);
   }
   await refuseDrain(parts, node, context);
-  const isLive = live && levelOf(parts.replica.machine) >= maintenanceLevel;
+  const isLive = live && levelOf(parts.groupMember.machine) >= maintenanceLevel;
   return changed(parts, asked, { kind: "worker-admin", node, admin, ...(isLive && { live: true }) }, context);
 }
 
 async function refuseDrain(parts: WorkerServiceParts, node: NodeId, context: CallContext): Promise<void> {
   await refuseDrainFromVolumes(parts, node);
-  if (parts.replica.machine.workers.get(node)?.admin === "active")
+  if (parts.groupMember.machine.workers.get(node)?.admin === "active")
     await guardCopies(parts, { kind: "drain", node }, memberTimeOf(context));
 }
 
@@ -166,7 +168,7 @@ async function register(
   asked: WorkerRegisterRequest,
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
-  const { self, requests, replica, withoutKvm } = parts;
+  const { self, requests, groupMember, withoutKvm } = parts;
   const { node, clearLabels } = asked;
   requireCluster(parts);
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
@@ -174,7 +176,7 @@ async function register(
   await requests.linearize(timeoutOf(context));
   // Report the adopted disks first: a resync or a migration would overwrite a file that the cluster does not know.
   await parts.brought.report();
-  const isLabelled = asked.labels.length > 0 || clearLabels || replica.machine.workers.has(self.id);
+  const isLabelled = asked.labels.length > 0 || clearLabels || groupMember.machine.workers.has(self.id);
   const labels = isLabelled ? asked.labels : (parts.brought.formerWorker?.labels ?? []);
   const hasQemu = parts.drivers().includes("qemu");
   const [qemu, overlay] = hasQemu ? await Promise.all([parts.qemu.describe(), parts.overlay.describe()]) : [];
@@ -194,18 +196,18 @@ async function register(
   await parts.acquireLease(timeoutOf(context));
   const { index } = await executeAsked(parts, asked, command, context);
   await parts.overlay.correct();
-  const worker = getWorker(replica.machine, self.id);
-  return { index, withoutKvm, worker: worker === undefined ? null : viewOf(replica.machine, worker) };
+  const worker = getWorker(groupMember.machine, self.id);
+  return { index, withoutKvm, worker: worker === undefined ? null : viewOf(groupMember.machine, worker) };
 }
 
 /**
  * An omitted size keeps its value. Clients of 0.1.0 send 0 to mean "the size of the machine". Zero CPUs or memory
  * identifies such a client, so its disk size of 0 does not mean "no disk" either.
  */
-function sizesOf({ replica, self, dataDir, brought }: WorkerServiceParts, asked: WorkerRegisterRequest) {
+function sizesOf({ groupMember, self, dataDir, brought }: WorkerServiceParts, asked: WorkerRegisterRequest) {
   const { cpus, memoryMib, diskMib, reset } = asked;
   const hasZeros = cpus === 0 || memoryMib === 0;
-  const before = replica.machine.workers.get(self.id) ?? brought.formerWorker;
+  const before = groupMember.machine.workers.get(self.id) ?? brought.formerWorker;
   const has = (reset || hasZeros ? undefined : before) ?? machineHas(dataDir);
   return {
     cpus: cpus || has.cpus,
@@ -238,13 +240,13 @@ async function drainDead(
 ): Promise<Init<WorkerResponse>> {
   if (asked.admin !== "draining")
     throw new UserError("INVALID_ARGUMENT", "only a worker that is drained can be said to be off");
-  const former = awaitedWorker(parts.replica.machine, asked.node)?.node;
+  const former = awaitedWorker(parts.groupMember.machine, asked.node)?.node;
   if (former === undefined) return drainDeadWorker(parts, workerNamed(parts, asked.node), asked, context);
   // The record of a former worker without VMs is removed.
-  const isWorker = parts.replica.machine.workers.has(former);
+  const isWorker = parts.groupMember.machine.workers.has(former);
   const drained = isWorker ? await drainDeadWorker(parts, former, asked, context) : {};
   const command: Command = { kind: "former-dead", former, ...(asked.releasesBound && { isConfirmed: true }) };
-  const envelope = clientEnvelope(parts.replica.machine, command, context.caller);
+  const envelope = clientEnvelope(parts.groupMember.machine, command, context.caller);
   const { index } = await parts.requests.execute(envelope, timeoutOf(context));
   return { index, ...drained };
 }
@@ -262,8 +264,8 @@ async function drainDeadWorker(
   if (asked.releasesBound) await releaseBoundVms(parts, node, asked.asserted, context);
   const { index } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
   await changed(parts, asked, { kind: "worker-admin", node, admin: "draining" }, context);
-  const worker = getWorker(parts.replica.machine, node);
-  return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
+  const worker = getWorker(parts.groupMember.machine, node);
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.machine, worker) };
 }
 
 type WorkerChange = Extract<Command, { kind: "worker-admin" | "worker-remove" }>;
@@ -275,13 +277,13 @@ async function changed(
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
   const { index } = await executeAsked(parts, asked, command, context);
-  const worker = getWorker(parts.replica.machine, command.node);
-  return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
+  const worker = getWorker(parts.groupMember.machine, command.node);
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.machine, worker) };
 }
 
 /** Returns the id of the worker with this id or name. The worker may have left the cluster. */
-function workerNamed({ replica }: WorkerServiceParts, node: string): NodeId {
-  const found = listWorkers(replica.machine).find(({ worker }) => worker.node === node || worker.name === node);
+function workerNamed({ groupMember }: WorkerServiceParts, node: string): NodeId {
+  const found = listWorkers(groupMember.machine).find(({ worker }) => worker.node === node || worker.name === node);
   if (found !== undefined) return found.worker.node;
   throw new UserError("NOT_FOUND", `no worker has the id or name ${node}`, { next: "See `blixard worker list`." });
 }

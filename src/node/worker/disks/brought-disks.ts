@@ -34,7 +34,7 @@ import type { LocalImages } from "../local-images.ts";
 import { isMismatchOf } from "../replicas/local-stamps.ts";
 import { renameToFreeName } from "../../../vm/permits/destructive-calls.ts";
 
-export interface BroughtParts extends Ports<"self" | "replica" | "requests" | "log"> {
+export interface BroughtParts extends Ports<"self" | "groupMember" | "requests" | "log"> {
   readonly config: Pick<DaemonConfig, "dataDir" | "name">;
   readonly identity: Pick<OwnIdentity, "clusterId" | "epoch">;
   readonly runs: RunDirectories;
@@ -62,15 +62,15 @@ export class BroughtDisks {
 
   /** The disks whose VM the cluster does not have. */
   get unknown(): readonly BroughtVm[] {
-    return this.#brought?.vms.filter(({ uuid }) => !this.#parts.replica.machine.vmUuids.has(uuid)) ?? [];
+    return this.#brought?.vms.filter(({ uuid }) => !this.#parts.groupMember.machine.vmUuids.has(uuid)) ?? [];
   }
 
   /** Must be called periodically. Continues the report after an interrupted join. */
   maintain(): void {
-    const { replica, images, self, log } = this.#parts;
+    const { groupMember, images, self, log } = this.#parts;
     if (this.#brought === null || this.#brought.reported === "all" || this.#isReporting) return;
     for (const blob of this.#brought.images.flatMap(blobsOf)) images.touch(blob.sha256);
-    if (!isMember(committedConfiguration(replica.raft).configuration, self)) return;
+    if (!isMember(committedConfiguration(groupMember.raft).configuration, self)) return;
     this.#isReporting = true;
     this.report()
       .catch((error: unknown) => log.warn("the adopted disks are not reported yet", { error: withAdvice(error) }))
@@ -114,9 +114,9 @@ export class BroughtDisks {
    * when it grows. So such a file gets another uuid, and can be imported.
    */
   async #separateLargerDisks(before: Brought): Promise<Brought> {
-    const { replica, runs } = this.#parts;
+    const { groupMember, runs } = this.#parts;
     const isLarger = ({ uuid, spec }: BroughtVm): boolean =>
-      spec.diskMib > (getVmByUuid(replica.machine, uuid)?.spec.diskMib ?? Infinity);
+      spec.diskMib > (getVmByUuid(groupMember.machine, uuid)?.spec.diskMib ?? Infinity);
     const vms = before.vms.map((vm) => (isLarger(vm) ? { ...vm, uuid: randomUUID(), formerUuid: vm.uuid } : vm));
     const brought = await this.#store({ ...before, vms });
     for (const { uuid, formerUuid } of vms) {
@@ -130,11 +130,11 @@ export class BroughtDisks {
 
   async #reportDisks(brought: Brought): Promise<void> {
     const { former, clusterId, epoch, views, vms } = brought;
-    const { self: node, replica, identity, runs } = this.#parts;
-    const isOld = brought.isOld || hasForgottenStart(replica.machine, brought);
+    const { self: node, groupMember, identity, runs } = this.#parts;
+    const isOld = brought.isOld || hasForgottenStart(groupMember.machine, brought);
     const intact = new Set<string>();
     for (const { uuid } of vms) {
-      const vm = getVmByUuid(replica.machine, uuid);
+      const vm = getVmByUuid(groupMember.machine, uuid);
       if (vm === undefined || !hasVolume(vm.spec)) continue;
       await this.#execute({ kind: "volume-found", name: vm.spec.name, uuid, node });
       const isIntact = !isOld && (await inspectVolume(runs.of(uuid), false)) === null;
@@ -142,7 +142,7 @@ export class BroughtDisks {
     }
     if (clusterId !== identity.clusterId) return;
     const reports = [...new Set([...Object.keys(views), ...intact])]
-      .filter((uuid) => replica.machine.vmUuids.has(uuid))
+      .filter((uuid) => groupMember.machine.vmUuids.has(uuid))
       .map((uuid): DiskReport => {
         const view = views[uuid];
         return { uuid, ...(view && { view }), ...(intact.has(uuid) && { isBrought: true }) };
@@ -159,15 +159,21 @@ export class BroughtDisks {
 
   /** After a removal the catalogue is complete, so an image that it lacks was removed on purpose. */
   async #reportImages(brought: Brought): Promise<void> {
-    const { self: node, replica, identity, images } = this.#parts;
+    const { self: node, groupMember, identity, images } = this.#parts;
     for (const image of brought.images) {
       const { name, digest, manifest } = image;
       const isHere = (await Promise.all(blobsOf(image).map((blob) => images.store.has(blob)))).every(Boolean);
-      const known = findImage(replica.machine, name, digest);
+      const known = findImage(groupMember.machine, name, digest);
       if (isHere && known !== undefined)
         await this.#execute({ kind: "image-hold", name: known.name, digest, node, held: true });
       else if (isHere && brought.epoch !== identity.epoch)
-        await this.#execute({ kind: "image-add", name: freeImageName(replica.machine, image), digest, manifest, node });
+        await this.#execute({
+          kind: "image-add",
+          name: freeImageName(groupMember.machine, image),
+          digest,
+          manifest,
+          node,
+        });
     }
   }
 

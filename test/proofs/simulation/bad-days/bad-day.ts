@@ -74,21 +74,21 @@ export class BadDay {
   /** The members that run and are in contact. */
   get living(): readonly SimulatedNode[] {
     const running = [...this.world.nodes.values()].filter((node) => node.state === "up" && !this.isLost(node));
-    const [latest] = running.toSorted((one, other) => other.replica!.appliedIndex - one.replica!.appliedIndex);
-    const { configuration } = configurationInForce(latest!.replica!.raft);
+    const [latest] = running.toSorted((one, other) => other.groupMember!.appliedIndex - one.groupMember!.appliedIndex);
+    const { configuration } = configurationInForce(latest!.groupMember!.raft);
     return running.filter(({ id }) => isMember(configuration, id));
   }
 
   get #bestInformed(): SimulatedNode {
-    return this.living.toSorted((one, other) => other.replica!.appliedIndex - one.replica!.appliedIndex)[0]!;
+    return this.living.toSorted((one, other) => other.groupMember!.appliedIndex - one.groupMember!.appliedIndex)[0]!;
   }
 
   get machine(): MachineState {
-    return this.#bestInformed.replica!.machine;
+    return this.#bestInformed.groupMember!.machine;
   }
 
   get configuration(): Configuration {
-    return configurationInForce(this.#bestInformed.replica!.raft).configuration;
+    return configurationInForce(this.#bestInformed.groupMember!.raft).configuration;
   }
 
   get vm(): VmRecord | undefined {

@@ -47,10 +47,10 @@ export function daemonOf(node: SimulatedNode): VirtualDaemon {
 }
 
 function startDaemon(node: SimulatedNode) {
-  const replica = node.replica!;
+  const groupMember = node.groupMember!;
   const requests = requestsOf(node);
   const resolve = (wanted: string) => {
-    const all = members(configurationInForce(replica.raft).configuration);
+    const all = members(configurationInForce(groupMember.raft).configuration);
     const found = all.find(({ id, name }) => id === wanted || name === wanted);
     if (found === undefined) throw new UserError("NOT_FOUND", `no member has the id or name ${wanted}`);
     return found;
@@ -69,11 +69,11 @@ function startDaemon(node: SimulatedNode) {
     },
     close() {},
   });
-  const common = { replica, requests, dialNode, clock: requests.clock, log: { info() {}, debug() {} } };
+  const common = { groupMember, requests, dialNode, clock: requests.clock, log: { info() {}, debug() {} } };
   const changes = new MemberChanges({ ...common, self: node.id, resolve } as never);
   const voters = new VoterKeeping({ ...common, self: node.member } as never);
   node.every(maintainEveryMs, maintainEveryMs, () => {
-    if (replica.raft.role === "Leader") void inVirtualTime(node.world, (done) => done(voters.maintain()));
+    if (groupMember.raft.role === "Leader") void inVirtualTime(node.world, (done) => done(voters.maintain()));
   });
   const parts = {
     ...common,
@@ -101,11 +101,11 @@ function startDaemon(node: SimulatedNode) {
 }
 
 function statusOf(node: SimulatedNode): object {
-  const replica = node.replica!;
+  const groupMember = node.groupMember!;
   return {
     nodeId: node.id,
-    groups: [groupStatus(replica)],
-    secondCopies: secondCopiesOf(replica.machine, node.id),
+    groups: [groupStatus(groupMember)],
+    secondCopies: secondCopiesOf(groupMember.machine, node.id),
     stopping: daemonOf(node).rounds.isRebooting,
     mayReboot: true,
   };
@@ -134,7 +134,7 @@ function requestsOf(node: SimulatedNode): Requests {
     transfer: inNode("transfer"),
     callRoll: (timeoutMs: number) => node.runInIncarnation(incarnation, () => attempts.callRoll(timeoutMs)),
   };
-  return new VirtualRequests("meta", node.replica!, virtualAttempts as never, () => node.clock.localMs(), {
+  return new VirtualRequests("meta", node.groupMember!, virtualAttempts as never, () => node.clock.localMs(), {
     self: node.id,
     addressOf: () => null,
     levelRaise: () => ({ refusalOfChange: null }) as never,

@@ -14,13 +14,13 @@ const shutdownMs = 200;
 const bootMs = 2_500;
 
 export function startRounds(node: SimulatedNode, parts: SurveyParts): RoundLoop {
-  const { replica } = parts;
+  const { groupMember } = parts;
   const { incarnation } = node;
   const leases = node.parts!.leases!;
   const loop = new RoundLoop({
     ...shellPorts(node, "round"),
-    machine: () => replica.machine,
-    leadingTerm: () => (replica.raft.role === "Leader" ? replica.raft.currentTerm : null),
+    machine: () => groupMember.machine,
+    leadingTerm: () => (groupMember.raft.role === "Leader" ? groupMember.raft.currentTerm : null),
     boot: String(incarnation),
     settings: () => ({ maintenanceRun: false, rebootCommand: "reboot" }),
     hasLease: () => leases.mayRun(),

@@ -16,7 +16,7 @@ import {
 import { lastLevel, levelOf, levels, newestLevel } from "../../../../src/machine/model/level.ts";
 import { emptyState, stateFromRows, rowsOf, digest } from "../../../../src/machine/state/state.ts";
 import { Table } from "../../../../src/machine/tables/table.ts";
-import { isVmCommand } from "../../../../src/replica/traced.ts";
+import { isVmCommand } from "../../../../src/member/traced.ts";
 import { MachineLog } from "../machine-log.ts";
 
 const raise = (level: number): Command => ({ kind: "cluster-level", level });

@@ -122,7 +122,7 @@ class Stage {
   readonly log = MachineLog.started(newestLevel);
   /** Plans and requests need nothing of a daemon but its state. */
   readonly #parts = {
-    replica: { machine: this.log.state },
+    groupMember: { machine: this.log.state },
     clusterId: () => "c",
     askOwner: async () => ({ hasData: true }),
   } as unknown as Parameters<typeof planOf>[0];

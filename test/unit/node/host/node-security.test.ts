@@ -6,7 +6,7 @@ import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import { nodeSubject } from "../../../../src/machine/model/access/credential-record.ts";
 import { nodeSecurity } from "../../../../src/node/host/node-security.ts";
-import type { Replica } from "../../../../src/replica/replica.ts";
+import type { GroupMember } from "../../../../src/member/group-member.ts";
 import type { NodeKeys } from "../../../../src/transport/tls/node-keys.ts";
 
 /** Returns the members to which n1 connects without TLS. All members have restarted, so no entry is applied. */
@@ -20,8 +20,8 @@ function plainPeers(logged: readonly string[], isClosed = false): readonly strin
   const log = { startIndex: 0, lastIndex: entries.length, lastTerm: 1, entryAt: (index: number) => entries[index - 1] };
   const raft = { configurations: [{ index: 0, configuration: { voters, learners: [] } }], log, leader: null };
   const machine = { credentials: new Map(), authorities: new Map(), former: new Map() };
-  const replica = { raft, machine, appliedIndex: 0 } as unknown as Replica;
-  const security = nodeSecurity("n1", { isClosed, authorities: [] } as unknown as NodeKeys, () => "c1", replica);
+  const groupMember = { raft, machine, appliedIndex: 0 } as unknown as GroupMember;
+  const security = nodeSecurity("n1", { isClosed, authorities: [] } as unknown as NodeKeys, () => "c1", groupMember);
   return ["n2", "n3"].filter((node) => security.isPlain(node));
 }
 

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { startDaemon, type Daemon } from "../../../../src/node/daemon.ts";
-import { levelIn } from "../../../../src/replica/entry-level.ts";
+import { levelIn } from "../../../../src/member/entry-level.ts";
 import { openSqliteStorage, type SqliteStorage } from "../../../../src/storage/sqlite.ts";
 import type { GroupWrite } from "../../../../src/storage/storage.ts";
 import { connectClient, type Connection } from "../../../../src/transport/client.ts";

@@ -268,7 +268,7 @@ export class KeyRoom {
     };
     return {
       self: id,
-      replica: { machine: applied.state, raft },
+      groupMember: { machine: applied.state, raft },
       requests,
       transport: () => transport,
       get keys() {

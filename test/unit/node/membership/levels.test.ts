@@ -13,12 +13,12 @@ import { Levels, type LevelsOptions } from "../../../../src/node/membership/leve
 import { makeLog } from "../../../../src/node/host/log.ts";
 import type { Requests } from "../../../../src/node/requests/requests.ts";
 import type { RaftMessage } from "../../../../src/raft/message.ts";
-import { levelIn } from "../../../../src/replica/entry-level.ts";
-import { obstacleTo } from "../../../../src/replica/raise-rules.ts";
+import { levelIn } from "../../../../src/member/entry-level.ts";
+import { obstacleTo } from "../../../../src/member/raise-rules.ts";
 import type { ProgramLevels } from "../../../../src/transport/messages.generated.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
 import { TestMember, logOf, voters } from "../../raft/member.ts";
-import { LoneNode } from "../../replica/lone-node.ts";
+import { LoneNode } from "../../member/lone-node.ts";
 
 const entry = (command: Command) =>
   makeEntry(1, 1, 0, "command", encodeEnvelope({ client: "c", sequence: 1, acknowledged: 1, command }));
@@ -43,7 +43,7 @@ test.each([
 ])("to a program of level %s, an entry that raises the level to %s is sent: %s", (most, level, isSent) => {
   const levels = new Levels({
     config: { newestLevel: 3 },
-    replica: new LoneNode().replica,
+    groupMember: new LoneNode().groupMember,
     trace: { useSchema: () => undefined },
     transport: () => ({ contact: () => ({ program: most === null ? null : { most } }) }),
   } as unknown as LevelsOptions);
@@ -82,12 +82,12 @@ test("learners and standbys must support the level, removed nodes need not, and 
  */
 function raiseOf(fence: () => Promise<void>): { readonly raise: LevelRaise; readonly proposed: unknown[] } {
   const node = new LoneNode();
-  node.replica.handle({ kind: "bootstrap", member: { id: "a", name: "a", address: "a:1" }, timeMs: 1 }, node.nowMs);
+  node.groupMember.handle({ kind: "bootstrap", member: { id: "a", name: "a", address: "a:1" }, timeMs: 1 }, node.nowMs);
   node.becomeLeader();
   const proposed: unknown[] = [];
   const options = {
     self: "a",
-    replica: node.replica,
+    groupMember: node.groupMember,
     config: { newestLevel: 2, raiseLevelAfterMs: 0 },
     log: makeLog("a", "error", () => undefined),
     requests: {
@@ -159,7 +159,7 @@ function levelsAt(level: number, most: Record<string, number> = {}, leader: stri
     config: { newestLevel: 3 },
     storage,
     log: { info: () => undefined },
-    replica: { raft, machine: MachineLog.started(level).state },
+    groupMember: { raft, machine: MachineLog.started(level).state },
     trace: { useSchema: () => undefined },
     transport: () => ({ contact: (id: string) => ({ program: id in most ? { most: most[id] } : null }) }),
   } as unknown as LevelsOptions);
@@ -211,7 +211,7 @@ test.each([
 ])("at level %i traces have schema %i, and a program of level 2 names a next level: %s", (level, schema, hasNext) => {
   const schemas: number[] = [];
   const trace = { useSchema: (used: number) => schemas.push(used) };
-  const replica = { machine: MachineLog.started(level).state };
-  const levels = new Levels({ config: { newestLevel: 2 }, replica, trace } as unknown as LevelsOptions);
+  const groupMember = { machine: MachineLog.started(level).state };
+  const levels = new Levels({ config: { newestLevel: 2 }, groupMember, trace } as unknown as LevelsOptions);
   expect([schemas, levels.nextSummary !== ""]).toEqual([[schema], hasNext]);
 });

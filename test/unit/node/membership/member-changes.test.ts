@@ -9,7 +9,7 @@ import { RunningDaemon } from "../../../../src/node/running-daemon.ts";
 import type { Configuration, Member } from "../../../../src/raft/configuration.ts";
 import type { ConfigurationChange } from "../../../../src/raft/event.ts";
 import { nextConfiguration } from "../../../../src/raft/next-configuration.ts";
-import type { Replica } from "../../../../src/replica/replica.ts";
+import type { GroupMember } from "../../../../src/member/group-member.ts";
 import { MachineLog, create, worker } from "../../machine/machine-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
@@ -23,9 +23,9 @@ function leaderOf(configuration: Configuration, silent: readonly string[] = []) 
   return { role: "Leader", self: "b", progress, configurations: [{ index: 1, configuration }], commitIndex: 1 };
 }
 
-function changesAt(replica: Replica, requests: Requests, clock = () => performance.now()): MemberChanges {
+function changesAt(groupMember: GroupMember, requests: Requests, clock = () => performance.now()): MemberChanges {
   const timed = Object.assign(requests, { clock });
-  return new MemberChanges({ self: "b", replica, requests: timed, clock, resolve: member, dialNode: () => null });
+  return new MemberChanges({ self: "b", groupMember, requests: timed, clock, resolve: member, dialNode: () => null });
 }
 
 test("a replacement that the next leader continues is not requested again", async () => {
@@ -51,8 +51,8 @@ test("a replacement that the next leader continues is not requested again", asyn
       return Promise.resolve();
     },
   } as unknown as Requests;
-  const replica = { raft, machine: emptyState() } as unknown as Replica;
-  const changes = changesAt(replica, requests);
+  const groupMember = { raft, machine: emptyState() } as unknown as GroupMember;
+  const changes = changesAt(groupMember, requests);
   expect(await changes.replace(["a", "c"], ["d", "e"], 10_000)).toEqual({ index: 3, complete: true });
   expect(asked).toBe(1);
 });
@@ -79,9 +79,9 @@ function withStoppingLeader(isDone: boolean) {
       return Promise.reject(new UserError("OUTCOME_UNKNOWN", "the stream broke"));
     },
   } as unknown as Requests;
-  const replica = { raft, machine: emptyState() } as unknown as Replica;
+  const groupMember = { raft, machine: emptyState() } as unknown as GroupMember;
   return {
-    changes: changesAt(replica, requests),
+    changes: changesAt(groupMember, requests),
     asked: () => asked,
   };
 }
@@ -106,7 +106,7 @@ test("a promotion succeeds if the leader has made it before this node knows that
       return Promise.resolve();
     },
   } as unknown as Requests;
-  const changes = changesAt({ raft, machine: emptyState() } as unknown as Replica, requests);
+  const changes = changesAt({ raft, machine: emptyState() } as unknown as GroupMember, requests);
   expect(await changes.promote("d", 10_000)).toEqual({ id: "d", index: 2, complete: true });
 });
 
@@ -116,7 +116,7 @@ test("a refused removal is not requested again", async () => {
     linearize: () => Promise.resolve(),
     change: () => Promise.reject(new UserError("CHANGE_PENDING", "another change is under way")),
   } as unknown as Requests;
-  const changes = changesAt({ raft, machine: emptyState() } as unknown as Replica, requests);
+  const changes = changesAt({ raft, machine: emptyState() } as unknown as GroupMember, requests);
   await expect(changes.remove("a", 10_000)).rejects.toMatchObject({ code: "CHANGE_PENDING" });
 });
 
@@ -141,8 +141,8 @@ describe("with a leader that commits each change at once", () => {
         return raft.commitIndex;
       },
     } as unknown as Requests;
-    const replica = { raft, machine: log.state } as unknown as Replica;
-    const changes = changesAt(replica, requests, () => time.nowMs);
+    const groupMember = { raft, machine: log.state } as unknown as GroupMember;
+    const changes = changesAt(groupMember, requests, () => time.nowMs);
     return { changes, log, asked, time };
   }
 
@@ -210,9 +210,9 @@ test.each([
   ["replacement", (changes: MemberChanges) => changes.replace(["b"], ["d"], 10_000)],
 ])("a node answers its own %s when Raft reports it, although the leader's reply is lost", async (_, leave) => {
   const never = () => new Promise<never>(() => {});
-  const replica = { raft: leaderOf(before), machine: emptyState() } as unknown as Replica;
+  const groupMember = { raft: leaderOf(before), machine: emptyState() } as unknown as GroupMember;
   const change = () => (daemon.carryOut("meta", { kind: "removed", configurationIndex: 7 }), never());
-  const changes = changesAt(replica, { linearize: () => Promise.resolve(), change } as unknown as Requests);
+  const changes = changesAt(groupMember, { linearize: () => Promise.resolve(), change } as unknown as Requests);
   const daemon = new RunningDaemon({
     network: { membership: { changes } },
     shards: { groups: { get: () => undefined, meta: { id: "meta" } } },

@@ -11,7 +11,7 @@ test("only a voter gets the seal key, and only when all connections are encrypte
   const { raft } = new TestMember("a", { entries: logOf(configuration), applied });
   const sealKey = Buffer.alloc(32, 1);
   const answerTo = (from: string, isClosed: boolean) => {
-    const options = { replica: { raft }, keys: { isClosed, sealKey } } as unknown as CertificatesOptions;
+    const options = { groupMember: { raft }, keys: { isClosed, sealKey } } as unknown as CertificatesOptions;
     return new Certificates(options).answer(from, { kind: "seal-key" });
   };
   expect(await answerTo("b", true)).toEqual({ sealKey: sealKey.toString("base64") });
@@ -22,7 +22,7 @@ test("only a voter gets the seal key, and only when all connections are encrypte
 test("a cluster can be secured from level 4 on", async () => {
   const secureAt = (level: number) => {
     const requests = { linearize: () => Promise.reject(new Error("the leader is asked")) };
-    const options = { replica: { machine: MachineLog.started(level).state }, requests, clock: () => 0 };
+    const options = { groupMember: { machine: MachineLog.started(level).state }, requests, clock: () => 0 };
     return new Certificates(options as unknown as CertificatesOptions).secure(1_000);
   };
   await expect(secureAt(3)).rejects.toThrow("must be at level 4");

@@ -52,7 +52,7 @@ async function settle(voters: string, learners: string, silent = "", { level = 4
   };
   const keeping = new VoterKeeping({
     self: { id: "a" },
-    replica: { raft, machine: log.state },
+    groupMember: { raft, machine: log.state },
     requests,
     log: { info() {}, debug() {} },
   } as unknown as ConstructorParameters<typeof VoterKeeping>[0]);

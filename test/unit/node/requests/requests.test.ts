@@ -5,7 +5,7 @@ import { decodeEnvelope } from "../../../../src/machine/envelope.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import type { Attempt, Attempts } from "../../../../src/shell/attempts.ts";
 import { Requests } from "../../../../src/node/requests/requests.ts";
-import type { Replica } from "../../../../src/replica/replica.ts";
+import type { GroupMember } from "../../../../src/member/group-member.ts";
 
 /** In these tests, the level is never raised. */
 const levelRaise = () => ({
@@ -29,7 +29,7 @@ function requests(outcomes: Attempt[]) {
       done(outcomes.shift() as Attempt);
     },
   } as unknown as Attempts;
-  const replica = { appliedIndex: 33, raft: { role: "Leader", leader: "a" } } as unknown as Replica;
+  const groupMember = { appliedIndex: 33, raft: { role: "Leader", leader: "a" } } as unknown as GroupMember;
   const neighbours = {
     self: "a",
     ask: () => Promise.reject(new Error("nobody is asked")),
@@ -38,7 +38,7 @@ function requests(outcomes: Attempt[]) {
     assertOff: () => Promise.reject(new Error("no renewal here")),
     levelRaise,
   };
-  return { proposed, requests: new Requests("meta", replica, attempts, () => performance.now(), neighbours) };
+  return { proposed, requests: new Requests("meta", groupMember, attempts, () => performance.now(), neighbours) };
 }
 
 const replied: Attempt = { kind: "replied", reply: { ok: true, index: 30, value: { version: 1 } } };
@@ -84,8 +84,8 @@ function asking(raft: { role: string; leader: string | null }, ask: (leader: str
       return Promise.resolve(ask(leader));
     },
   };
-  const replica = { appliedIndex: 33, raft } as unknown as Replica;
-  return { asked, requests: new Requests("meta", replica, attempts, () => performance.now(), neighbours) };
+  const groupMember = { appliedIndex: 33, raft } as unknown as GroupMember;
+  return { asked, requests: new Requests("meta", groupMember, attempts, () => performance.now(), neighbours) };
 }
 
 const refusedBy = (leader: string): Attempt => ({

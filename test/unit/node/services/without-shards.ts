@@ -12,6 +12,6 @@ export function withoutShards(parts: object): ServiceParts {
   const call = (): never => {
     throw new Error("there is no other daemon");
   };
-  const calls = new ShardCalls({ self: meta.replica.raft.self, groups, clock, isConnected: () => false, call });
+  const calls = new ShardCalls({ self: meta.groupMember.raft.self, groups, clock, isConnected: () => false, call });
   return { ...parts, shards: { groups, keys: new KeyGroups(meta, calls) } } as unknown as ServiceParts;
 }

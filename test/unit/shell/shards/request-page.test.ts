@@ -15,12 +15,12 @@ function ask(after: number, mayOmit: boolean): Promise<unknown> {
     return { index, timeMs: 1, run: bytes, start: 0, end: bytes.length };
   });
   const log = { startIndex: 70, slice: (first: number) => entries.filter(({ index }) => index >= first) };
-  const replica = {
+  const groupMember = {
     appliedIndex: 72,
     machine: MachineLog.started().state,
     raft: { log, self: "n1", group: "shard-1-9" },
   };
-  const group = { replica, clock: () => 0 } as unknown as Group;
+  const group = { groupMember, clock: () => 0 } as unknown as Group;
   return promiseOf(answerTree(group, { kind: "requests", after, mayOmit }, 0, 60_000));
 }
 

@@ -28,7 +28,7 @@ function groupOf(log: MachineLog, id: string, linearized: string[]): Group {
     watchCache.append(log.index, applied.writes);
     return applied;
   };
-  const replica = {
+  const groupMember = {
     machine: log.state,
     watchCache,
     raft: { self: "n1", group: id },
@@ -37,7 +37,7 @@ function groupOf(log: MachineLog, id: string, linearized: string[]): Group {
     },
   };
   const requests = { linearize: async () => void linearized.push(id), nextChange: async () => {} };
-  return { id, replica, requests, clock: () => 0 } as unknown as Group;
+  return { id, groupMember, requests, clock: () => 0 } as unknown as Group;
 }
 
 class Scene {
@@ -117,7 +117,7 @@ test("a listing asks for more keys if a batch has deleted all that it got", asyn
 test.each<[string, (scene: Scene) => void]>([
   [
     "the member has dropped the changes",
-    ({ groups, all }) => groups[1]!.replica.watchCache.restart(all.logs[1]!.index),
+    ({ groups, all }) => groups[1]!.groupMember.watchCache.restart(all.logs[1]!.index),
   ],
   ["a shard is founded", ({ all }) => void all.split()],
   [

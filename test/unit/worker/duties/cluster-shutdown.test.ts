@@ -42,19 +42,19 @@ beforeEach(() => {
 function lead(seconds = 2): readonly string[] {
   const given: string[] = [];
   const raft = { role: "Leader", leader: "n1", currentTerm: 1, termStartIndex: 0 } as const;
-  const replica = { raft, appliedIndex: 1, machine: cluster.state };
+  const groupMember = { raft, appliedIndex: 1, machine: cluster.state };
   for (const endMs = nowMs + seconds * 1_000; nowMs < endMs; nowMs += 500) {
     for (const node of alive) {
       const renewal = { request: 1, node, epoch: cluster.state.leases.get(node)!.epoch, term: 1, receivedMs: nowMs };
-      duties.step({ kind: "leadership-confirmed", renewal }, replica, nowMs);
+      duties.step({ kind: "leadership-confirmed", renewal }, groupMember, nowMs);
     }
-    for (const effect of duties.step({ kind: "time" }, replica, nowMs)) {
+    for (const effect of duties.step({ kind: "time" }, groupMember, nowMs)) {
       if (effect.kind !== "submit") continue;
       const { submission } = effect;
       const { command } = submission;
       const reply = cluster.log.run(command);
       expect(reply).toMatchObject({ ok: true });
-      duties.step({ kind: "submit-answered", submission, answer: { kind: "replied", reply } }, replica, nowMs);
+      duties.step({ kind: "submit-answered", submission, answer: { kind: "replied", reply } }, groupMember, nowMs);
       if (command.kind !== "shutdown-step")
         given.push(`${command.kind} ${"name" in command ? command.name : "node" in command && command.node}`);
     }

@@ -57,7 +57,7 @@ class TwoNodes {
       ...own,
       requests,
       clusterId: () => "cluster",
-      replica: { machine: { vms: this.vms } },
+      groupMember: { machine: { vms: this.vms } },
     } as unknown as VmServiceParts;
   }
 

@@ -6,7 +6,7 @@ import type { ConfirmationParts } from "../../../../../src/node/services/disks/v
 export function askedLeader(machine: MachineState, here: VmHere, self = "n1"): ConfirmationParts {
   let nowMs = 0;
   return {
-    replica: { machine, raft: { role: "Leader", self, progress: new Map() } as never },
+    groupMember: { machine, raft: { role: "Leader", self, progress: new Map() } as never },
     requests: { clock: () => nowMs, nextChange: async (ms) => void (nowMs += ms) },
     dialNode: () => null,
     askOwner: async () => here,

@@ -27,7 +27,7 @@ test("if the node that sends an image fails, the next one continues", async () =
     clusterId: () => "c",
     self: "n1",
     dialNode,
-    replica: { machine: { images: { keys: () => ["web"], get: () => image } } },
+    groupMember: { machine: { images: { keys: () => ["web"], get: () => image } } },
   } as unknown as ImageServiceParts;
   const pieces: Buffer[] = [];
   const request = { sha256, offset: 0, anywhere: true };

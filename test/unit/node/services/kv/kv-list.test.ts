@@ -19,8 +19,8 @@ const keyOf = (at: number): string => `/list/${String(at).padStart(5, "0")}`;
 function daemonWith(count: number, value: string): ServiceHandlers["kv"] {
   const log = MachineLog.started();
   for (let at = 0; at < count; at++) log.accept({ kind: "kv-put", key: keyOf(at), value } satisfies KvOperation);
-  const replica = { appliedIndex: count, machine: log.state, raft: { self: "node-1" }, lagMs: () => 0 };
-  return kvService(withoutShards({ clusterId: () => "cluster", replica }));
+  const groupMember = { appliedIndex: count, machine: log.state, raft: { self: "node-1" }, lagMs: () => 0 };
+  return kvService(withoutShards({ clusterId: () => "cluster", groupMember }));
 }
 
 type List = (request: KvListRequest) => ReturnType<ServiceHandlers["kv"]["list"]>;

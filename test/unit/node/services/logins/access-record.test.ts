@@ -15,7 +15,7 @@ function nodeWith({ level = auditLevel, refuses = false, leader = "a" as string 
   const sent: string[] = [];
   const parts = {
     clusterId: () => "cluster",
-    replica: { machine: MachineLog.started(level).state, raft: { leader, role: "Follower", self: "a" } },
+    groupMember: { machine: MachineLog.started(level).state, raft: { leader, role: "Follower", self: "a" } },
     requests: {
       execute: ({ client, command }: Envelope, timeoutMs: number) => {
         sent.push(`${/^u\d+/.exec(client)?.[0] ?? "local"} ${JSON.stringify(command)} ${timeoutMs}`);

@@ -14,7 +14,10 @@ const full = async () => ({ isDone: false, isCopying: false });
 function remove(answers: Record<string, () => Promise<object>>) {
   const machine = { scalars: new Map([["eventFloor", 10]]) };
   const parts = {
-    replica: { machine, raft: { self: "a", configurations: [{ index: 1, configuration: { voters, learners: [] } }] } },
+    groupMember: {
+      machine,
+      raft: { self: "a", configurations: [{ index: 1, configuration: { voters, learners: [] } }] },
+    },
     requests: { clock: () => 0 },
     dialNode: (node: string) => ({ cluster: { copyHistory: answers[node] }, close() {} }),
   };

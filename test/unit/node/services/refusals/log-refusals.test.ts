@@ -26,11 +26,11 @@ function cluster(level = refusalLevel) {
   const since = log.index;
   const world = { nowMs: 0 };
   const clock = (): number => world.nowMs;
-  const replica = { machine: log.state, raft: { self: "n1" } };
+  const groupMember = { machine: log.state, raft: { self: "n1" } };
   const submit = (envelope: Envelope) => limit.submit(envelope, async (sent) => log.send(sent).reply);
-  const parts = { replica, requests: { submit } } as unknown as ServiceParts;
+  const parts = { groupMember, requests: { submit } } as unknown as ServiceParts;
   const refusals = new RefusalLog({ ...parts, clock, log: { warn: (text) => expect.unreachable(text) } });
-  const limit = new LogRefusals({ replica, clock, count: (refusal) => refusals.add(refusal) });
+  const limit = new LogRefusals({ groupMember, clock, count: (refusal) => refusals.add(refusal) });
   const ask = (command: Command) =>
     submit({ ...oneTimeEnvelope(command, clientOfUser(since, randomUUID())), origin, projects: ["shop"] });
   return {

@@ -32,7 +32,7 @@ function cluster(level = refusalLevel) {
     return reply;
   };
   const parts = {
-    replica: { machine: log.state, raft: { self: "n1" } },
+    groupMember: { machine: log.state, raft: { self: "n1" } },
     requests: { submit },
   } as unknown as ServiceParts;
   const refusals = new RefusalLog({
@@ -45,7 +45,7 @@ function cluster(level = refusalLevel) {
     anna,
     world,
     refusals,
-    scope: ProjectScope.of(parts.replica, anna)!,
+    scope: ProjectScope.of(parts.groupMember, anna)!,
     entries: () => log.index - since,
     events: () => eventsAfter(log.state, since, 100).events,
     async fail(call: Partial<FailedCall> = {}): Promise<void> {

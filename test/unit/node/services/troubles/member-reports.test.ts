@@ -52,7 +52,7 @@ class Members {
   async pass(seconds: number): Promise<readonly string[]> {
     for (let second = 0; second < seconds; second++) {
       this.#nowMs += 1_000;
-      const parts = { replica: this.#replica(this.#leader), reports: this.of(this.#leader) };
+      const parts = { groupMember: this.#groupMember(this.#leader), reports: this.of(this.#leader) };
       const troubles = surveyTroubles({ ...parts, health: () => ({ health: "healthy" }) } as unknown as TroubleParts);
       const seen = { machine: this.log.state, nowMs: this.#nowMs, dateMs: 0, certificates: [], troubles };
       const command = this.#watch.report(seen);
@@ -65,7 +65,7 @@ class Members {
     return changes.map((change) => messageOf("c", 1, [change]).text);
   }
 
-  #replica(self: string) {
+  #groupMember(self: string) {
     const voters = ids.map((id) => ({ id, name: id }));
     const role = self === this.#leader ? "Leader" : "Follower";
     const progress = new Map(ids.filter((id) => id !== self).map((id) => [id, {}]));
@@ -83,7 +83,7 @@ class Members {
   }
 
   #newReports(self: string): MemberReports {
-    const replica = () => this.#replica(self);
+    const groupMember = () => this.#groupMember(self);
     const ask: ReportParts["ask"] = async (leader, question) => {
       this.requests += 1;
       const answer = this.down.has(leader) ? {} : this.of(leader).answer(self, question);
@@ -92,8 +92,8 @@ class Members {
     };
     return new MemberReports({
       self,
-      get replica() {
-        return replica();
+      get groupMember() {
+        return groupMember();
       },
       ask,
       clock: () => this.#nowMs,

@@ -17,7 +17,7 @@ async function answered(attempt: Attempt, key: string) {
   const sent: unknown[] = [];
   const parts = withoutShards({
     clusterId: () => "cluster",
-    replica: {
+    groupMember: {
       appliedIndex: 5,
       machine: MachineLog.started().state,
       raft: { role: "Leader", self: "a", group: "meta" },

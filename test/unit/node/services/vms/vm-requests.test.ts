@@ -17,7 +17,7 @@ test("a VM of the built-in image needs enough memory to boot", async () => {
   const parts = {
     resolveNode: (node: string) => node,
     clusterId: () => "cluster",
-    replica: { machine: MachineLog.started().state },
+    groupMember: { machine: MachineLog.started().state },
   } as unknown as VmServiceParts;
   const request = {
     request: null,

@@ -33,8 +33,13 @@ function daemonWith(count: number): ServiceHandlers["task"] {
   log.accept(worker("n1", { memoryMib: 2 ** 30 }));
   const run = { argv: ["true"], env: Array.from({ length: 10 }, (_, at) => `V${at}=${"v".repeat(4_000)}`) };
   for (let at = 0; at < count; at++) log.accept(create(`task/${nameOf(at)}`, { run, cpus: 0, timeoutMs: 1_000 }));
-  const replica = { appliedIndex: count, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
-  return taskService({ clusterId: () => "cluster", replica, localPid: () => 0, reports } as unknown as VmServiceParts);
+  const groupMember = { appliedIndex: count, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
+  return taskService({
+    clusterId: () => "cluster",
+    groupMember,
+    localPid: () => 0,
+    reports,
+  } as unknown as VmServiceParts);
 }
 
 const whole = async (parts: InParts<VmListResponse>) =>
@@ -103,8 +108,13 @@ test("a list of the troubled VMs has only these, also if only the leader knows t
     for (const command of [create(vm), report(vm, "running", 1)]) log.accept(command);
   const frozen = log.state.vms.get("frozen")!.uuid;
   const guests = async () => (_worker: string, uuid: string) => (uuid === frozen ? { blocked: "full" } : {});
-  const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
-  const parts = { clusterId: () => "c", replica, localPid: () => 0, reports: { guests } } as unknown as VmServiceParts;
+  const groupMember = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
+  const parts = {
+    clusterId: () => "c",
+    groupMember,
+    localPid: () => 0,
+    reports: { guests },
+  } as unknown as VmServiceParts;
   const request = { read: null, after: "", typed: false, onlyTroubled: true };
   const { vms } = await whole(listKind(parts, "vm", request, { caller: local } as CallContext));
   expect(vms).toMatchObject([
@@ -129,8 +139,8 @@ async function rowsReadFor(count: number): Promise<number> {
     });
   }
   const reads = [log.state.vms, log.state.copies, log.state.workers].map((table) => vi.spyOn(table, "get"));
-  const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
-  const parts = { clusterId: () => "cluster", replica, localPid: () => 0, reports } as unknown as VmServiceParts;
+  const groupMember = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
+  const parts = { clusterId: () => "cluster", groupMember, localPid: () => 0, reports } as unknown as VmServiceParts;
   const { vms } = await whole(
     listKind(parts, "vm", { read: null, after: "", typed: true, onlyTroubled: false }, {
       caller: local,

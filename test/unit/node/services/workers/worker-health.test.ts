@@ -20,9 +20,9 @@ test.each([
     log.accept(create("web"));
     log.accept(report("web", "running", 1));
     log.accept(create("off", { start: false }));
-    const replica = { machine: log.state, raft: { self: "n2", role: "Leader" } };
+    const groupMember = { machine: log.state, raft: { self: "n2", role: "Leader" } };
     const silenceOf = await silences(
-      { replica, health: () => ({ health, silentMs }) } as unknown as HealthParts,
+      { groupMember, health: () => ({ health, silentMs }) } as unknown as HealthParts,
       1_000,
     );
     const observed = (name: string, here: object): unknown =>
@@ -41,7 +41,7 @@ test.each([
   log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 20_000, killBudgetMs: 400 });
   log.accept(create("web"));
   log.accept(report("web", "running", 1));
-  const replica = { machine: log.state, raft: { self: "n2", role: "Follower", leader: null }, lagMs: () => lagMs };
-  const silenceOf = await silences({ replica } as unknown as HealthParts, 1_000);
+  const groupMember = { machine: log.state, raft: { self: "n2", role: "Follower", leader: null }, lagMs: () => lagMs };
+  const silenceOf = await silences({ groupMember } as unknown as HealthParts, 1_000);
   expect(vmView(log.state, log.state.vms.get("web")!, "n1", { pid: 0, ...silenceOf("n1") }).observed).toBe(shown);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import { makeEntry } from "../../../src/base/entry.ts";
-import { levelOfMessage } from "../../../src/replica/entry-level.ts";
+import { levelOfMessage } from "../../../src/member/entry-level.ts";
 import { heartbeat } from "../transport/loopback.ts";
 
 test("a message needs the level to which its entries raise the cluster, and relayed entries need level 4", () => {

@@ -5,14 +5,14 @@ import { expect, test } from "vitest";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { create, worker } from "../../unit/machine/machine-log.ts";
 import { member } from "../../unit/raft/member.ts";
-import { LoneNode } from "../../unit/replica/lone-node.ts";
+import { LoneNode } from "../../unit/member/lone-node.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
 const commands = 12_000;
 
 test("ten thousand changes of VMs before a restart", { timeout: 300_000 }, async () => {
   const node = new LoneNode();
-  node.replica.handle({ kind: "bootstrap", member: member("a"), timeMs: 1 }, node.nowMs);
+  node.groupMember.handle({ kind: "bootstrap", member: member("a"), timeMs: 1 }, node.nowMs);
   node.becomeLeader();
   node.run(1, { kind: "cluster-init", clusterId: "c" });
   node.run(2, worker("a"));

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { StoredRow } from "../../../src/machine/tables/row-change.ts";
-import { ChangedRows } from "../../../src/replica/changed-rows.ts";
+import { ChangedRows } from "../../../src/member/changed-rows.ts";
 
 class NamedRow extends StoredRow {
   readonly table: string;

@@ -12,7 +12,7 @@ import type { TracedShardStep, TracedShare } from "../trace/lines/traced-shard.t
 
 const tablesOfShards = new Set(["shard", "share", "batch", "lock"]);
 
-/** Follows the entries that one replica applies. */
+/** Follows the entries that one group member applies. */
 export class ShardLines {
   /** One bit for each slot whose writes have a line already. */
   #written = 0;

@@ -1,7 +1,7 @@
 /** The lag of a node (row G5). */
 
 import { beforeEach, expect, test } from "vitest";
-import { Lag } from "../../../src/replica/lag.ts";
+import { Lag } from "../../../src/member/lag.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 
 const voters = ["a", "b", "c"].map((id) => ({ id }));

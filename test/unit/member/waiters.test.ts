@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Waiters } from "../../../src/replica/waiters.ts";
+import { Waiters } from "../../../src/member/waiters.ts";
 
 test("behaves like a map from indexes to ids", () => {
   const step = fc.oneof(

@@ -4,8 +4,8 @@ import { expect } from "vitest";
 import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import { seededRandom } from "../../../src/raft/random.ts";
 import { defaultRaftOptions } from "../../../src/raft/state.ts";
-import { foundCluster, recoveryStateOf } from "../../../src/replica/recovery-state.ts";
-import { Replica } from "../../../src/replica/replica.ts";
+import { foundCluster, recoveryStateOf } from "../../../src/member/recovery-state.ts";
+import { GroupMember } from "../../../src/member/group-member.ts";
 import { Disk } from "../../../src/sim/disk/disk.ts";
 import { MemoryTrace } from "../../../src/sim/node/memory-trace.ts";
 import { EpochTrace } from "../../../src/trace/writing/epoch-trace.ts";
@@ -19,7 +19,7 @@ export class LoneNode {
   readonly trace = new MemoryTrace({ node: "a", name: "a", cluster: "c" });
   nowMs = 1_000;
   incarnation = 0;
-  replica = this.start(1);
+  groupMember = this.start(1);
 
   open(epoch: number): EpochTrace {
     this.incarnation += 1;
@@ -29,7 +29,7 @@ export class LoneNode {
     );
   }
 
-  start(epoch: number): Replica {
+  start(epoch: number): GroupMember {
     const trace = this.open(epoch);
     const rows = { maxRows: 100, maxDelayMs: 50 };
     const options = {
@@ -42,32 +42,32 @@ export class LoneNode {
       stored: this.disk.load(),
       nowMs: this.nowMs,
     };
-    this.replica = new Replica(options);
+    this.groupMember = new GroupMember(options);
     const flush = (): void => trace.flush();
-    const handle = this.replica.handle.bind(this.replica);
-    this.replica.handle = (event, nowMs) => {
+    const handle = this.groupMember.handle.bind(this.groupMember);
+    this.groupMember.handle = (event, nowMs) => {
       const outputs = handle(event, nowMs);
       flush();
-      const startNext = () => this.replica.startWrite(nowMs) ?? this.replica.startRows(nowMs);
+      const startNext = () => this.groupMember.startWrite(nowMs) ?? this.groupMember.startRows(nowMs);
       for (let taken = startNext(); taken !== undefined; taken = startNext()) {
         this.disk.commit(taken.write);
-        this.replica.written(taken, nowMs);
+        this.groupMember.written(taken, nowMs);
         flush();
       }
       return outputs;
     };
     flush();
-    return this.replica;
+    return this.groupMember;
   }
 
   becomeLeader(): void {
-    for (let times = 0; times < 4; times += 1) this.replica.handle({ kind: "tick" }, (this.nowMs += 700));
-    expect(this.replica.raft.role).toBe("Leader");
+    for (let times = 0; times < 4; times += 1) this.groupMember.handle({ kind: "tick" }, (this.nowMs += 700));
+    expect(this.groupMember.raft.role).toBe("Leader");
   }
 
   run(id: number, command: object, kind: "command" | "vm" = "command"): void {
     const payload = encodeEnvelope({ client: `t${this.incarnation}`, sequence: id, acknowledged: 1, command } as never);
-    this.replica.handle({ kind: "propose", proposals: [{ id, kind, payload }], timeMs: 5 }, this.nowMs);
+    this.groupMember.handle({ kind: "propose", proposals: [{ id, kind, payload }], timeMs: 5 }, this.nowMs);
   }
 
   recover(epoch: number): void {

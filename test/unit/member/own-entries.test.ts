@@ -7,7 +7,7 @@ import { LoneNode } from "./lone-node.ts";
 
 function founded(level: number): LoneNode {
   const node = new LoneNode();
-  node.replica.handle({ kind: "bootstrap", member: member("a"), timeMs: 5 }, node.nowMs);
+  node.groupMember.handle({ kind: "bootstrap", member: member("a"), timeMs: 5 }, node.nowMs);
   node.becomeLeader();
   node.run(1, { kind: "cluster-init", clusterId: "c", level });
   return node;
@@ -17,7 +17,7 @@ function founded(level: number): LoneNode {
 function electionMs(node: LoneNode): number | undefined {
   node.start(1).dateOwnEntries(() => 9_000_000);
   node.becomeLeader();
-  return eventsAfter(node.replica.machine, 0, Infinity).events.findLast(({ kind }) => kind === "leader")?.timeMs;
+  return eventsAfter(node.groupMember.machine, 0, Infinity).events.findLast(({ kind }) => kind === "leader")?.timeMs;
 }
 
 test("an election has its own time from level 7 on", () => {
@@ -28,8 +28,8 @@ test("an election has its own time from level 7 on", () => {
 test("the listener runs after each entry with events", () => {
   const node = founded(7);
   const indexes: number[] = [];
-  node.replica.onEvents(() => indexes.push(node.replica.appliedIndex));
+  node.groupMember.onEvents(() => indexes.push(node.groupMember.appliedIndex));
   node.run(2, { kind: "kv-put", key: "/a", value: "1" });
   node.run(3, { kind: "access", what: "node-reload", subject: "a", node: "a" });
-  expect(indexes).toEqual([node.replica.appliedIndex]);
+  expect(indexes).toEqual([node.groupMember.appliedIndex]);
 });

@@ -1,4 +1,4 @@
-/** Options of a replica. */
+/** Options of a group member. */
 
 import type { apply } from "../machine/apply.ts";
 import type { WatchCacheLimits } from "../machine/state/watch-cache.ts";
@@ -11,7 +11,7 @@ import type { StoredGroup } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import type { RowDelayLimits } from "./pending-write.ts";
 
-export interface ReplicaOptions {
+export interface GroupMemberOptions {
   readonly group: string;
   readonly self: NodeId;
   readonly raft: RaftOptions;

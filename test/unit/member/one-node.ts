@@ -1,8 +1,8 @@
 import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import { seededRandom } from "../../../src/raft/random.ts";
 import { type RaftOptions, defaultRaftOptions } from "../../../src/raft/state.ts";
-import type { StartedWrite } from "../../../src/replica/pending-write.ts";
-import { type Output, Replica } from "../../../src/replica/replica.ts";
+import type { StartedWrite } from "../../../src/member/pending-write.ts";
+import { type Output, GroupMember } from "../../../src/member/group-member.ts";
 import { Disk } from "../../../src/sim/disk/disk.ts";
 import { MemoryTrace } from "../../../src/sim/node/memory-trace.ts";
 import { group, member } from "../raft/member.ts";
@@ -13,23 +13,23 @@ export class OneNode {
   readonly trace = new MemoryTrace({ node: "a", name: "a", cluster: "c" });
   nowMs = 1_000;
   incarnation = 0;
-  replica: Replica;
+  groupMember: GroupMember;
   outputs: Output[] = [];
   flushTrace = (): void => {};
   readonly #options: Partial<RaftOptions>;
 
   constructor(options: Partial<RaftOptions> = {}) {
     this.#options = options;
-    this.replica = this.restart();
+    this.groupMember = this.restart();
   }
 
-  restart(): Replica {
+  restart(): GroupMember {
     this.incarnation += 1;
     const trace = this.trace.open(this.incarnation, 0, (event) => event);
     this.flushTrace = () => trace.flush();
     const rows = { maxRows: 100, maxDelayMs: 50 };
     const stored = this.disk.load();
-    this.replica = new Replica({
+    this.groupMember = new GroupMember({
       group,
       self: "a",
       raft: { ...defaultRaftOptions, ...this.#options },
@@ -39,23 +39,23 @@ export class OneNode {
       stored,
       nowMs: this.nowMs,
     });
-    return this.replica;
+    return this.groupMember;
   }
 
-  handle(event: Parameters<Replica["handle"]>[0]): void {
-    this.outputs.push(...this.replica.handle(event, this.nowMs));
+  handle(event: Parameters<GroupMember["handle"]>[0]): void {
+    this.outputs.push(...this.groupMember.handle(event, this.nowMs));
     this.write();
   }
 
   write(): void {
     for (let taken = this.startNext(); taken !== undefined; taken = this.startNext()) {
       this.disk.commit(taken.write);
-      this.outputs.push(...this.replica.written(taken, this.nowMs));
+      this.outputs.push(...this.groupMember.written(taken, this.nowMs));
     }
   }
 
   startNext(): StartedWrite | undefined {
-    return this.replica.startWrite(this.nowMs) ?? this.replica.startRows(this.nowMs);
+    return this.groupMember.startWrite(this.nowMs) ?? this.groupMember.startRows(this.nowMs);
   }
 
   becomeLeader(): void {

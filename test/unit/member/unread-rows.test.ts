@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { kvCodec, LeafRow } from "../../../src/machine/tables/kv-row.ts";
 import { UnreadRecord } from "../../../src/machine/tables/unread-value.ts";
-import { UnreadRows } from "../../../src/replica/unread-rows.ts";
+import { UnreadRows } from "../../../src/member/unread-rows.ts";
 
 const run = Buffer.from("firstsecondthird");
 

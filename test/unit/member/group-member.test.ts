@@ -9,7 +9,7 @@ import { create, worker } from "../machine/machine-log.ts";
 import { entry, group, member } from "../raft/member.ts";
 import { OneNode } from "./one-node.ts";
 
-describe("a replica", () => {
+describe("a group member", () => {
   test("answers a proposal with the result of its entry after the commit", () => {
     const node = new OneNode();
     node.becomeLeader();
@@ -25,7 +25,7 @@ describe("a replica", () => {
   test("answers a read once, without waiting for another entry", () => {
     const node = new OneNode();
     node.becomeLeader();
-    const index = node.replica.appliedIndex;
+    const index = node.groupMember.appliedIndex;
     const readable = () => node.outputs.filter((output) => output.kind === "readable");
     node.handle({ kind: "read", ids: [4] });
     expect(readable()).toEqual([{ kind: "readable", id: 4, index }]);
@@ -76,18 +76,18 @@ describe("a replica", () => {
     node.wait(60);
     const rowsReach = node.disk.load()?.applied.index;
     node.propose(2, { kind: "kv-put", key: "/x", value: "1" });
-    const before = { index: node.replica.appliedIndex, digest: digest(node.replica.machine) };
+    const before = { index: node.groupMember.appliedIndex, digest: digest(node.groupMember.machine) };
     expect(before.index).toBeGreaterThan(rowsReach ?? 0);
     node.restart();
-    expect(node.replica.appliedIndex).toBe(rowsReach);
+    expect(node.groupMember.appliedIndex).toBe(rowsReach);
     for (let times = 0; times < 3; times += 1) node.wait(700);
-    expect(kvGet(node.replica.machine, "/x")).toMatchObject({ version: 1 });
+    expect(kvGet(node.groupMember.machine, "/x")).toMatchObject({ version: 1 });
   });
 
   test("reports a proposal as lost if another entry has replaced it", () => {
     const node = new OneNode();
     node.becomeLeader();
-    const { raft } = node.replica;
+    const { raft } = node.groupMember;
     const payload = encodeEnvelope({
       client: "t",
       sequence: 1,
@@ -95,7 +95,7 @@ describe("a replica", () => {
       command: { kind: "cluster-init", clusterId: "c" },
     });
     // Nothing is written: the entry stays uncommitted.
-    const asked = node.replica.handle(
+    const asked = node.groupMember.handle(
       { kind: "propose", proposals: [{ id: 7, kind: "command", payload }], timeMs: 5 },
       node.nowMs,
     );
@@ -114,7 +114,7 @@ describe("a replica", () => {
       leaderCommit: 0,
       round: 1,
     } as const;
-    expect(node.replica.handle({ kind: "receive", message: request }, node.nowMs)).toContainEqual({
+    expect(node.groupMember.handle({ kind: "receive", message: request }, node.nowMs)).toContainEqual({
       kind: "lost",
       id: 7,
       replaced: true,
@@ -128,8 +128,8 @@ describe("a replica", () => {
     const learners = Array.from({ length: defaultRaftOptions.learnersPerTick + 1 }, (_, at) => `l${at}`);
     for (const [at, id] of learners.entries())
       node.handle({ kind: "change", id: 100 + at, change: { kind: "add-learner", member: member(id) }, timeMs: 5 });
-    const { lastIndex: matchIndex } = node.replica.raft.log;
-    const answer = { kind: "AppendEntriesResponse", group, to: "a", term: node.replica.raft.currentTerm } as const;
+    const { lastIndex: matchIndex } = node.groupMember.raft.log;
+    const answer = { kind: "AppendEntriesResponse", group, to: "a", term: node.groupMember.raft.currentTerm } as const;
     for (const from of learners)
       node.handle({ kind: "receive", message: { ...answer, from, success: true, matchIndex, round: 0 } });
     node.outputs = [];
@@ -151,7 +151,7 @@ describe("a replica", () => {
       node.becomeLeader();
       node.propose(1, { kind: "cluster-init", clusterId: "c", level });
       node.wait(16);
-      return node.replica.raft.relaysEntries;
+      return node.groupMember.raft.relaysEntries;
     };
     expect([1, 3, 4].map(relaysAt)).toEqual([false, false, true]);
   });
@@ -187,7 +187,7 @@ describe("a replica", () => {
       configurationIndex: 1,
     };
     node.disk.stage("t", []);
-    const outputs = node.replica.install({ snapshot, machine: emptyState, token: "t" }, node.nowMs);
+    const outputs = node.groupMember.install({ snapshot, machine: emptyState, token: "t" }, node.nowMs);
     expect(outputs).toContainEqual({ kind: "applied", index: 5, vmsChanged: true, usersChanged: true });
     node.write();
     expect(node.disk.load()).toMatchObject({ applied: { index: 5 }, logStart: { index: 5, term: 2 } });
@@ -196,7 +196,7 @@ describe("a replica", () => {
   test("reports to waiting requests that a snapshot replaced their entries, and answers later ones", () => {
     const node = new OneNode();
     node.becomeLeader();
-    const first = node.replica.raft.log.lastIndex + 1;
+    const first = node.groupMember.raft.log.lastIndex + 1;
     const proposals = [1, 2, 3, 4].map((id) => {
       const command = { kind: "kv-put", key: "/x", value: "1" } as const;
       return {
@@ -206,7 +206,7 @@ describe("a replica", () => {
       };
     });
     // Nothing is written: the entries stay uncommitted.
-    node.replica.handle({ kind: "propose", proposals, timeMs: 5 }, node.nowMs);
+    node.groupMember.handle({ kind: "propose", proposals, timeMs: 5 }, node.nowMs);
     const index = first + 1;
     node.handle({
       kind: "receive",
@@ -222,7 +222,7 @@ describe("a replica", () => {
     });
     const snapshot = { index, term: 8, configuration: { voters: [member("a")], learners: [] }, configurationIndex: 1 };
     node.disk.stage("t", []);
-    const outputs = node.replica.install({ snapshot, machine: emptyState, token: "t" }, node.nowMs);
+    const outputs = node.groupMember.install({ snapshot, machine: emptyState, token: "t" }, node.nowMs);
     expect(outputs.filter(({ kind }) => kind === "lost")).toEqual([
       { kind: "lost", id: 1, replaced: false },
       { kind: "lost", id: 2, replaced: false },

@@ -14,8 +14,8 @@ import type { Table } from "../../../src/machine/tables/table.ts";
 import { type Entry, makeEntry } from "../../../src/base/entry.ts";
 import type { Configuration, PlacedConfiguration } from "../../../src/raft/configuration.ts";
 import type { ConfigurationChange } from "../../../src/raft/event.ts";
-import { ShardLines } from "../../../src/replica/shard-lines.ts";
-import { isVmCommand } from "../../../src/replica/traced.ts";
+import { ShardLines } from "../../../src/member/shard-lines.ts";
+import { isVmCommand } from "../../../src/member/traced.ts";
 import type { Line } from "../../conformance/sample-files.ts";
 import { GroupLogs, keyIn, put } from "../machine/group-logs.ts";
 import { create, worker } from "../machine/machine-log.ts";
@@ -36,7 +36,7 @@ function leader(level = newestLevel): OneNode {
 }
 
 describe("a leader that records other members than its entry has, lists those that it has recorded", () => {
-  function recordOnly({ replica: { raft } }: OneNode, configuration: Configuration): void {
+  function recordOnly({ groupMember: { raft } }: OneNode, configuration: Configuration): void {
     const recorded = [...raft.configurations];
     const push = ({ index }: PlacedConfiguration) => Array.prototype.push.call(recorded, { index, configuration });
     raft.configurations = Object.assign(recorded, { push });
@@ -62,7 +62,7 @@ describe("a leader that records other members than its entry has, lists those th
   test("EnterJoint", () => {
     const node = leader();
     change(node, { kind: "add-learner", member: member("b") });
-    const { currentTerm: term, log } = node.replica.raft;
+    const { currentTerm: term, log } = node.groupMember.raft;
     const answer = { kind: "AppendEntriesResponse", group, from: "b", to: "a", term, round: 0, promiseMs: 0 } as const;
     node.handle({ kind: "receive", message: { ...answer, success: true, matchIndex: log.lastIndex } });
     recordOnly(node, { ...voters("a", "x"), learners: [member("y")] });
@@ -106,7 +106,7 @@ describe("a follower", () => {
 
   function append(node: OneNode, entries: readonly Entry[], leaderCommit: number): void {
     const { index, term } = entries[0]!;
-    const previous = { prevLogIndex: index - 1, prevLogTerm: node.replica.raft.log.termAt(index - 1)! };
+    const previous = { prevLogIndex: index - 1, prevLogTerm: node.groupMember.raft.log.termAt(index - 1)! };
     const message = { kind: "AppendEntriesRequest", group, from: "b", to: "a", term, round: 0 } as const;
     node.handle({ kind: "receive", message: { ...message, ...previous, entries, leaderCommit } });
   }
@@ -137,7 +137,7 @@ describe("a follower", () => {
 
   test.each([7, newestLevel])("that ignores a removal does not list it as applied, at level %i", (level) => {
     const node = follower(level);
-    const { raft } = node.replica;
+    const { raft } = node.groupMember;
     raft.configurations = Object.assign([...raft.configurations], { push: () => 0 });
     append(node, [removal], 5);
     expect(lastLine(node, "HandleAppendEntriesRequest")).not.toHaveProperty("members");
@@ -147,7 +147,7 @@ describe("a follower", () => {
   test("that keeps a conflicting entry lists its own entry", () => {
     const node = follower();
     append(node, [entry(5, 3)], 4);
-    const { log } = node.replica.raft;
+    const { log } = node.groupMember.raft;
     const termAt = log.termAt.bind(log);
     const entryAt = log.entryAt(5);
     Object.assign(log, { termAt: (index: number) => (index === 5 ? 4 : termAt(index)), entryAt: () => entryAt });
@@ -157,7 +157,7 @@ describe("a follower", () => {
 
   test("that does not record its vote has not granted it", () => {
     const node = follower();
-    Object.defineProperty(node.replica.raft, "votedFor", { get: () => null, set: () => {} });
+    Object.defineProperty(node.groupMember.raft, "votedFor", { get: () => null, set: () => {} });
     const asked = { kind: "RequestVoteRequest", group, from: "c", to: "a", term: 9, transfer: true } as const;
     node.handle({ kind: "receive", message: { ...asked, lastLogIndex: 9, lastLogTerm: 8 } });
     expect(lastLine(node, "HandleRequestVoteRequest")["granted"]).toBe(false);
@@ -165,9 +165,9 @@ describe("a follower", () => {
 
   test("knows of its removal before its worker is woken, and after a restart", () => {
     const node = follower();
-    expect(node.replica.isRemoved).toBe(false);
+    expect(node.groupMember.isRemoved).toBe(false);
     append(node, [configurationEntry(5, 3, voters("b", "c"))], 5);
-    expect(node.replica.isRemoved).toBe(true);
+    expect(node.groupMember.isRemoved).toBe(true);
     node.wait(5_000);
     expect(node.restart().isRemoved).toBe(true);
   });
@@ -176,7 +176,7 @@ describe("a follower", () => {
     const node = follower();
     const notice = { kind: "RemovedNotice", group, from: "b", to: "a", term: 3, wasMember: true } as const;
     node.handle({ kind: "receive", message: { ...notice, configurationIndex: 9 } });
-    expect(node.replica.isRemoved).toBe(true);
+    expect(node.groupMember.isRemoved).toBe(true);
   });
 });
 
@@ -185,7 +185,7 @@ describe("if a table stores another record than the entry has decided, the line 
   function applied(table: keyof MachineState, fields: object, commands: readonly Command[]): OneNode {
     const node = leader();
     for (const [at, command] of commands.entries()) {
-      const rows = node.replica.machine[table] as Table<object>;
+      const rows = node.groupMember.machine[table] as Table<object>;
       const set = rows.set.bind(rows);
       if (at === commands.length - 1) rows.set = (key, record) => set(key, { ...record, ...fields });
       node.propose(at + 2, command, isVmCommand(command) ? "vm" : "command");

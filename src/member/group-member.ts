@@ -1,6 +1,6 @@
 /**
- * One member of a Raft group: consensus, the replicated state and the trace of this group on this node. It is not the
- * replica of a disk. Its only inputs are events, so the daemon and the simulator both run it (`shell/loop.ts`).
+ * One member of a Raft group: consensus, the replicated state and the trace of this group on this node. Its only
+ * inputs are events, so the daemon and the simulator both run it (`shell/loop.ts`).
  *
  * `handle` passes an event to the consensus core, and carries out the effects that need no I/O:
  *
@@ -37,7 +37,7 @@ import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import { AppliedLine } from "./applied-line.ts";
 import { tracedTerms } from "./cause-lines.ts";
 import { tracedLevel } from "./level-lines.ts";
-import type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
+import type { FetchedSnapshot, GroupMemberOptions } from "./options.ts";
 import { PendingWrite, type StartedWrite } from "./pending-write.ts";
 import { UnreadRows } from "./unread-rows.ts";
 import { levelIn } from "./entry-level.ts";
@@ -50,7 +50,7 @@ import { ShardLines } from "./shard-lines.ts";
 import { Waiters } from "./waiters.ts";
 import { Lag } from "./lag.ts";
 
-export type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
+export type { FetchedSnapshot, GroupMemberOptions } from "./options.ts";
 
 /** Actions that the caller must carry out, in this order. It must flush the trace before messages and replies. */
 export type Output =
@@ -86,7 +86,7 @@ const digestEvery = 64;
 
 const nothing: readonly Output[] = Object.freeze([]);
 
-export class Replica {
+export class GroupMember {
   readonly raft: RaftState;
   /** Recent changes of keys, for watchers. */
   readonly watchCache: WatchCache;
@@ -115,7 +115,7 @@ export class Replica {
   #filesWithState = 0;
   #eventListener = (): void => {};
 
-  constructor(options: ReplicaOptions) {
+  constructor(options: GroupMemberOptions) {
     const { group, self, stored, nowMs } = options;
     this.#trace = options.trace;
     this.#applyCommand = options.apply ?? apply;

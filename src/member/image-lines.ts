@@ -23,7 +23,7 @@ const none: CephChanges = { images: [], pools: [] };
 const isOfImage = (write: Write): boolean => write.table === "shared-volume";
 const isOfPool = (write: Write): boolean => write.table === "shared-pool";
 
-/** Follows the entries that one replica applies. */
+/** Follows the entries that one group member applies. */
 export class ImageLines {
   /** The image rows as of the last applied entry. They are kept because a deleting write has only the key. */
   readonly #images = new Map<string, Pick<TracedImageChange, "uuid" | "pool">>();

@@ -22,7 +22,7 @@ type Change = Omit<TracedQuotaChange, "index" | "limits">;
 
 const none: readonly never[] = [];
 
-/** Follows the entries that one replica applies. */
+/** Follows the entries that one group member applies. */
 export class QuotaLines {
   /** The VMs in projects before the next entry, by name. */
   readonly #members = new Map<string, Member>();

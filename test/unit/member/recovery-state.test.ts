@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { eventsAfter } from "../../../src/machine/state/events.ts";
 import { kvGet, listVms } from "../../../src/machine/state/query.ts";
 import { digest } from "../../../src/machine/state/state.ts";
-import { recoveryStateOf } from "../../../src/replica/recovery-state.ts";
+import { recoveryStateOf } from "../../../src/member/recovery-state.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { create, worker } from "../machine/machine-log.ts";
@@ -18,7 +18,7 @@ const group2 = `${group}-epoch-2`;
 
 function recovered(): LoneNode {
   const node = new LoneNode();
-  node.replica.handle({ kind: "bootstrap", member: self, timeMs: 1 }, node.nowMs);
+  node.groupMember.handle({ kind: "bootstrap", member: self, timeMs: 1 }, node.nowMs);
   node.becomeLeader();
   node.run(1, { kind: "cluster-init", clusterId: "c" });
   node.run(2, { kind: "kv-put", key: "/x", value: "1" });
@@ -34,14 +34,14 @@ function recovered(): LoneNode {
 }
 
 test("a recovery keeps all data, begins a new term and configuration, and is recorded", () => {
-  const { replica } = recovered();
-  expect(kvGet(replica.machine, "/x")).toMatchObject({ version: 2, value: "2", createdIndex: 4 });
-  expect(listVms(replica.machine).map(({ spec, desired }) => `${spec.name} ${desired}`)).toEqual([
+  const { groupMember } = recovered();
+  expect(kvGet(groupMember.machine, "/x")).toMatchObject({ version: 2, value: "2", createdIndex: 4 });
+  expect(listVms(groupMember.machine).map(({ spec, desired }) => `${spec.name} ${desired}`)).toEqual([
     "idle running",
     "web running",
   ]);
-  expect(replica.appliedState().configuration).toEqual({ voters: [self], learners: [] });
-  const events = eventsAfter(replica.machine, 0, 100).events.map(
+  expect(groupMember.appliedState().configuration).toEqual({ voters: [self], learners: [] });
+  const events = eventsAfter(groupMember.machine, 0, 100).events.map(
     ({ kind, what, subject }) => `${kind} ${what} ${subject}`,
   );
   expect(events).toContain("cluster recovered epoch 2");
@@ -49,7 +49,7 @@ test("a recovery keeps all data, begins a new term and configuration, and is rec
 
 test("entries after the rows are kept and applied", () => {
   const node = new LoneNode();
-  node.replica.handle({ kind: "bootstrap", member: self, timeMs: 1 }, node.nowMs);
+  node.groupMember.handle({ kind: "bootstrap", member: self, timeMs: 1 }, node.nowMs);
   node.becomeLeader();
   node.run(1, { kind: "cluster-init", clusterId: "c" });
   const before = node.disk.load();
@@ -58,7 +58,7 @@ test("entries after the rows are kept and applied", () => {
   if (stored === undefined || before === undefined) throw new Error("the disk is empty");
   const remains = recoveryStateOf({ ...stored, rows: before.rows, applied: before.applied });
   expect(remains.doubtful).toBeGreaterThan(0);
-  expect(digest(remains.machine)).toBe(digest(node.replica.machine));
+  expect(digest(remains.machine)).toBe(digest(node.groupMember.machine));
   expect(kvGet(remains.machine, "/x")?.value).toBe("1");
 });
 

@@ -1,7 +1,7 @@
 /** When a leader may raise the level of the cluster. */
 
 import { expect, test } from "vitest";
-import { type MemberContact, nextRaiseStep } from "../../../src/replica/raise-rules.ts";
+import { type MemberContact, nextRaiseStep } from "../../../src/member/raise-rules.ts";
 import { TestMember, logOf, member, voters } from "../raft/member.ts";
 
 /** Makes the leader of term 2, with the voters `a` and `b` and the learner `c`. */

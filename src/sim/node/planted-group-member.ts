@@ -1,16 +1,16 @@
-/** A replica whose steps and writes pass through a planted bug. */
+/** A group member whose steps and writes pass through a planted bug. */
 
 import type { RaftEvent } from "../../raft/event.ts";
-import type { StartedWrite } from "../../replica/pending-write.ts";
-import { Replica, type Output, type ReplicaOptions } from "../../replica/replica.ts";
+import type { StartedWrite } from "../../member/pending-write.ts";
+import { GroupMember, type Output, type GroupMemberOptions } from "../../member/group-member.ts";
 import type { PlantedBug } from "../planted/planted-bug.ts";
 import type { SimulatedNode } from "./node.ts";
 
-export class PlantedReplica extends Replica {
+export class PlantedGroupMember extends GroupMember {
   readonly #node: SimulatedNode;
   readonly #planted: PlantedBug;
 
-  constructor(options: ReplicaOptions, node: SimulatedNode, planted: PlantedBug) {
+  constructor(options: GroupMemberOptions, node: SimulatedNode, planted: PlantedBug) {
     super(options);
     this.#node = node;
     this.#planted = planted;

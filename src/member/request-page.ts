@@ -1,7 +1,7 @@
 /** Reads requests about keys from the entries that the log of a group still has in memory. */
 
 import { keyRequestOf, type KeyRequest } from "../machine/key-requests.ts";
-import type { Replica } from "./replica.ts";
+import type { GroupMember } from "./group-member.ts";
 
 export interface RequestPage {
   readonly requests: readonly KeyRequest[];
@@ -16,7 +16,7 @@ const mostEntries = 1_024;
 const mostBytes = 64 * 1024;
 
 /** Returns the first page of the entries after `after`, up to `end`. */
-export function requestPage({ raft, machine }: Replica, after: number, end: number): RequestPage {
+export function requestPage({ raft, machine }: GroupMember, after: number, end: number): RequestPage {
   const { startIndex } = raft.log;
   const missingUpTo = after < startIndex ? startIndex : 0;
   const first = Math.max(after, startIndex) + 1;

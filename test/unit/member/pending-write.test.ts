@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Table } from "../../../src/machine/tables/table.ts";
-import { PendingWrite, type StartedWrite } from "../../../src/replica/pending-write.ts";
+import { PendingWrite, type StartedWrite } from "../../../src/member/pending-write.ts";
 import type { PersistEffect } from "../../../src/raft/event.ts";
 import type { AppliedState } from "../../../src/storage/storage.ts";
 import { entry, voters } from "../raft/member.ts";
