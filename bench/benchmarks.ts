@@ -28,7 +28,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["holes", { file: "holes.ts", about: "copies of an almost empty disk of 2 TiB, beside those of one of 10 GiB" }],
   ["backup", { file: "backup-reads.ts", about: "how much a backup reads after a change" }],
   ["backup-speed", { file: "backup-speed.ts", about: "a full backup and a restore, beside restic" }],
-  ["copy", { file: "second-copy.ts", about: "what a replica of a disk costs a guest" }],
+  ["copy", { file: "replica.ts", about: "what a replica of a disk costs a guest" }],
   ["firewall", { file: "firewall.ts", about: "what 64 firewall rules cost the TCP throughput of a guest" }],
   ["events", { file: "event-costs.ts", about: "what a reboot, a restart, a move and a failover read and write" }],
   ["vms", { file: "running-vms.ts", about: "what 100 running VMs and their watchdogs cost a worker" }],

@@ -1,5 +1,5 @@
 /**
- * Overlapping writes to a replica over TCP, as a database makes them: a part of `second-copy.ts`. An emulated guest is
+ * Overlapping writes to a replica over TCP, as a database makes them: a part of `replica.ts`. An emulated guest is
  * too slow to show their cost, so `qemu-io` stands for it, on the block nodes and with the server of a real link.
  */
 

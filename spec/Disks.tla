@@ -90,11 +90,11 @@ SameMove(s)   == s.after.target = s.before.target /\ s.after.arrived = s.before.
 SameCopies(s) == s.after.copies = s.before.copies
 OnlyCopies(s, copies) == SameHome(s) /\ SameMove(s) /\ CopiesOf(s.after) = copies
 
-(* The second copy is kept as an older one, unless it never was complete.  *)
+(* The replica is kept as an older one, unless it never was complete.      *)
 Released(disk) ==
     {IF IsSecond(c) THEN [c EXCEPT !.state = IF @ = "empty" THEN "forgotten" ELSE "kept"] ELSE c : c \in CopiesOf(disk)}
 
-(* A new second copy overwrites none that may have data of its own.        *)
+(* A new replica overwrites none that may have data of its own.            *)
 Place(s) ==
     \E c \in SecondOf(s.after) :
         /\ c.since = s.index
@@ -134,7 +134,7 @@ IsPassedOver(s, c) ==
 
 (* A disk with data gets another home only where all of it is.  The former *)
 (* home keeps its file.  No start follows a live migration, so its entry   *)
-(* excludes the second copy, unless that was in sync since the move began  *)
+(* excludes the replica, unless that was in sync since the move began      *)
 (* at entry `since`.                                                       *)
 Switch(s) ==
     LET old   == s.before.home
@@ -192,7 +192,7 @@ KeepsStamps(s) ==
 
 (* The home is about to replace the disk, as a rollback does.  No move has *)
 (* begun, and no copy stays in sync: either would bring the former content *)
-(* back.  Without a second copy, the record stays as it is.                *)
+(* back.  Without a replica, the record stays as it is.                    *)
 Replace(s) ==
     /\ s.before.state # "none" => s.node = s.before.home /\ s.before.state = "made" /\ s.before.target = ""
     /\ IF SecondOf(s.before) = {} THEN s.after = s.before ELSE Exclude(s)
@@ -248,7 +248,7 @@ IsDiskChange(s) ==
 (* No fill overwrites a copy that was in sync later than its source.  The  *)
 (* source is the disk at the home, which is the newest unless the VM has   *)
 (* started without its disk.  Then every copy that may be newer becomes    *)
-(* "only" (Switch).  Neither a second copy (Place) nor a move goes there,  *)
+(* "only" (Switch).  Neither a replica (Place) nor a move goes there,      *)
 (* until an entry has given up that very copy.  The order on which this    *)
 (* rests follows from the changes.                                         *)
 NoFillOfNewer(s) ==
@@ -395,7 +395,7 @@ MaySync(i, uuid, w, since) ==
     LET disk == View(i, uuid)
     IN  disk.home = i /\ disk.state # "absent" /\ \E c \in SecondOf(disk) : c.node = w /\ c.since = since
 
-(* The second copy at w is equal to the disk, and durable.  A running      *)
+(* The replica at w is equal to the disk, and durable.  A running          *)
 (* guest writes both from now on.                                          *)
 SyncCopy(i, uuid, w, since) ==
     /\ Knows(i, uuid) => MaySync(i, uuid, w, since)

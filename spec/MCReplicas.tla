@@ -1,5 +1,5 @@
 ----------------------------- MODULE MCReplicas -----------------------------
-(* Two workers, each of which may have the volume or its second copy.      *)
+(* Two workers, each of which may have the volume or its replica.          *)
 EXTENDS Replicas
 
 CONSTANTS MaxSince

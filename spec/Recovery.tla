@@ -1,7 +1,7 @@
 ------------------------------ MODULE Recovery ------------------------------
 (***************************************************************************)
 (* Which disk may a VM start from by itself after a recovery?  The VM has  *)
-(* moved, failed over, and lost and got second copies.  Each machine knows *)
+(* moved, failed over, and lost and got replicas.  Each machine knows      *)
 (* a prefix of the log, perhaps with a move that was never committed.      *)
 (*                                                                         *)
 (* In any state, any set of machines may survive.  They join and say what  *)

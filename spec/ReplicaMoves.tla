@@ -1,7 +1,7 @@
 ---------------------------- MODULE ReplicaMoves ----------------------------
 (***************************************************************************)
-(* The live migration of a VM whose second copy is in sync.  The target    *)
-(* connects in advance to the file that is the second copy afterwards:     *)
+(* The live migration of a VM whose replica is in sync.  The target        *)
+(* connects in advance to the file that is the replica afterwards:         *)
 (* that of the source if the target has the copy, otherwise the same copy. *)
 (* It writes nothing before an entry has made it the home.                 *)
 (***************************************************************************)

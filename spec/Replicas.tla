@@ -1,6 +1,6 @@
 ------------------------------ MODULE Replicas ------------------------------
 (***************************************************************************)
-(* The volume of one VM with a second copy.  The guest writes through      *)
+(* The volume of one VM with a replica.  The guest writes through          *)
 (* QEMU, which needs every copy that it is linked with for each write and  *)
 (* flush.  The record says which copies are in sync; only they take over.  *)
 (***************************************************************************)

@@ -1,6 +1,6 @@
 ------------------------------- MODULE Resync -------------------------------
 (***************************************************************************)
-(* The resync of a second copy in its place.  Each round receives a patch, *)
+(* The resync of a replica in its place.  Each round receives a patch,     *)
 (* which turns the copy into the volume of one moment.  A durable mark     *)
 (* commits the patch.  Only then the copy changes, and each reader of the  *)
 (* copy first completes a committed patch.  This refines the steps Link    *)

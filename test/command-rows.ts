@@ -52,7 +52,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "cluster:promote": { badDay: played },
   "cluster:readdress": {
     badDay: played,
-    notInWeek: "first-steps.test.ts moves a cluster with a network and a second copy to another subnet.",
+    notInWeek: "first-steps.test.ts moves a cluster with a network and a replica to another subnet.",
   },
   "cluster:recover": { badDay: "it is for a quorum that is lost already" },
   "cluster:remove": { badDay: played },
@@ -63,7 +63,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "cluster:shards": { badDay: "`shard-days.test.ts` plays it" },
   "cluster:shutdown": {
     badDay: "it stops or starts VMs where they are; `cluster-shutdown.test.ts` has a dead machine",
-    notInWeek: "power-failure.test.ts gives it to three machines, whose guest has a second copy.",
+    notInWeek: "power-failure.test.ts gives it to three machines, whose guest has a replica.",
   },
   "cluster:startup": {
     badDay: "it stops or starts VMs where they are; `cluster-shutdown.test.ts` has a dead machine",

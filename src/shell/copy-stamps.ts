@@ -30,7 +30,7 @@ import {
 import { hasLostRecord, mayBeOnlyCopied, provesLostEntries } from "../machine/model/disks/stamp-note.ts";
 import type { StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
 import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/disks/stamp-record.ts";
-import { copyInSync, getVmByUuid, isAlive, secondCopyOf } from "../machine/state/query.ts";
+import { copyInSync, getVmByUuid, isAlive, replicaOf } from "../machine/state/query.ts";
 import {
   aheadCopyDamage,
   mismatchDamage,
@@ -87,7 +87,7 @@ export class CopyStamps {
   /** Takes a stamp from the owner. The answer has the stamp that the file has afterwards. */
   *take(uuid: string, owner: NodeId, given: GivenStamp): Task<StampAnswer> {
     const machine = this.#ports.machine();
-    if (getVmByUuid(machine, uuid)?.owner !== owner || secondCopyOf(machine, uuid)?.node !== this.#ports.self)
+    if (getVmByUuid(machine, uuid)?.owner !== owner || replicaOf(machine, uuid)?.node !== this.#ports.self)
       throw new UserError("CONFLICT", "this worker does not expect a stamp from that one yet");
     const answer = yield* this.#locks.run(uuid, this.#take(uuid, given));
     if (answer.verdict !== "damaged" && isMismatch(answer.verdict)) yield* tried(this.#report(uuid, answer.verdict));

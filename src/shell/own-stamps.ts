@@ -37,7 +37,7 @@ import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from 
 import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/disks/stamp-record.ts";
 import type { PlacedStamp, Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
 import { type CopyRecord, hasVolume, containsData } from "../machine/model/disks/volume-record.ts";
-import { copyInSync, getVmByUuid, isAlive, listCopies, secondCopyOf } from "../machine/state/query.ts";
+import { copyInSync, getVmByUuid, isAlive, listCopies, replicaOf } from "../machine/state/query.ts";
 import {
   aheadDamage,
   changedDamage,
@@ -215,7 +215,7 @@ export class OwnStamps {
   /** Whether the copy was excluded after both files had come to rest, so that they should still be equal. */
   #isBehindAtSameRest(uuid: string, note: StampNote | null | undefined): boolean {
     const machine = this.#ports.machine();
-    const copy = secondCopyOf(machine, uuid);
+    const copy = replicaOf(machine, uuid);
     if (copy?.state !== "behind" || note?.isSealed !== true) return false;
     return isSameStamp(note.stamp, recordedStamp(getVmByUuid(machine, uuid), copy.node));
   }
@@ -225,7 +225,7 @@ export class OwnStamps {
    * reported only if the mtime has gone back, because nothing else proves it.
    */
   *#acceptChange(uuid: string, verdict: Doubt, isProven: boolean): Task<void> {
-    const copy = secondCopyOf(this.#ports.machine(), uuid);
+    const copy = replicaOf(this.#ports.machine(), uuid);
     const hasCopy = copy !== undefined && containsData(copy);
     const path = this.#ports.pathOf(uuid);
     if (hasCopy && mayBeOnlyCopied(verdict) && !isProven) yield* this.#goOn(uuid, unverifiedDamage(path, "used"));
@@ -288,7 +288,7 @@ export class OwnStamps {
     const { seals, isCompared, shares } = advance;
     const reached = shares && this.#reachableCopy(uuid, shares);
     if (reached !== undefined) yield* this.#give(reached, note, { seals, isCompared });
-    const second = secondCopyOf(ports.machine(), uuid);
+    const second = replicaOf(ports.machine(), uuid);
     const hasData = second !== undefined && (containsData(second) || shares === "any");
     const copy = hasData ? this.#sharedWith(second, note) : undefined;
     return { stamp: note.stamp, ...(found && { found }), ...(copy && { copy }) };
@@ -309,7 +309,7 @@ export class OwnStamps {
     if (facts === undefined) return undefined;
     const record = recordedStamp(vm, this.#ports.self);
     const found = stampIn(uuid, file);
-    const copy = secondCopyOf(this.#ports.machine(), uuid);
+    const copy = replicaOf(this.#ports.machine(), uuid);
     const shared =
       copy !== undefined && record !== undefined && found !== undefined && this.#sharedWith(copy, file.note);
     const stamp = nextStamp(found, record, latestRun(vm));
@@ -362,7 +362,7 @@ export class OwnStamps {
    */
   *offer(uuid: string, isRound: boolean): Task<GivenStamp | undefined> {
     const ports = this.#ports;
-    const copy = secondCopyOf(ports.machine(), uuid);
+    const copy = replicaOf(ports.machine(), uuid);
     if (copy === undefined || levelOf(ports.machine()) < stampLevel) return undefined;
     if (recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self) === undefined)
       yield* this.renew(uuid, "exclusion");
@@ -451,7 +451,7 @@ export class OwnStamps {
 
   #reachableCopy(uuid: string, wanted: "in-sync" | "any"): CopyRecord | undefined {
     const machine = this.#ports.machine();
-    const copy = wanted === "in-sync" ? copyInSync(machine, { uuid }) : secondCopyOf(machine, uuid);
+    const copy = wanted === "in-sync" ? copyInSync(machine, { uuid }) : replicaOf(machine, uuid);
     return copy !== undefined && copy.node !== this.#ports.self && isAlive(machine, copy.node) ? copy : undefined;
   }
 

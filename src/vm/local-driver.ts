@@ -126,7 +126,7 @@ class LocalDriver implements VmDriver {
       linkedSince === undefined
         ? prepared
         : await this.#mechanism.awaitingLink?.(prepared, dir, linkedSince, waits !== false);
-    assert(command !== undefined, "a VM with a second copy has a driver that can link it");
+    assert(command !== undefined, "a VM with a replica has a driver that can link it");
     if (waits === true) await makeArrivingVolume(dir, spec.diskMib);
     if (hasFile && waits === false) await volume.fit(spec);
     if (hasFile && waits === true) await grant(dir, join(volumeDirectory(dir), arrivingVolume), "write");

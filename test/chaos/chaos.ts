@@ -1,7 +1,7 @@
 /**
  * Chaos test with real daemons: `npm run chaos -- --minutes N --seed S`. Hosts are network namespaces, disks are small
  * file systems, and the seed selects the faults. With `--volumes --deaths N`, VMs with disks move while daemons and
- * guests die; with `--replicas`, a disk has a second copy. With `--operator`, random commands of operators run between
+ * guests die; with `--replicas`, a disk has a replica. With `--operator`, random commands of operators run between
  * kills and restarts. These three need no namespaces. With `--damage`, an admin damages the files of a VM between
  * commands and kills, and no flushed data may be lost.
  * The exit status is 0 if all checks pass, 1 if not, and 2 if this machine lacks a requirement.

@@ -1,5 +1,5 @@
 /**
- * One run with a disk that has a second copy: its guest writes and flushes all the time, while processes and machines
+ * One run with a disk that has a replica: its guest writes and flushes all the time, while processes and machines
  * die. No guest may lack a flushed block.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Live migrations of a VM with a second copy, in which each party dies in each step. A step is recognised by a line in
+ * Live migrations of a VM with a replica, in which each party dies in each step. A step is recognised by a line in
  * the trace of a daemon, or by a file of its run directory.
  */
 
@@ -22,7 +22,7 @@ export interface MoveScene {
   readonly writer: WritingVm;
   readonly source: TestNode;
   readonly target: TestNode;
-  /** The worker of the second copy, or the third worker if the target has the copy. */
+  /** The worker of the replica, or the third worker if the target has the copy. */
   readonly other: TestNode;
 }
 

@@ -45,7 +45,7 @@ export function vmProblem(vm: Json, guests: number): string | null {
   if (observed !== desired) return `${state}, and does not say why`;
   if (move !== undefined) return `${state}, and its move does not end`;
   const lacksCopy = observed === "running" && secondCopy !== undefined && secondCopy.state !== "in-sync";
-  return lacksCopy && secondCopy.reason === undefined ? `${state}, and its second copy is ${secondCopy.state}` : null;
+  return lacksCopy && secondCopy.reason === undefined ? `${state}, and its replica is ${secondCopy.state}` : null;
 }
 
 /** `groups` are those of all members. A node keeps the files of a shard that it has left, but does not list it. */

@@ -21,7 +21,7 @@ export interface VolumeFlags {
   readonly vms: number;
   /** By default microVMs, if this machine can start them. */
   readonly driver: WritingDriver | undefined;
-  /** The disk has a second copy. */
+  /** The disk has a replica. */
   readonly replicas: boolean;
   readonly json: boolean;
 }

@@ -53,26 +53,22 @@ async function checkFailover(machine: KvmMachine): Promise<void> {
   expect(after.boot).not.toBe(before.boot);
 }
 
-test(
-  "one guest under KVM moves live, and one fails over to its second copy",
-  { timeout: 3_600_000 },
-  async ({ skip }) => {
-    const missing = missingForKvmMachine("qemu-nbd");
-    if (missing !== null) skip(missing);
-    const machine = await KvmMachine.boot(run);
-    for (const name of ["n1", "n2"] as const) await machine.startNode(name);
-    await machine.cli("n1", ["cluster", "init"]);
-    await machine.cli("n1", ["cluster", "failover", "--on-lease-loss", "kill"]);
-    const { token } = await machine.json("n1", ["cluster", "token", "n2"]);
-    // n2 does not vote, so the cluster keeps its quorum without a third daemon.
-    await machine.cli("n2", ["cluster", "join", machine.addressOf("n1"), "--token", token, "--learner", ...patient]);
-    for (const name of ["n1", "n2"] as const) await machine.cli(name, ["worker", "register", ...patient]);
+test("one guest under KVM moves live, and one fails over to its replica", { timeout: 3_600_000 }, async ({ skip }) => {
+  const missing = missingForKvmMachine("qemu-nbd");
+  if (missing !== null) skip(missing);
+  const machine = await KvmMachine.boot(run);
+  for (const name of ["n1", "n2"] as const) await machine.startNode(name);
+  await machine.cli("n1", ["cluster", "init"]);
+  await machine.cli("n1", ["cluster", "failover", "--on-lease-loss", "kill"]);
+  const { token } = await machine.json("n1", ["cluster", "token", "n2"]);
+  // n2 does not vote, so the cluster keeps its quorum without a third daemon.
+  await machine.cli("n2", ["cluster", "join", machine.addressOf("n1"), "--token", token, "--learner", ...patient]);
+  for (const name of ["n1", "n2"] as const) await machine.cli(name, ["worker", "register", ...patient]);
 
-    await checkLiveMigration(machine);
-    await checkFailover(machine);
-    expect(succeeded(await machine.verifyTraces()).stdout).toMatch(/^Accepted: /);
-  },
-);
+  await checkLiveMigration(machine);
+  await checkFailover(machine);
+  expect(succeeded(await machine.verifyTraces()).stdout).toMatch(/^Accepted: /);
+});
 
 test(
   "under KVM, a guest gets vhost-net, and a PC the Hyper-V enlightenments",

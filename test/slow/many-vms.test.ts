@@ -1,4 +1,4 @@
-/** Every command that reads all VMs, with 20,000 of them (row X2). They are stopped, and have second copies. */
+/** Every command that reads all VMs, with 20,000 of them (row X2). They are stopped, and have replicas. */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ let node: TestNode;
 const outcome = (line: string): Promise<Outcome> => node.cli([...line.split(" "), "--json", "--timeout", "200s"]);
 const json = async (line: string): Promise<Json> => succeeded(await outcome(line)).json;
 
-/** The worker of the second copies is a learner. It is stopped, so that only one daemon applies the entries. */
+/** The worker of the replicas is a learner. It is stopped, so that only one daemon applies the entries. */
 async function formCluster(): Promise<void> {
   const cluster = await run.cluster(1, { flags });
   node = cluster.any;

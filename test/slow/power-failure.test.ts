@@ -1,5 +1,5 @@
 /**
- * Three machines with the Debian package under systemd, and a guest with a second copy that writes for a minute while
+ * Three machines with the Debian package under systemd, and a guest with a replica that writes for a minute while
  * it shuts down (row W15). n1 runs the guest, n2 has the copy, and n3 only votes.
  */
 

@@ -10,7 +10,7 @@ import { seed } from "../seeds.ts";
 
 const run = useRun();
 const runsOfVm = 10;
-/** The last two VMs have a second copy. */
+/** The last two VMs have a replica. */
 const vms = Array.from({ length: 10 }, (_, at) => ({ at, replicas: at < 8 ? 1 : 2 }));
 
 describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (seed ${seed})`, () => {

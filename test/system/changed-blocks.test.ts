@@ -50,7 +50,7 @@ describe.skipIf(missingForQemu() !== null)("with a real QEMU", { timeout: 4 * wa
     expect(Math.min(...read)).toBeGreaterThanOrEqual(diskMib * mib);
   });
 
-  test("with a second copy, the changes are known after a resync, a move and a restart, but not after a repair", async () => {
+  test("with a replica, the changes are known after a resync, a move and a restart, but not after a repair", async () => {
     const safe = await BackupRuns.create(cluster, run.directory, "safe", "--replicas", "2");
     const read = await safe.run(6, ["break link", "live move", "restart", "repair"]);
     expect(read.map((bytes) => bytes < diskMib * mib)).toEqual([true, true, true, false]);

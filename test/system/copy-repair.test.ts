@@ -1,5 +1,5 @@
 /**
- * A real QEMU without a guest writes a second copy through a real `qemu-nbd`, also of another release. A repair sends
+ * A real QEMU without a guest writes a replica through a real `qemu-nbd`, also of another release. A repair sends
  * only what the copy may lack.
  */
 
@@ -172,7 +172,7 @@ async function pair(other?: "owner" | "copy") {
   };
 }
 
-describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ? "" : `: skipped, ${reason}`}`, () => {
+describe.skipIf(reason !== null)(`the repair of a replica${reason === null ? "" : `: skipped, ${reason}`}`, () => {
   /** The party that has another release of QEMU, if any. */
   const releases = [undefined, "owner", "copy"] as const;
 

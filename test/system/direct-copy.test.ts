@@ -1,4 +1,4 @@
-/** A running guest changes from direct I/O to the page cache when its disk gets a second copy (row X9). */
+/** A running guest changes from direct I/O to the page cache when its disk gets a replica (row X9). */
 
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -93,7 +93,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("the files of a VM", () => 
     expect(textsAt(path, [7, 9])).toEqual({ 9: "precious" });
   });
 
-  test("of 2 TiB get their second copy, a scrub, a backup and a move without a walk over the holes", async () => {
+  test("of 2 TiB get their replica, a scrub, a backup and a move without a walk over the holes", async () => {
     const uuid = await createMarkedVm(cluster, "db", "--disk", "2048GiB");
     const [own, copy] = [diskOf(cluster.node("n1"), uuid), diskOf(cluster.node("n2"), uuid)];
     const far = 2_000_000;

@@ -36,7 +36,7 @@ const json = async (name: string, line: string): Promise<Json> => succeeded(awai
 const setUp = (name: string, line: string) => on(name, `${line} --data-dir ${dataOf(name)}`);
 const tokenFor = async (name: string): Promise<string> =>
   succeeded(await on("n1", `cluster token ${name}`)).stdout.trim();
-/** A second copy that is not in sync gets a warning. */
+/** A replica that is not in sync gets a warning. */
 async function isHealthy(): Promise<true> {
   const { stderr } = succeeded(await on("n1", "cluster health"));
   expect(stderr).not.toContain("warning");
@@ -107,7 +107,7 @@ step("a server and a witness join with one command each", async () => {
   expect((await json("n3", "worker list")).workers.map(({ name }: Json) => name).sort()).toEqual(["n1", "n2"]);
 });
 
-step("all machines move to another subnet, and the network and the second copy follow", async () => {
+step("all machines move to another subnet, and the network and the replica follow", async () => {
   await json("n1", "cluster failover --after 10m");
   await json("n1", "network create lan");
   await json("n1", "vm create db --memory 96 --disk 8 --replicas 2 --network lan --node n1 --wait");

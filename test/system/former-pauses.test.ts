@@ -1,6 +1,6 @@
 /**
  * One release pauses a real guest, and the driver of another one takes it over, as after an upgrade, a rollback or a
- * restart of the daemon. The guest writes its disk all the time, and its second copy is on a real `qemu-nbd`.
+ * restart of the daemon. The guest writes its disk all the time, and its replica is on a real `qemu-nbd`.
  */
 
 import { spawn } from "node:child_process";

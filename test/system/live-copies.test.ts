@@ -1,4 +1,4 @@
-/** A VM with a second copy migrates live, and its disks grow, while it writes (rows D5, V5). */
+/** A VM with a replica migrates live, and its disks grow, while it writes (rows D5, V5). */
 
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

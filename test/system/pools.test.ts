@@ -1,4 +1,4 @@
-/** A VM in a pool, with its second copy, snapshots, backups, clones, moves and a failover (row D7). */
+/** A VM in a pool, with its replica, snapshots, backups, clones, moves and a failover (row D7). */
 
 import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -30,7 +30,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("three workers, whose pools
     expect(added.stderr).toMatch(/XFS and Btrfs/);
     await importLoader(n1, run.directory);
 
-    // The second copy needs the pool, too.
+    // The replica needs the pool, too.
     const flags = ["--node", "n1", "--storage", "fast", "--replicas", "2", "--stop-timeout", "1s"];
     const create = ["vm", "create", "db", "--image", "loader", "--memory", "32", ...flags];
     expectRefusal(await n1.cli(create), 6, "NO_CAPACITY", /n2 has no pool fast/);
@@ -71,7 +71,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("three workers, whose pools
     await give("vm start db --wait");
     await copyInSync();
 
-    // The disks, the snapshots and the second copy move to another pool.
+    // The disks, the snapshots and the replica move to another pool.
     await write(3);
     const { snapshots } = await give("snapshot list db");
     expect((await give("vm migrate db --storage slow --wait")).vm).toMatchObject({ ownerName: "n1", storage: "slow" });
@@ -100,7 +100,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("three workers, whose pools
     await copyInSync();
     expect((await cluster.vm("db", n3)).damages).toBeUndefined();
 
-    // Live to the second copy, and back by a failover.
+    // Live to the replica, and back by a failover.
     for (const to of ["n1", "n2"]) await copyInSync().then(() => give(`vm migrate db --live --to ${to} --wait`));
     await write(4);
     await copyInSync();

@@ -97,7 +97,7 @@ describe.skipIf(reason !== null)(
       await newer.json(["vm", "delete", "up", "down", "--wait"]);
     });
 
-    test("a PC with a second copy gets disks, and moves live to its copy at the newer release", async () => {
+    test("a PC with a replica gets disks, and moves live to its copy at the newer release", async () => {
       writeFileSync(join(run.directory, "twice.raw"), countingDisk());
       await older.json(["image", "import", join(run.directory, "twice.raw"), "--name", "twice", "--memory", "64"]);
       const flags = ["--image", "twice", "--node", older.name, "--replicas", "2", ...waits];

@@ -34,7 +34,7 @@ const doubtfulFaults = [
   ...(["snapshot", "restore in place", "kill QEMU", "forced restart", "cold move", "write while stopped"] as const),
   ...(["change disks", "resize while stopped"] as const),
 ];
-/** Only for a VM with a second copy. The first one is harmless. */
+/** Only for a VM with a replica. The first one is harmless. */
 const faultsOfCopy = ["break link", "repair"] as const;
 /** A failover needs three nodes, and a silent change needs frequent scrubs, so they are not drawn. */
 export type Fault =

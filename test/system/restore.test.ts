@@ -128,7 +128,7 @@ test.skipIf(lacksQemu)("a copy beside its original lacks what only one VM can ha
 });
 
 test.skipIf(lacksQemu)(
-  "--in-place replaces all disks, keeps the former ones, and fills the second copy again",
+  "--in-place replaces all disks, keeps the former ones, and fills the replica again",
   async () => {
     const port = (await freeAddress()).split(":")[1];
     await json(`vm create shop --image pc --volume data=2 --volume logs=2 --publish ${port}:80 --node n2 --no-start`);
@@ -161,7 +161,7 @@ test.skipIf(lacksQemu)(
     await write("later", "news");
     await json("vm set shop --replicas 2");
     const isInSync = async (): Promise<boolean> => (await cluster.vm("shop")).secondCopy.state === "in-sync";
-    await eventually(isInSync, waitMs, "the second copy is filled");
+    await eventually(isInSync, waitMs, "the replica is filled");
     const before = await cluster.vm("shop");
     const content = readFileSync(volume);
 
@@ -183,7 +183,7 @@ test.skipIf(lacksQemu)(
     expect(restored.stderr).toMatch(/disk data keeps its 4 MiB[^]*disk later is not in the backup, and is empty/);
     expect(restored.json.vm).toMatchObject({ uuid: before.uuid, publish: before.publish, desired: "stopped" });
     expect([await read("data"), await read("logs"), await read("later")]).toEqual(["good", "kept", ""]);
-    await eventually(isInSync, waitMs, "the second copy is filled again");
+    await eventually(isInSync, waitMs, "the replica is filled again");
     expect(readFileSync(await pathOf("shop", "disk.raw", "n1")).equals(readFileSync(volume))).toBe(true);
 
     await json(`snapshot restore shop ${restored.json.former}`);

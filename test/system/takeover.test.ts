@@ -1,4 +1,4 @@
-/** A second copy takes over with an image that only the owner had, and from a disk that fails (row D5). */
+/** A replica takes over with an image that only the owner had, and from a disk that fails (row D5). */
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -93,7 +93,7 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
   });
 
-  test("the only copy of an image in use is a warning, until the worker of a second copy has fetched it", async () => {
+  test("the only copy of an image in use is a warning, until the worker of a replica has fetched it", async () => {
     const n1 = cluster.node("n1");
     const warnings = async () =>
       (await n1.json(["cluster", "health"])).warnings.filter((it: string) => /image/.test(it));

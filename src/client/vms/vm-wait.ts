@@ -1,7 +1,7 @@
 /** Waits until a VM has reached the wanted state. */
 
 import { UserError } from "../../base/errors.ts";
-import type { SecondCopyView } from "../../node/services/disks/second-copy-view.ts";
+import type { ReplicaView } from "../../node/services/disks/replica-view.ts";
 import type { ShownEvent } from "../../machine/state/events.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { RequestId, VmResponse, VmView } from "../../transport/messages.generated.ts";
@@ -68,7 +68,7 @@ export function waitForVm(daemon: DaemonSession, name: string, goal: VmGoal, cha
 export function waitForNewVm(daemon: DaemonSession, name: string, created: VmResponse): Promise<VmResponse> {
   return watchVm(daemon, name, "running", (seen) => {
     const result = checkGoal(seen, "running", created, name);
-    const { secondCopy } = JSON.parse(seen.vm?.details || "{}") as { secondCopy?: SecondCopyView };
+    const { secondCopy } = JSON.parse(seen.vm?.details || "{}") as { secondCopy?: ReplicaView };
     if (!result.done || secondCopy === undefined) return result;
     const { worker, state, lacks, awaitsImage = false } = secondCopy;
     if (awaitsImage) return { done: false, state: `${titleOf(name)} runs, but worker ${worker} ${lacks}` };

@@ -220,7 +220,7 @@ export interface AddressReport {
 }
 
 /** What the owner `node` says about the replica. `since` is its `sinceIndex`, or 0 if there is none. */
-export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; readonly node: NodeId } & (
+export type ReplicaCommand = { readonly name: Name; readonly uuid: string; readonly node: NodeId } & (
   | { readonly kind: "volume-place"; readonly since: number }
   | { readonly kind: "volume-in-sync"; readonly since: number; readonly stamps?: StampReport }
   | { readonly kind: "volume-exclude"; readonly reason: string; readonly stamps?: StampReport }
@@ -231,7 +231,7 @@ export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; re
  * VMs tracks.
  */
 export type VolumeCommand =
-  | SecondCopyCommand
+  | ReplicaCommand
   | ReplaceCommand
   | StampCommand
   /** Reports that the owner has created the volume, or whether a volume from before level 4 exists. */

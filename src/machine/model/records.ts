@@ -67,7 +67,7 @@ export interface VmSpec extends PcSettings {
   readonly startWithinMs?: number;
   /** `never` pins the VM to its worker (`bond.ts`). Default: `lease`. */
   readonly failover?: "never" | "lease";
-  /** Number of workers that have the volume (`second-copy.ts`). Default: 1. */
+  /** Number of workers that have the volume (`replica.ts`). Default: 1. */
   readonly replicas?: number;
   /** The pool in which the volume and its replica belong (`pool-record.ts`). Default: the data directory. */
   readonly storage?: Name;

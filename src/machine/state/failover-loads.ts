@@ -6,7 +6,7 @@
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { isTask } from "../model/vms/task-state.ts";
 import { neededSize, type VmSize } from "../model/vms/vm-size.ts";
-import { hasVolume, wantsSecondCopy } from "../model/disks/volume-record.ts";
+import { hasVolume, wantsReplica } from "../model/disks/volume-record.ts";
 import { isTestGuest } from "../model/cluster/validation-record.ts";
 
 /** A number of VMs, and the sum of their sizes. */
@@ -30,7 +30,7 @@ export interface FailoverViews {
   readonly failoverLoads: Map<NodeId, FailoverLoad>;
   /** By uuid of the VM. The rows of a VM and of its replica arrive in any order; the later one updates the load. */
   readonly replicatedDemands: Map<string, Demand>;
-  readonly secondCopies: ReadonlyMap<string, NodeId>;
+  readonly replicaHolders: ReadonlyMap<string, NodeId>;
 }
 
 export const noLoad: FailoverLoad = { replicated: new Map(), diskless: new Map() };
@@ -42,7 +42,7 @@ export const noLoad: FailoverLoad = { replicated: new Map(), diskless: new Map()
 export function failoverKind({ spec, disk }: Pick<VmRecord, "spec" | "disk">): keyof FailoverLoad | null {
   if (spec.failover === "never" || isTask({ spec }) || isTestGuest({ spec })) return null;
   if (!hasVolume(spec) || disk === "shared") return "diskless";
-  return wantsSecondCopy(spec) ? "replicated" : null;
+  return wantsReplica(spec) ? "replicated" : null;
 }
 
 /** Returns whether a failover would start the VM, as far as its own record tells. */
@@ -70,14 +70,14 @@ export function viewFailover(views: FailoverViews, vm: VmRecord, sign: 1 | -1): 
   if (failoverKind(vm) === "diskless") return addDemand(views, demand, null, sign);
   if (sign === 1) views.replicatedDemands.set(vm.uuid, demand);
   else views.replicatedDemands.delete(vm.uuid);
-  const copy = views.secondCopies.get(vm.uuid);
+  const copy = views.replicaHolders.get(vm.uuid);
   if (copy !== undefined) addDemand(views, demand, copy, sign);
 }
 
-/** Adds or subtracts the VM's load on the worker of its replica, as `secondCopies` has it. */
+/** Adds or subtracts the VM's load on the worker of its replica, as `replicaHolders` has it. */
 export function viewFailoverCopy(views: FailoverViews, uuid: string, sign: 1 | -1): void {
   const demand = views.replicatedDemands.get(uuid);
-  const copy = views.secondCopies.get(uuid);
+  const copy = views.replicaHolders.get(uuid);
   if (demand !== undefined && copy !== undefined) addDemand(views, demand, copy, sign);
 }
 

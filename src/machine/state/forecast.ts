@@ -9,7 +9,7 @@ import { reservationOf } from "../model/placement/reservation.ts";
 import { usedMib } from "../model/disks/volume-layout.ts";
 import { copyKey, type CopyRecord } from "../model/disks/volume-record.ts";
 import type { ReadableTable } from "../tables/table.ts";
-import { secondCopyOf } from "./query.ts";
+import { replicaOf } from "./query.ts";
 import { emptyState, type MachineState, type Store } from "./state.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
 import { presentPoolOf } from "../model/disks/pool-record.ts";
@@ -43,7 +43,7 @@ export class Forecast {
       poolUsage: new Map(real.poolUsage),
       vmsByAffinityKey: new Map([...real.vmsByAffinityKey].map(([node, counts]) => [node, new Map(counts)])),
       publishing: new Map([...real.publishing].map(([port, names]) => [port, new Set(names)])),
-      secondCopies: new Map(real.secondCopies),
+      replicaHolders: new Map(real.replicaHolders),
       failoverLoads: new Map(real.failoverLoads),
       replicatedDemands: new Map(real.replicatedDemands),
     };
@@ -96,7 +96,7 @@ export class Forecast {
     if (reservation !== undefined)
       viewReservation(this.#views, { ...reservation, node: owner }, { ...reservation, node: to });
     if (vm.disk !== "made") return;
-    const second = secondCopyOf(this.state, uuid);
+    const second = replicaOf(this.state, uuid);
     const kept = {
       vm: spec.name,
       uuid,

@@ -23,7 +23,7 @@ export function portsTaken(state: MachineState, node: NodeId, spec: VmSpec): Phr
 /** Like `portsTaken`, for the ports that VMs need on `node` when their replicas there take over. */
 export function portsKept(state: MachineState, node: NodeId, spec: VmSpec): Phrase | null {
   if (spec.publish === undefined || levelOf(state) < takeoverLevel) return null;
-  const taken = takenPort(state, state.workers.keys(), spec, ({ uuid }) => state.secondCopies.get(uuid) === node);
+  const taken = takenPort(state, state.workers.keys(), spec, ({ uuid }) => state.replicaHolders.get(uuid) === node);
   return taken && phrase("port-kept", portText(taken.port), taken.vm);
 }
 

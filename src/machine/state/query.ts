@@ -146,14 +146,14 @@ export function listCopies(state: MachineState, uuid?: string): readonly CopyRec
 }
 
 /** Returns the copy that a VM writes besides its volume, in whatever state. */
-export function secondCopyOf(state: MachineState, uuid: string): CopyRecord | undefined {
-  const node = state.secondCopies.get(uuid);
+export function replicaOf(state: MachineState, uuid: string): CopyRecord | undefined {
+  const node = state.replicaHolders.get(uuid);
   return node === undefined ? undefined : state.copies.get(copyKey(uuid, node));
 }
 
 /** Returns the copy from which another worker can start the VM without a loss. */
 export function copyInSync(state: MachineState, { uuid }: Pick<VmRecord, "uuid">): CopyRecord | undefined {
-  const copy = secondCopyOf(state, uuid);
+  const copy = replicaOf(state, uuid);
   return copy?.state === "in-sync" ? copy : undefined;
 }
 

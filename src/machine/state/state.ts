@@ -133,7 +133,7 @@ export interface MachineState {
   /** View: names of the VMs in each network, also of those that join or leave it with their next start. */
   readonly networkVms: ReadonlyMap<string, ReadonlySet<string>>;
   /** The worker that has the replica of a volume, by uuid of the VM. */
-  readonly secondCopies: ReadonlyMap<string, NodeId>;
+  readonly replicaHolders: ReadonlyMap<string, NodeId>;
   /** View: the workers that have any copy of a volume, in order, by uuid of the VM. */
   readonly copyHolders: ReadonlyMap<string, readonly NodeId[]>;
   /** View: the images that are drafts, dropped or in doubt, and those that have a writer of each worker. */
@@ -211,7 +211,7 @@ export interface Store extends MachineState {
   readonly publishing: Map<string, Set<string>>;
   readonly connected: Map<string, Set<string>>;
   readonly networkVms: Map<string, Set<string>>;
-  readonly secondCopies: Map<string, NodeId>;
+  readonly replicaHolders: Map<string, NodeId>;
   readonly copyHolders: Map<string, readonly NodeId[]>;
   readonly unsettledImages: Set<string>;
   readonly writtenImages: Map<NodeId, Set<string>>;
@@ -400,7 +400,7 @@ function emptyViews() {
     publishing: new Map(),
     connected: new Map(),
     networkVms: new Map(),
-    secondCopies: new Map(),
+    replicaHolders: new Map(),
     copyHolders: new Map(),
     unsettledImages: new Set(),
     writtenImages: new Map(),

@@ -74,20 +74,20 @@ export function viewReservation(
 }
 
 interface CopyViews extends Pick<VmViews, "usage">, FailoverViews {
-  readonly secondCopies: Map<string, NodeId>;
+  readonly replicaHolders: Map<string, NodeId>;
   readonly copyHolders: Map<string, readonly NodeId[]>;
 }
 
 /** Updates the usage after a change of a copy. A copy uses disk space until its worker has deleted it. */
 export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after: CopyRecord | undefined): void {
-  const { usage, secondCopies, copyHolders } = views;
+  const { usage, replicaHolders, copyHolders } = views;
   if (before !== undefined) addDisk(usage, before.node, storageOf(before), -before.diskMib);
   if (after !== undefined) addDisk(usage, after.node, storageOf(after), after.diskMib);
   const copy = after ?? before;
   if (copy === undefined) return;
   viewFailoverCopy(views, copy.uuid, -1);
-  if (before !== undefined && secondCopies.get(before.uuid) === before.node) secondCopies.delete(before.uuid);
-  if (after?.state !== undefined) secondCopies.set(after.uuid, after.node);
+  if (before !== undefined && replicaHolders.get(before.uuid) === before.node) replicaHolders.delete(before.uuid);
+  if (after?.state !== undefined) replicaHolders.set(after.uuid, after.node);
   viewFailoverCopy(views, copy.uuid, 1);
   const others = (copyHolders.get(copy.uuid) ?? []).filter((node) => node !== copy.node);
   const holders = after === undefined ? others : [...others, copy.node].sort();

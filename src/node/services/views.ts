@@ -34,7 +34,7 @@ import { kindOf, shortName } from "../../base/workload-name.ts";
 import { settingDetails } from "./vms/setting-details.ts";
 import { typedFields, type ViewDetails } from "./vms/typed-view.ts";
 import { damageViews } from "./disks/damage-view.ts";
-import { secondCopyView } from "./disks/second-copy-view.ts";
+import { replicaView } from "./disks/replica-view.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/cluster/region.ts";
 import { treeLimitOf } from "../../machine/decisions/kv/tree-limit.ts";
 import { lagOf } from "../requests/freshness.ts";
@@ -167,7 +167,7 @@ function shownState(machine: MachineState, vm: VmRecord, ownerName: string, here
 
 /** Says how a VM is. */
 export function troublesOfVm(machine: MachineState, vm: VmRecord, ownerName: string, here: Process) {
-  return troublesIn(machine, vm, shownState(machine, vm, ownerName, here), here, secondCopyView(machine, vm));
+  return troublesIn(machine, vm, shownState(machine, vm, ownerName, here), here, replicaView(machine, vm));
 }
 
 function troublesIn(
@@ -230,7 +230,7 @@ export function vmView(
   const { name, driver, cpus, memoryMib } = spec;
   const image = spec.boot === undefined ? spec.image : "";
   const shown = shownState(machine, record, ownerName, here);
-  const secondCopy = secondCopyView(machine, record);
+  const secondCopy = replicaView(machine, record);
   const details: ViewDetails = Object.assign(
     detailsOf(vm, shown.obstacle, level),
     shown.isOutdated ? doubtedDetails(vm, shown.doubt) : {},

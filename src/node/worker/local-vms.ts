@@ -10,7 +10,7 @@ import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
 import type { DriverName, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import { portNic } from "../../machine/model/networks/nic.ts";
-import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
+import { wantsReplica } from "../../machine/model/disks/volume-record.ts";
 import type { Executor } from "../../shell/executor.ts";
 import type { Grant, JobRequest } from "../../shell/job-grants.ts";
 import { fallBack, ignore } from "../../system/expected-errors.ts";
@@ -38,7 +38,7 @@ import { FirewallWatch } from "./networks/firewall-watch.ts";
 import { TapWatch } from "./networks/tap-watch.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import { usesVolume } from "../../worker/vms/second-copy.ts";
+import { usesVolume } from "../../worker/vms/replica.ts";
 import { hasAnyData } from "../../vm/volumes/disk-gate.ts";
 
 /** Maximum number of characters of a task's output in its result. */
@@ -255,7 +255,7 @@ export class LocalVms {
       ...(bridgeWarnings.length === 0 ? {} : { bridgeWarnings }),
       ...(qemuWarnings.length === 0 ? {} : { qemuWarnings }),
       ...(unconfined === null ? {} : { unconfined }),
-      ...(wantsSecondCopy(vm.spec) && { scrub: readScrubProgress(dir) }),
+      ...(wantsReplica(vm.spec) && { scrub: readScrubProgress(dir) }),
     };
   }
 

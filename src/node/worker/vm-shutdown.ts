@@ -104,7 +104,7 @@ export class VmShutdown {
   async breakCopyLinks(): Promise<void> {
     const { self, machine, runs } = this.#options;
     if (!this.#worker().isEnding) return;
-    const own = [...machine().secondCopies].filter(([, node]) => node === self);
+    const own = [...machine().replicaHolders].filter(([, node]) => node === self);
     await Promise.allSettled(own.map(([uuid]) => new CopyServer(runs.of(uuid)).breakLink()));
   }
 }

@@ -1,7 +1,7 @@
 /** Links between simulated guests and the replicas of their volumes. They outlive daemons, as real ones do. */
 
 import type { Request } from "../../worker/vms/event.ts";
-import { joinedVm, mayFill, mayReopen, usesVolume } from "../../worker/vms/second-copy.ts";
+import { joinedVm, mayFill, mayReopen, usesVolume } from "../../worker/vms/replica.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { GuestVolume } from "./guest-volumes.ts";
 import { LinkStamps, type OnFilled } from "./link-stamps.ts";

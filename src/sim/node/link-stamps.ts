@@ -10,7 +10,7 @@ import type { GivenStamp } from "../../shell/stamp-ports.ts";
 import type { Stamps } from "../../shell/stamps.ts";
 import { spawn, type Task, wait } from "../../shell/task.ts";
 import type { CopyFilled } from "../../worker/vms/event.ts";
-import { mayFill } from "../../worker/vms/second-copy.ts";
+import { mayFill } from "../../worker/vms/replica.ts";
 import type { SimulatedNode } from "./node.ts";
 import { beforeFill, call, requireMatch, runFor } from "./virtual-stamps.ts";
 import type { Waiting } from "./virtual-vms.ts";

@@ -94,7 +94,7 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
       `${name}${isDetached ? " (detached)" : ""}`,
       formatMebibytes(diskMib),
     ]),
-    secondCopy: secondCopyOf(workload),
+    secondCopy: replicaOf(workload),
     sharedPool: details.sharedPool ?? "",
     snapshots: parts.snapshots.snapshots.map((one) => {
       const { snapshot, createdMs, nodeName } = one;
@@ -151,7 +151,7 @@ function placementOf(
   ];
 }
 
-function secondCopyOf({ details: { secondCopy } }: Workload): State | null {
+function replicaOf({ details: { secondCopy } }: Workload): State | null {
   if (secondCopy === undefined) return null;
   const { worker, state, lacks, reason = "" } = secondCopy;
   if (state === "none") return { word: "no replica", tone: "wait", reason };

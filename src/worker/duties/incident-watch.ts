@@ -19,7 +19,7 @@ import {
 import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/cluster/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
+import { wantsReplica } from "../../machine/model/disks/volume-record.ts";
 import { isAcknowledged } from "../../machine/state/acknowledgements.ts";
 import { listIncidents } from "../../machine/state/incidents.ts";
 import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";
@@ -116,7 +116,7 @@ function missingCopies(machine: MachineState, vms: readonly VmRecord[]): readonl
 }
 
 function lacksCopy(machine: MachineState, vm: VmRecord): boolean {
-  return wantsSecondCopy(vm.spec) && vm.desired === "running" && mayHaveData(vm) && !isProtected(machine, vm);
+  return wantsReplica(vm.spec) && vm.desired === "running" && mayHaveData(vm) && !isProtected(machine, vm);
 }
 
 /** Returns whether an incident goes on although its problem is not among those that would open one. */

@@ -72,7 +72,7 @@ function spareProblem({ state, round, survey }: RoundView, node: NodeId, targets
 }
 
 function copyProblem(state: MachineState): string | null {
-  const vms = [...state.secondCopies.keys()].flatMap((uuid) => getVmByUuid(state, uuid) ?? []);
+  const vms = [...state.replicaHolders.keys()].flatMap((uuid) => getVmByUuid(state, uuid) ?? []);
   const [name] = vms.flatMap((vm) => (isUp(vm) && copyInSync(state, vm) === undefined ? [vm.spec.name] : [])).sort();
   return name === undefined ? null : `the replica of VM ${name} is not in sync`;
 }

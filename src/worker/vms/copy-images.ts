@@ -8,7 +8,7 @@ import { lacksBootFiles, missingImage } from "../../machine/decisions/failover/t
 import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
 import { getVmByUuid, listImages } from "../../machine/state/query.ts";
 import { listCephVolumes, reachesPool } from "../../machine/state/ceph-volumes.ts";
-import { pause } from "./second-copy.ts";
+import { pause } from "./replica.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 
@@ -19,7 +19,7 @@ export function watchCopyImages(worker: Worker): void {
 
 function missingImages({ machine, options: { self } }: Worker): readonly ImageRecord[] {
   if (!listImages(machine).some((image) => lacksBootFiles(image, self))) return [];
-  const copied = [...machine.secondCopies].filter(([, node]) => node === self).map(([uuid]) => uuid);
+  const copied = [...machine.replicaHolders].filter(([, node]) => node === self).map(([uuid]) => uuid);
   const inCeph = listCephVolumes(machine).filter(
     ({ state, pool }) => state === "used" && reachesPool(machine, self, pool),
   );

@@ -7,7 +7,7 @@ import { nextBackoffMs } from "../../base/backoff.ts";
 import { runsAsDesired } from "../../machine/model/vms/health.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { rangesOf } from "../../machine/model/disks/volume-layout.ts";
-import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
+import { wantsReplica } from "../../machine/model/disks/volume-record.ts";
 import { asJob } from "./jobs.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { DiskWatch, Process, Steps, Worker } from "./worker.ts";
@@ -39,7 +39,7 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
 
 /** A guest that was launched with its single disk lacks nothing, unless it is a PC, which also has a CD drive. */
 function mayLackDisks(machine: MachineState, spec: VmSpec, { launchedMib = 0 }: Process): boolean {
-  if (spec.disks !== undefined || wantsSecondCopy(spec)) return true;
+  if (spec.disks !== undefined || wantsReplica(spec)) return true;
   if (spec.driver === "qemu" && spec.diskMib > launchedMib) return true;
   return levelOf(machine) >= pcLevel && bootOf(machine, spec) !== undefined;
 }

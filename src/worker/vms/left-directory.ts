@@ -27,7 +27,9 @@ export function* removeLeftDirectories(worker: Worker): Steps {
 }
 
 function isLeft({ machine, options, processes }: Worker, vm: VmRecord): boolean {
-  return isElsewhere(vm, options.self) && !processes.has(vm.uuid) && machine.secondCopies.get(vm.uuid) !== options.self;
+  return (
+    isElsewhere(vm, options.self) && !processes.has(vm.uuid) && machine.replicaHolders.get(vm.uuid) !== options.self
+  );
 }
 
 function* removeDirectory(worker: Worker, record: VmRecord): Steps {

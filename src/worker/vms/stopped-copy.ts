@@ -7,9 +7,9 @@ import { nextBackoffMs } from "../../base/backoff.ts";
 import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { type CopyRecord, isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { getVmByUuid, replicaOf } from "../../machine/state/query.ts";
 import type { CopyFilled } from "./event.ts";
-import { include, mustMove, pause, place } from "./second-copy.ts";
+import { include, mustMove, pause, place } from "./replica.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 
@@ -19,7 +19,7 @@ interface Lack {
 }
 
 export function watchStoppedCopies(worker: Worker): void {
-  const uuids = [...worker.machine.secondCopies.keys()].filter((uuid) => lackOf(worker, uuid) !== undefined);
+  const uuids = [...worker.machine.replicaHolders.keys()].filter((uuid) => lackOf(worker, uuid) !== undefined);
   // This key cannot collide with a VM name, which has no spaces.
   for (const uuid of uuids.sort()) watchOnce(worker, `copy of ${uuid}`, () => keepCopy(worker, uuid));
 }
@@ -29,7 +29,7 @@ function lackOf(worker: Worker, uuid: string): Lack | undefined {
   const { machine, options, processes, mayRun } = worker;
   const vm = getVmByUuid(machine, uuid);
   if (vm?.owner !== options.self || !isVolumeAtRest(vm) || processes.has(uuid) || !mayRun) return undefined;
-  const copy = secondCopyOf(machine, uuid);
+  const copy = replicaOf(machine, uuid);
   if (copy === undefined) return undefined;
   const lacks = copy.state !== "in-sync" || isExpired(machine, copy.node) || mustMove(worker, vm, copy);
   return lacks ? { vm, copy } : undefined;

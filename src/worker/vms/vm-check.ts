@@ -20,7 +20,7 @@ import { reportVm } from "./vm-report.ts";
 import { handleOwnEnd, startVm } from "./vm-start.ts";
 import { request, trace, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
-import { watchSecondCopies } from "./second-copy.ts";
+import { watchReplicas } from "./replica.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
 import { watchCopyImages } from "./copy-images.ts";
 import { rescueVms } from "./rescue.ts";
@@ -47,7 +47,7 @@ export function checkVms(worker: Worker): void {
   checkHealth(worker, own);
   watchAddresses(worker, own);
   watchDisks(worker, own);
-  watchSecondCopies(worker, own);
+  watchReplicas(worker, own);
   rescueVms(worker, own);
   watchStoppedCopies(worker);
   watchCopyImages(worker);

@@ -18,7 +18,7 @@ import type { Waits } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
 import { noteRenewal } from "./overdue.ts";
-import { prepareCopy } from "./second-copy.ts";
+import { prepareCopy } from "./replica.ts";
 import { defaultPool, storageOf } from "../../machine/model/disks/pool-record.ts";
 import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import type { StampReport } from "../../machine/model/disks/stamp-record.ts";

@@ -72,7 +72,7 @@ export interface Process {
   killAtMs: number | null;
   /** The last reason for its end that is in the trace. */
   killReason?: KillReason;
-  /** Whether the process may write a replica of its volume (`second-copy.ts`). */
+  /** Whether the process may write a replica of its volume (`replica.ts`). */
   mayBeLinked: boolean;
   /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
   diskFault: DiskFault | null;

@@ -59,7 +59,7 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
   const other = await machineWithOtherTexts();
   let differing = 0;
   const names = new Set(Object.keys({ ...refusalWordings, ...placementWordings, ...eventWordings }));
-  // These are about second copies, which level 2 does not have.
+  // These are about replicas, which level 2 does not have.
   for (const name of ["port-kept", "without-image", "without-removed-image", "too-small"]) names.delete(name);
   // This one needs level 9.
   names.delete("no-member");

@@ -1,4 +1,4 @@
-/** Live migrations with a second copy, and leases that change: the models hold, and each mistake breaks a law. */
+/** Live migrations with a replica, and leases that change: the models hold, and each mistake breaks a law. */
 
 import { expect, test } from "vitest";
 import { exploreInstance } from "./seeded-raft.ts";

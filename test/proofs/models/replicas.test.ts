@@ -1,4 +1,4 @@
-/** Mistakes about the second copy of a volume. Each must violate an invariant of `spec/Replicas.tla`. */
+/** Mistakes about the replica of a volume. Each must violate an invariant of `spec/Replicas.tla`. */
 
 import { expect, test } from "vitest";
 import { exploreReplicas } from "./seeded-raft.ts";

@@ -1,4 +1,4 @@
-/** The resync of a second copy in its place. Each mistake must violate an invariant of `spec/Resync.tla`. */
+/** The resync of a replica in its place. Each mistake must violate an invariant of `spec/Resync.tla`. */
 
 import { expect, test } from "vitest";
 import { exploreInstance } from "./seeded-raft.ts";

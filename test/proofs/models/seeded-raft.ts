@@ -118,7 +118,7 @@ export function exploreVolumes(planted?: Planted): ModelResult {
   return explore("MCVolumes", readFileSync(join(specDirectory, "MCVolumes.cfg"), "utf8"), 100_000, planted);
 }
 
-/** Explores the model of a volume with a second copy. */
+/** Explores the model of a volume with a replica. */
 export function exploreReplicas(planted?: Planted, leasesHold = true): ModelResult {
   const text = readFileSync(join(specDirectory, "MCReplicas.cfg"), "utf8");
   return explore("MCReplicas", leasesHold ? text : text.replace("= TRUE", "= FALSE"), 100_000, planted);

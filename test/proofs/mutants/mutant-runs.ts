@@ -6,7 +6,7 @@ import { boundVms } from "../simulation/bound-vms.ts";
 import { cephBySeed } from "../simulation/ceph-runs.ts";
 import { movingDisks } from "../simulation/moving-disks.ts";
 import { outages } from "../simulation/outages.ts";
-import { copiesBySeed } from "../simulation/second-copies.ts";
+import { copiesBySeed } from "../simulation/replicas.ts";
 import { runWithSlowVms } from "../simulation/slow-vms.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { type Harm, HostWatch, whileWatching } from "./host-watch.ts";

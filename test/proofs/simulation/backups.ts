@@ -5,7 +5,7 @@ import type { MachineState } from "../../../src/machine/state/state.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
-import { CopyOperator } from "./second-copies.ts";
+import { CopyOperator } from "./replicas.ts";
 import type { Steps } from "./bound-vms.ts";
 
 const name = "nightly" as Name;

@@ -1,11 +1,11 @@
 /**
- * Simulates deaths around a disk with a second copy: `npm run simulate:copies -- [DEATHS [FIRST-SEED]]`. The traces of
+ * Simulates deaths around a disk with a replica: `npm run simulate:copies -- [DEATHS [FIRST-SEED]]`. The traces of
  * every tenth seed are checked. Then each planted mistake must be found.
  */
 
 import { verdictText } from "../../../src/verify/report/report.ts";
 import { copyMistakes, endangersData } from "./copy-mistakes.ts";
-import { copiesBySeed } from "./second-copies.ts";
+import { copiesBySeed } from "./replicas.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 

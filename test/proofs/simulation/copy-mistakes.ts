@@ -1,23 +1,23 @@
-/** Planted mistakes about second copies. `Replicas.tla` is checked with the same ones. */
+/** Planted mistakes about replicas. `Replicas.tla` is checked with the same ones. */
 
 import { apply } from "../../../src/machine/apply.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { copyKey } from "../../../src/machine/model/disks/volume-record.ts";
-import { copyInSync, secondCopyOf } from "../../../src/machine/state/query.ts";
+import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
 import type { Store } from "../../../src/machine/state/state.ts";
 import { commandOf, periodicallyOnLeader } from "../../../src/sim/planted/reservations.ts";
 import type { VmEffect } from "../../../src/worker/vms/event.ts";
-import { type Mistake, name, uuid, withoutCommand } from "./second-copies.ts";
+import { type Mistake, name, uuid, withoutCommand } from "./replicas.ts";
 
 const exclusionIn = (effect: VmEffect) =>
   effect.kind === "submit" && effect.command.kind === "volume-exclude" ? effect.command : undefined;
 const isForStart = (effect: VmEffect) => exclusionIn(effect)?.reason === "the VM starts";
 
-/** Changes the row of the second copy before a command is applied. */
+/** Changes the row of the replica before a command is applied. */
 function changingCopy(change: (command: Command | undefined) => object | false): Mistake {
   return {
     apply: () => (state, entry) => {
-      const copy = secondCopyOf(state, uuid);
+      const copy = replicaOf(state, uuid);
       const changed = change(commandOf(entry));
       if (copy !== undefined && changed) (state as Store).copies.set(copyKey(uuid, copy.node), { ...copy, ...changed });
       return apply(state, entry);
@@ -73,7 +73,7 @@ export const moveMistakes: typeof copyMistakes = {
   "the copy was excluded during the move": {
     apply: () => (state, entry) => {
       const isIgnored = commandOf(entry)?.kind === "volume-exclude" && isExcludedInMove(state as Store);
-      const copy = secondCopyOf(state, uuid);
+      const copy = replicaOf(state, uuid);
       const applied = apply(state, entry);
       if (isIgnored && copy !== undefined) (state as Store).copies.set(copyKey(uuid, copy.node), copy);
       return applied;

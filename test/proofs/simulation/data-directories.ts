@@ -7,7 +7,7 @@ import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { awayMs, type Steps } from "./bound-vms.ts";
-import { name, uuid } from "./second-copies.ts";
+import { name, uuid } from "./replicas.ts";
 
 export function switchOff(node: SimulatedNode): void {
   node.crash("lost");

@@ -1,10 +1,10 @@
-/** A VM whose own disk fails moves to its second copy (row D5), and loses nothing that its guest has flushed. */
+/** A VM whose own disk fails moves to its replica (row D5), and loses nothing that its guest has flushed. */
 
 import { expect, test } from "vitest";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "./bound-vms.ts";
-import { CopyOperator, name, uuid } from "./second-copies.ts";
+import { CopyOperator, name, uuid } from "./replicas.ts";
 import { expectValidResult } from "./valid-result.ts";
 
 type Trouble = (owner: SimulatedNode, keeper: SimulatedNode) => SimulatedNode | null;

@@ -8,7 +8,7 @@ import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";
 import { finish } from "../../unit/machine/decisions/failover-cluster.ts";
 import { awayMs, type Steps } from "./bound-vms.ts";
-import { CopyOperator } from "./second-copies.ts";
+import { CopyOperator } from "./replicas.ts";
 
 const kinds: readonly Partial<VmSpec>[] = [
   {},

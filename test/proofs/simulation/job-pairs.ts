@@ -29,7 +29,7 @@ export interface Pair {
   readonly deathAt?: number;
 }
 
-/** `blocks`: the block nodes of QEMU. `server`: the process that receives a second copy. */
+/** `blocks`: the block nodes of QEMU. `server`: the process that receives a replica. */
 type Thing = "volume" | "snapshots" | "blocks" | "server";
 
 const touched: Partial<Record<WantedKind | MachineRequest["kind"], readonly Thing[]>> = {

@@ -8,7 +8,7 @@ import { commandOf } from "../../../src/sim/planted/reservations.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf, type Operator } from "../../../src/sim/world/operator.ts";
 import { BondOperator, type Steps } from "./bound-vms.ts";
-import type { Mistake } from "./second-copies.ts";
+import type { Mistake } from "./replicas.ts";
 import { expectValidResult } from "./valid-result.ts";
 
 const name = "web" as Name;

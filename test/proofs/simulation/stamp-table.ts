@@ -8,7 +8,7 @@ import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { awayMs, type Steps } from "./bound-vms.ts";
 import { makeLeader, mustRetire, rejoinWithPool, saveDataDirectory, switchOff } from "./data-directories.ts";
-import { CopyOperator, type Mistake, name, uuid } from "./second-copies.ts";
+import { CopyOperator, type Mistake, name, uuid } from "./replicas.ts";
 
 /** What a host has of the VM at one moment, and the data directories of all hosts. */
 function imageOf({ host: { volumes }, world }: SimulatedNode) {

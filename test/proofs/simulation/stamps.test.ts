@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "./bound-vms.ts";
-import { CopyOperator, name, uuid } from "./second-copies.ts";
+import { CopyOperator, name, uuid } from "./replicas.ts";
 import { type Cell, cells, changes, isAboutLog, type Outcome, playCell, titleOf } from "./stamp-table.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 
@@ -89,7 +89,7 @@ test.each(Object.keys(changes))("%s", { timeout: 900_000 }, async (change) => {
     if (isBarred(cell) && change.startsWith("file is another")) expect.soft(outcome.hasRunOnChanged, title).toBe(false);
     expectations[cell.change](outcome, cell);
     if (isAboutLog(cell) || change.includes("only copied")) expect.soft(outcome.isRepaired, title).toBe(true);
-    // After a failover to such a copy, the VM does not start, and has no second copy.
+    // After a failover to such a copy, the VM does not start, and has no replica.
     if (change.startsWith("pool") && outcome.isRepaired) expect.soft(outcome.usesChanged, title).toBe(false);
     if (at % 13 !== 0) continue;
     // A node that restarts without its entries breaks a law of Raft.
@@ -115,7 +115,7 @@ test.each(["owner", "copy"] as const)(
   },
 );
 
-test("a second copy that is copied with its time after a power cut of both machines costs only a comparison", () => {
+test("a replica that is copied with its time after a power cut of both machines costs only a comparison", () => {
   const change = "file was only copied, with its time";
   const { outcome } = playCell({ change, place: "copy", moment: "in a short outage of both", operation: "start" });
   expect(outcome).toMatchObject({ hasNewest: true, isEqual: true, isRepaired: true, damages: [], snapshots: 0 });

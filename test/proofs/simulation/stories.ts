@@ -2,7 +2,7 @@
 
 import type { Command } from "../../../src/machine/model/commands.ts";
 import type { Name, VmRecord, VmSpec } from "../../../src/machine/model/records.ts";
-import { copyInSync, secondCopyOf } from "../../../src/machine/state/query.ts";
+import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
 import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";
@@ -220,7 +220,7 @@ function* copies(it: Narrator): Steps {
   yield* it.order({ kind: "vm-restart", name, force: false }, "running");
   yield* it.order({ kind: "vm-stop", name, force: false }, "stopped");
   yield* it.until(isInSync);
-  const since = (): number => secondCopyOf(it.owner.groupMember!.machine, uuid)!.sinceIndex;
+  const since = (): number => replicaOf(it.owner.groupMember!.machine, uuid)!.sinceIndex;
   const before = since();
   it.give({ kind: "volume-replace", name, uuid, node: it.owner.id, reason: "a snapshot is restored" });
   while (since() === before) yield 1;

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
 import type { Steps } from "../simulation/bound-vms.ts";
-import { CopyOperator, name, uuid } from "../simulation/second-copies.ts";
+import { CopyOperator, name, uuid } from "../simulation/replicas.ts";
 import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> };

@@ -7,15 +7,12 @@ import { GroupChecker } from "../../../src/verify/group-checker.ts";
 import { Invariants } from "../../../src/verify/invariants.ts";
 import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { cephBySeed } from "../simulation/ceph-runs.ts";
-import { copiesBySeed, uuid } from "../simulation/second-copies.ts";
+import { copiesBySeed, uuid } from "../simulation/replicas.ts";
 import { tracesOf, verifyRest, withoutFirst } from "./removed-lines.ts";
 
 const seeds = (process.env["BLIXARD_DISK_SEEDS"] ?? "2").split(",").map(Number);
 
-const runs = seeds.flatMap((seed) => [
-  [seed, "a second copy", copiesBySeed] as const,
-  [seed, "Ceph", cephBySeed] as const,
-]);
+const runs = seeds.flatMap((seed) => [[seed, "a replica", copiesBySeed] as const, [seed, "Ceph", cephBySeed] as const]);
 
 test.each(runs)("seed %i with %s: lines are accepted from any place on", async (seed, _what, runOf) => {
   const traces = tracesOf(runOf(seed).result);

@@ -1,10 +1,10 @@
 /** The check rejects a rollback that a move or a copy could undo (`NoLostReplacement`, row D8). */
 
 import { expect, test } from "vitest";
-import { secondCopyOf } from "../../../src/machine/state/query.ts";
+import { replicaOf } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "../simulation/bound-vms.ts";
-import { CopyOperator, name, uuid } from "../simulation/second-copies.ts";
+import { CopyOperator, name, uuid } from "../simulation/replicas.ts";
 import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 
 interface Rollback {
@@ -20,7 +20,7 @@ interface Rollback {
 function* story(operator: CopyOperator, { byName }: SimulationParts, rollback: Rollback): Steps {
   const { kind = "volume-replace", moves = false, runs = false, lateMs = 0 } = rollback;
   const owner = byName("n1");
-  const since = (): number => secondCopyOf(owner.groupMember!.machine, uuid)!.sinceIndex;
+  const since = (): number => replicaOf(owner.groupMember!.machine, uuid)!.sinceIndex;
   yield* operator.create(name, 64, owner);
   operator.give({ kind: "vm-set", name, settings: { replicas: 2 } });
   yield 3_000;

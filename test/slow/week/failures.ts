@@ -43,7 +43,7 @@ async function endVms(site: Site, machine: SmallMachine): Promise<void> {
   expect(guestsOn(site, machine)).toEqual([]);
 }
 
-/** Of the three machines, one has the second copy of `db`, one has nothing of it, and one runs it. */
+/** Of the three machines, one has the replica of `db`, one has nothing of it, and one runs it. */
 const rebootCopy = async (site: Site): Promise<void> =>
   reboot(site, site.machine((await statusOf(site, "db")).secondCopy.worker));
 
@@ -89,10 +89,10 @@ async function protectedDb(site: Site): Promise<Json> {
   return statusOf(site, "db");
 }
 
-/** Waits until the worker of the second copy runs `db`. That takes long, so it repeats no command. */
+/** Waits until the worker of the replica runs `db`. That takes long, so it repeats no command. */
 async function takeOver(site: Site, { secondCopy }: Json): Promise<void> {
   const heir = site.machine(secondCopy.worker);
-  await until("the second copy takes over", async () => expect(guestsOn(site, heir)).toContain("db"));
+  await until("the replica takes over", async () => expect(guestsOn(site, heir)).toContain("db"));
 }
 
 async function cutOff(site: Site): Promise<void> {
@@ -173,7 +173,7 @@ async function backUpAgain(site: Site): Promise<void> {
 }
 
 export const failures: readonly Step[] = [
-  { name: "the machine of a second copy reboots", run: rebootCopy, boots: ["pc"] },
+  { name: "the machine of a replica reboots", run: rebootCopy, boots: ["pc"] },
   { name: "the machine of a bound VM reboots", run: rebootThird, boots: ["pc"] },
   { name: "the machine of a VM is drained and reboots", run: rebootOwner, boots: ["db", "pc", cephVm] },
   { name: "all VMs come to one machine", run: gather, boots: ["pc"] },

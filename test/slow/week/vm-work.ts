@@ -75,7 +75,7 @@ async function deleteSnapshots(site: Site, count: number): Promise<void> {
   for (const { snapshot } of snapshots) await site.give(`snapshot delete db ${snapshot} --yes`);
 }
 
-/** `db` gets the changes that have waited for its stop. Its diary goes back to the snapshot, also in the second copy. */
+/** `db` gets the changes that have waited for its stop. Its diary goes back to the snapshot, also in the replica. */
 async function changeStoppedVms(site: Site, inspection: Inspection): Promise<void> {
   await site.give("vm stop db --wait");
   await site.give("vm rename db former");
@@ -133,7 +133,7 @@ async function backUp(site: Site, { entries }: Inspection): Promise<void> {
   await site.give(`vm delete ${copies.join(" ")} twin beside --yes --wait`);
 }
 
-/** The diary goes back to the backup, also in the second copy. Address and port stay. */
+/** The diary goes back to the backup, also in the replica. Address and port stay. */
 async function restoreInPlace(site: Site, inspection: Inspection): Promise<void> {
   await site.give("vm stop db --wait");
   await site.give("vm restore by-hand/db.vmbackup --name db --in-place --yes");
@@ -142,7 +142,7 @@ async function restoreInPlace(site: Site, inspection: Inspection): Promise<void>
   await site.give("vm start db");
 }
 
-/** Returns the worker that has neither the VM nor its second copy. */
+/** Returns the worker that has neither the VM nor its replica. */
 export async function thirdWorker(site: Site, vm: string): Promise<string> {
   const { ownerName, secondCopy } = await site.give(`vm status ${vm} --consistent`);
   return site.members.find(({ name }) => name !== ownerName && name !== secondCopy.worker)!.name;
@@ -158,7 +158,7 @@ async function moveCold(site: Site): Promise<void> {
   await site.give("service migrate api --wait");
 }
 
-/** The second copy follows each time. */
+/** The replica follows each time. */
 async function changePool(site: Site): Promise<void> {
   await site.give("vm stop pc --wait");
   for (const storage of ["default", "fast"])
@@ -166,7 +166,7 @@ async function changePool(site: Site): Promise<void> {
   await site.give("vm start pc --wait");
 }
 
-/** The VM moves to its second copy and back, and then past it. */
+/** The VM moves to its replica and back, and then past it. */
 async function moveLive(site: Site): Promise<void> {
   const { ownerName: from } = await site.give("vm status db --consistent");
   const to = await thirdWorker(site, "db");

@@ -249,7 +249,7 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
     expect(readUnconfined(sharing.dir)).toBe("it has shared folders, which need root");
   });
 
-  test("has a server for its second copy that is known by its user", async () => {
+  test("has a server for its replica that is known by its user", async () => {
     const path = join(root, "copy/disk.raw");
     mkdirSync(dirname(path), { mode: 0o700 });
     writeFileSync(path, Buffer.alloc(4096), { mode: 0o600 });

@@ -76,7 +76,7 @@ describe.skipIf(missing !== null)(`the disk of a guest${missing === null ? "" : 
   test.for([
     ["where ext4 ignores O_DIRECT", () => vmOn("journal", "mkfs.ext4", "data=journal")],
     ["on Btrfs", () => vmOn("btrfs", "mkfs.btrfs")],
-    ["with a second copy", () => vmOn("copied", "mkfs.ext4", "defaults", { replicas: 2 })],
+    ["with a replica", () => vmOn("copied", "mkfs.ext4", "defaults", { replicas: 2 })],
   ] as const)("uses the page cache %s", async ([, make]) => {
     expect(await isDirect(make())).toBe(false);
   });

@@ -84,7 +84,7 @@ test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon h
     expect(await written(steps + 1), `after ${steps} steps`).toEqual(new Set([steps + 1]));
   }
   expect(steps).toBeGreaterThan(15);
-  // A second copy would be compared again.
+  // A replica would be compared again.
   const untouched = { enlarge: () => Promise.reject(new Error("nothing has to grow")) };
   expect(await new QemuDisks(dir, new Qmp(ask), untouched).fit(spec)).toBeNull();
   const larger = { ...spec, ...withLargerRange(spec, disksOf(spec)[0]!, 50) };

@@ -61,7 +61,7 @@ describe.skipIf(missingForQemu() !== null)("the answers of QEMU", () => {
     renameSync(`${volume}.own`, volume);
     expect(await handle.fitDisks?.({ ...spec, diskMib: 2 })).toBeNull();
 
-    // So the link to a second copy opens it.
+    // So the link to a replica opens it.
     const node = { ...fileOptions(dir), "node-name": "mine", locking: "off" };
     const ask = await connect();
     replace();

@@ -90,7 +90,7 @@ test("an identity that the user has given stays", () => {
   expect(withoutOrigin(restored.cloudInit ?? {})).toEqual(exclusive.cloudInit);
 });
 
-test("a copy in a pool that all workers reach has no second copy", async () => {
+test("a copy in a pool that all workers reach has no replica", async () => {
   const original = { ...plain, storage: "big", replicas: 2 } as unknown as VmSpec;
   const copying = { isClone: true, isBeside: false, refusalOf: async () => null };
   expect((await copyOf(original, copying)).spec).toEqual(original);

@@ -32,7 +32,7 @@ test.for([
   [{ observed: "stopped", desired: "stopped" }, 1, "has 1 guests"],
   [{ observed: "starting" }, 0, "does not say why"],
   [{ move: { to: "n2" } }, 1, "its move does not end"],
-  [{ secondCopy: { state: "copying" } }, 1, "its second copy is copying"],
+  [{ secondCopy: { state: "copying" } }, 1, "its replica is copying"],
 ] as const)("a VM with %j and %i guests", ([changes, guests, problem]) => {
   expect(vmProblem({ ...running, ...changes }, guests)?.split(", and ")[1] ?? null).toBe(problem);
 });

@@ -10,7 +10,7 @@ import { json } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Command, Envelope } from "../../../src/machine/model/commands.ts";
 import { newestLevel, notifyLevel } from "../../../src/machine/model/level.ts";
-import { getVm, secondCopyOf } from "../../../src/machine/state/query.ts";
+import { getVm, replicaOf } from "../../../src/machine/state/query.ts";
 import { Notifier, type NotifierParts } from "../../../src/node/notifier.ts";
 import { type Delivery, deliver } from "../../../src/notify/delivery.ts";
 import type { Message } from "../../../src/notify/message.ts";
@@ -161,7 +161,7 @@ const incidents: Readonly<Record<string, [Change, Change]>> = {
       log.accept({ kind: "volume-made", ...db, made: true });
       log.accept(report("db", "running", 1));
     },
-    ({ log }) => log.accept({ kind: "volume-in-sync", ...db, since: secondCopyOf(log.state, db.uuid)!.sinceIndex }),
+    ({ log }) => log.accept({ kind: "volume-in-sync", ...db, since: replicaOf(log.state, db.uuid)!.sinceIndex }),
   ],
   "the backup of db has failed": [
     (site) => {

@@ -39,11 +39,11 @@ async function secondsOf(
   return nowMs / 1_000;
 }
 
-/** Returns the worker that has the second copy, and the one that has nothing. */
+/** Returns the worker that has the replica, and the one that has nothing. */
 function replicate(): { readonly keeper: string; readonly other: string } {
   cluster.run("db", { diskMib: 10, replicas: 2 });
   const { uuid } = cluster.vm("db");
-  const keeper = cluster.state.secondCopies.get(uuid)!;
+  const keeper = cluster.state.replicaHolders.get(uuid)!;
   const since = cluster.state.copies.keys().map((key) => cluster.state.copies.get(key)!.sinceIndex)[0]!;
   cluster.log.accept({ kind: "volume-in-sync", name: name("db"), uuid, node: "n1", since });
   return { keeper, other: keeper === "n2" ? "n3" : "n2" };
@@ -63,7 +63,7 @@ test("a machine leaves at once if the others keep the quorum, or if it has no vo
   expect(await secondsOf("n4", () => ({ n1: "ending", n2: "stopping", n3: "stopping" }))).toBe(0);
 });
 
-test("the worker of a second copy stays for a guest that shuts down, but not for one that runs on", async () => {
+test("the worker of a replica stays for a guest that shuts down, but not for one that runs on", async () => {
   const { keeper, other } = replicate();
   const others = (second: number) => ({ n1: endsAt(60, second), [other]: "running" as const });
   expect(await secondsOf(keeper, others, [other])).toBe(60);

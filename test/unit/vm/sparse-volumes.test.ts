@@ -100,7 +100,7 @@ test("a move over a small copy from before a resize", async () => {
   expectCopy(other);
 });
 
-test("the comparison of a second copy", async () => {
+test("the comparison of a replica", async () => {
   const draft = await PatchDraft.begin(makeSparse(other, sizeMib, older), sizeMib * mib);
   await draft.compare(ask);
   await draft.commit(forDraft, 0).finally(() => draft.close());

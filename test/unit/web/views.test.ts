@@ -51,7 +51,7 @@ test.each([
   expect(needs.map(({ text }) => plainText(text))).toEqual([sentence]);
 });
 
-test("the overview names a second copy that is behind", () => {
+test("the overview names a replica that is behind", () => {
   const vms = [vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } })];
   const { needs } = overviewPage(stateOf(vms));
   expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a replica in sync"]);

@@ -28,7 +28,7 @@ import { formatHealthCheck } from "../../../forms/health-check.ts";
 import { printable } from "../../../client/values/printable.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { type Cell, renderFields } from "../table.ts";
-import type { SecondCopyView } from "../../../node/services/disks/second-copy-view.ts";
+import type { ReplicaView } from "../../../node/services/disks/replica-view.ts";
 import type { SettingDetails } from "../../../node/services/vms/setting-details.ts";
 import {
   differingSettings,
@@ -49,7 +49,7 @@ import { firewallFields, publishedText } from "./firewall-view.ts";
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed" | "startsWithCluster"> {
   readonly guest?: GuestMachine;
-  readonly secondCopy?: SecondCopyView;
+  readonly secondCopy?: ReplicaView;
   readonly damages?: readonly DiskDamage[];
   readonly storedIn?: string;
   readonly storageFailure?: string;
@@ -251,7 +251,7 @@ function recordFields(vm: VmView): readonly (readonly [string, Cell])[] {
     ],
     ...machineFields(vm, details),
     ["stored in", storedInCell(vm, details)],
-    ["replica", secondCopyCell(vm, details)],
+    ["replica", replicaCell(vm, details)],
     ["scrub", scrubText(details)],
     ...(details.damages ?? []).map(damageField),
     ["addresses", addresses.join(", ") || null],
@@ -301,7 +301,7 @@ function storedInCell({ jobs }: VmView, { storedIn, storageFailure, sharedPool, 
   return { text: `pool ${storedIn}${why}`, tone: "warning" };
 }
 
-function secondCopyCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
+function replicaCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
   if (secondCopy === undefined) return null;
   const { worker, state, lacks, reason = "no worker is chosen for it" } = secondCopy;
   if (state === "in-sync" && lacks !== undefined)

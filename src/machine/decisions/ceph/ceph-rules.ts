@@ -8,7 +8,7 @@ import type { VmRecord } from "../../model/records.ts";
 import { unfencedWriters } from "../../model/disks/ceph-volume-record.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { usedMib } from "../../model/disks/volume-layout.ts";
-import { copyKey, hasVolume, wantsSecondCopy } from "../../model/disks/volume-record.ts";
+import { copyKey, hasVolume, wantsReplica } from "../../model/disks/volume-record.ts";
 import { workerName } from "../../state/query.ts";
 import { draftsOf, cephVolumeOf, wantsCephPool } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -21,7 +21,7 @@ export function cephSettingsRefusal(state: MachineState, before: VmRecord | unde
   if (!isWanted && vm.disk !== "shared") return null;
   const { name, driver } = vm.spec;
   const pool = isWanted ? storageOf(vm.spec) : presentPoolOf(before ?? vm);
-  if (wantsSecondCopy(vm.spec) || wantsSecondCopy(withNextSettings(vm).spec))
+  if (wantsReplica(vm.spec) || wantsReplica(withNextSettings(vm).spec))
     return refuse("INVALID_ARGUMENT", "copies-in-ceph", name, pool);
   if (hasVolume(vm.spec) && driver !== "qemu") return refuse("INVALID_ARGUMENT", "ceph-of-driver", name, pool, driver);
   const asksToLeave = !isWanted && storageOf(vm.spec) !== storageOf((before ?? vm).spec);

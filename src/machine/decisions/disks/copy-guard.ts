@@ -13,7 +13,7 @@ import { copyInSync, getVmByUuid, isAlive, listCopies, workerName } from "../../
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
-import { placeSecondCopy } from "../placement/placement.ts";
+import { placeReplica } from "../placement/placement.ts";
 
 /** An operation that gives up copies on `node`. `others` are workers removed with it. `forget` concerns one VM. */
 export type Sacrifice =
@@ -118,7 +118,7 @@ function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
       advice: phrase("clone-or-forget", only[0].vm.spec.name, worker),
     };
   const bound = stored.filter(
-    ({ vm, copy }) => copy.state === "in-sync" && typeof placeSecondCopy(state, vm) !== "string",
+    ({ vm, copy }) => copy.state === "in-sync" && typeof placeReplica(state, vm) !== "string",
   );
   if (bound[0] === undefined) return null;
   return {
@@ -138,7 +138,7 @@ function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers):
     return admin === "active" && drivers.includes("qemu") && isAlive(state, other) && !answers(other);
   });
   if (silent.length === 0) return null;
-  const traded = [...state.secondCopies.keys()].sort().flatMap((uuid) => {
+  const traded = [...state.replicaHolders.keys()].sort().flatMap((uuid) => {
     const vm = getVmByUuid(state, uuid);
     const copy = copyInSync(state, { uuid });
     if (vm === undefined || copy === undefined || ![vm.owner, copy.node].includes(node)) return [];

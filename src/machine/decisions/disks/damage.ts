@@ -6,10 +6,10 @@ import type { Moment } from "../../model/moment.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, containsData } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import { getVmByUuid, listCopies, secondCopyOf, workerName } from "../../state/query.ts";
+import { getVmByUuid, listCopies, replicaOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
-import { exclude } from "./second-copy.ts";
+import { exclude } from "./replica.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 
 export function decideDamage(state: MachineState, command: DamageCommand, moment: Moment): Decision {
@@ -52,7 +52,7 @@ function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {
 
 /** Sets or clears `isGivenUp` of a replica that is behind. After further damage, it may have the best data. */
 function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readonly Write[] {
-  const copy = secondCopyOf(state, uuid);
+  const copy = replicaOf(state, uuid);
   if (copy?.state !== "behind") return [];
   const { isGivenUp: _, ...kept } = copy;
   return [{ table: "copy", key: copyKey(uuid, copy.node), record: givesUp ? { ...kept, isGivenUp: true } : kept }];
@@ -60,6 +60,6 @@ function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readon
 
 /** Returns whether `node` may delete its copy, and the snapshot of it from a scrub, to free space for a resync. */
 export function isGivenUp(state: MachineState, uuid: string, node: NodeId): boolean {
-  const copy = secondCopyOf(state, uuid);
+  const copy = replicaOf(state, uuid);
   return copy?.node === node && copy.isGivenUp === true && getVmByUuid(state, uuid)?.damages === undefined;
 }

@@ -8,9 +8,9 @@ import type { ReplaceCommand } from "../../model/disks/damage-record.ts";
 import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import { secondCopyOf } from "../../state/query.ts";
+import { replicaOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { exclude } from "./second-copy.ts";
+import { exclude } from "./replica.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import { isVolumeMade } from "../../model/disks/volume-record.ts";
 import { dropDrafts } from "../ceph/ceph-rules.ts";
@@ -27,7 +27,7 @@ export function decideReplacement(state: MachineState, command: ReplaceCommand, 
   const vm = replaceableVm(state, command);
   if ("accepted" in vm) return vm;
   if (!isVolumeMade(vm)) return refuse("CONFLICT", "disk-not-replaced", command.name);
-  const copy = secondCopyOf(state, vm.uuid);
+  const copy = replicaOf(state, vm.uuid);
   const excluded = copy === undefined ? [] : exclude(state, vm, copy, command.reason, index);
   // A volume in Ceph keeps its staging images: fencing epochs protect them, and one may have the new content.
   const dropped = vm.disk === "made" ? dropDrafts(state, vm) : [];

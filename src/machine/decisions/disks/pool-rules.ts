@@ -12,7 +12,7 @@ import { usedMib } from "../../model/disks/volume-layout.ts";
 import { copyKey, type CopyRecord, hasVolume } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { withRows } from "../../state/forecast.ts";
-import { getVmByUuid, secondCopyOf, workerName } from "../../state/query.ts";
+import { getVmByUuid, replicaOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { poolLack, poolUnavailable, unassignedMib } from "../placement/pool-capacity.ts";
@@ -79,7 +79,7 @@ function storageRefusal(state: MachineState, command: Command, before: VmRecord,
       return refuse("WRONG_STATE", "files-in-other-pool", name, workerName(state, target), there);
   }
   if (storage === storageOf(before.spec)) return null;
-  const nodes = [vm.migration === undefined ? vm.owner : target, secondCopyOf(state, vm.uuid)?.node];
+  const nodes = [vm.migration === undefined ? vm.owner : target, replicaOf(state, vm.uuid)?.node];
   for (const worker of nodes.flatMap((node) => (node == null ? [] : (state.workers.get(node) ?? [])))) {
     if (poolOnWorker(state, before, worker.node) === storage) continue;
     const freeMib = Math.max(0, unassignedMib(state, worker, storage));

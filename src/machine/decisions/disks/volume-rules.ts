@@ -19,10 +19,10 @@ import { refuse, type Decision, type Refused, type Write } from "../../model/dec
 import { levelOf, volumeLevel } from "../../model/level.ts";
 import { mayHaveData } from "./local-volume.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { listCopies, secondCopyOf, workerName } from "../../state/query.ts";
+import { listCopies, replicaOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../../model/disks/volume-record.ts";
-import { copyWritesFor } from "./second-copy.ts";
+import { copyWritesFor } from "./replica.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
 import { restoredWrites, cephSettingsRefusal, cephWritesFor } from "../ceph/ceph-rules.ts";
 
@@ -113,7 +113,7 @@ function changeOwner(
   const second = cause === "vm-hand-over" ? afterHandOver(before, index) : { state: "behind" as const };
   if (disk === "made") writes.push(copyOf(before, before.owner, index, there?.state === undefined ? {} : second));
   if (disk === "given-up") writes.push(copyOf(before, before.owner, index, { isOnly: true }));
-  const third = cause === "vm-hand-over" && there?.state === undefined ? secondCopyOf(state, uuid) : undefined;
+  const third = cause === "vm-hand-over" && there?.state === undefined ? replicaOf(state, uuid) : undefined;
   if (third === undefined) return writes;
   const changed = { ...third, ...second, ...(third.state === "empty" ? { state: third.state } : {}) };
   return [...writes, { table: "copy", key: copyKey(uuid, third.node), record: changed }];

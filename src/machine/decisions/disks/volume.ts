@@ -24,7 +24,7 @@ import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import { copyInSync, getVmByUuid, isAlive, workerName } from "../../state/query.ts";
 import { copyRefusal } from "./copy-guard.ts";
 import { chooseSource } from "./data-loss.ts";
-import { decideSecondCopy, exclude, withCopyCapacity } from "./second-copy.ts";
+import { decideReplica, exclude, withCopyCapacity } from "./replica.ts";
 import { droppedStampWrites, stampWrites } from "./stamps.ts";
 import { presentPoolOf } from "../../model/disks/pool-record.ts";
 import { decideFileLayout } from "./found-layout.ts";
@@ -62,7 +62,7 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
     case "volume-place":
     case "volume-in-sync":
     case "volume-exclude":
-      return decideSecondCopy(state, command, index);
+      return decideReplica(state, command, index);
     default:
       return unreachable(command);
   }

@@ -8,8 +8,8 @@ import { isBound } from "../../model/vms/bond.ts";
 import { refuse, type Refused } from "../../model/decision.ts";
 import { failoverGuardLevel, levelOf } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
-import { wantsSecondCopy } from "../../model/disks/volume-record.ts";
-import { copyInSync, isAlive, secondCopyOf, workerName } from "../../state/query.ts";
+import { wantsReplica } from "../../model/disks/volume-record.ts";
+import { copyInSync, isAlive, replicaOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
@@ -31,8 +31,8 @@ export function failoverRefusal(state: MachineState, before: VmRecord, after: Vm
 }
 
 function lostCopy(state: MachineState, before: VmRecord, after: VmRecord): Phrase | null {
-  const copy = secondCopyOf(state, before.uuid);
-  if (copy === undefined || before.disk !== "made" || wantsSecondCopy(after.spec)) return null;
+  const copy = replicaOf(state, before.uuid);
+  if (copy === undefined || before.disk !== "made" || wantsReplica(after.spec)) return null;
   return phrase("disk-unconfirmed", before.spec.name, workerName(state, before.owner), workerName(state, copy.node));
 }
 

@@ -9,7 +9,7 @@ import type { Decision } from "../../model/decision.ts";
 import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { isOver, isTask } from "../../model/vms/task-state.ts";
-import { wantsSecondCopy } from "../../model/disks/volume-record.ts";
+import { wantsReplica } from "../../model/disks/volume-record.ts";
 import { Forecast } from "../../state/forecast.ts";
 import { isAlive, listVms, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -78,8 +78,8 @@ const isStopped = (vm: VmRecord): boolean => vm.desired === "stopped" && vm.migr
 function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
   if (isStopped(vm)) return { vm, action: "stay", reason: "" };
   const worker = workerName(state, vm.owner);
-  const disk = wantsSecondCopy(vm.spec) ? "its replica is not in sync" : "its disk has no replica";
-  const couldLeave = vm.spec.diskMib === 0 || wantsSecondCopy(vm.spec) || isOnCephPool(state, vm);
+  const disk = wantsReplica(vm.spec) ? "its replica is not in sync" : "its disk has no replica";
+  const couldLeave = vm.spec.diskMib === 0 || wantsReplica(vm.spec) || isOnCephPool(state, vm);
   const why = isBound(vm) && couldLeave ? "it is pinned to it" : disk;
   return { vm, action: "down", reason: `${titleOf(vm.spec.name)} waits for worker ${worker}, because ${why}` };
 }

@@ -72,7 +72,7 @@ export class FailoverRisk {
     const isInCeph = vm?.disk === "shared" || (vm?.disk !== "made" && wantsCephPool(this.#state, this.#spec));
     const kind = failoverKind({ spec: this.#spec, ...(isInCeph && { disk: "shared" }) });
     if (kind !== "replicated") return kind === null ? 0 : this.ofCopy(node, null);
-    const copy = this.#state.secondCopies.get(vm?.uuid ?? "");
+    const copy = this.#state.replicaHolders.get(vm?.uuid ?? "");
     // If the VM moves to the worker of its replica, the two workers swap roles.
     if (vm !== undefined && copy !== undefined) return this.ofCopy(node, copy === node ? vm.owner : copy);
     const load = this.#loads.get(node) ?? noLoad;
@@ -87,7 +87,7 @@ export class FailoverRisk {
     const { cpus, memoryMib } = this.#state.reservations.get(vm.spec.name) ?? nothing;
     if (free !== undefined) this.#free.set(vm.owner, { cpus: free.cpus + cpus, memoryMib: free.memoryMib + memoryMib });
     const load = this.#loads.get(vm.owner);
-    const copy = failoverKind(vm) === "diskless" ? null : this.#state.secondCopies.get(vm.uuid);
+    const copy = failoverKind(vm) === "diskless" ? null : this.#state.replicaHolders.get(vm.uuid);
     if (load !== undefined && isInLoad(vm) && copy !== undefined)
       this.#loads.set(vm.owner, withVm(load, neededSize(vm), copy, -1));
   }

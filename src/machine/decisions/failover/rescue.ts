@@ -21,7 +21,7 @@ export type RescueCommand = Extract<VmCommand, { kind: "vm-migrate" }> & { reado
 
 export function rescueOf(state: MachineState, vm: VmRecord, fault: DiskFault): RescueCommand {
   const { spec, uuid, owner: node, generation } = vm;
-  const to = state.secondCopies.get(uuid) ?? node;
+  const to = state.replicaHolders.get(uuid) ?? node;
   return { kind: "vm-migrate", name: spec.name, to, rescue: { uuid, node, generation, fault } };
 }
 

@@ -44,7 +44,7 @@ function lackOn(state: MachineState, vm: VmRecord, worker: WorkerRecord): Phrase
 
 /** Returns why the worker of the replica could not start the VM, or null. The text follows its name. */
 export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | null {
-  const node = state.secondCopies.get(vm.uuid);
+  const node = state.replicaHolders.get(vm.uuid);
   if (node === undefined) return null;
   const image = missingImage(state, vm, node);
   const pool = storageOf(state.copies.get(copyKey(vm.uuid, node)) ?? vm.spec);

@@ -1,13 +1,13 @@
-/** The replicas for which a drain waits. The owners of their VMs move them (`worker/vms/second-copy.ts`). */
+/** The replicas for which a drain waits. The owners of their VMs move them (`worker/vms/replica.ts`). */
 
 import { isDrainedBriefly, isEmptied } from "../../model/placement/drain-record.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { type CopyRecord, copyKey, containsData, isAsNew } from "../../model/disks/volume-record.ts";
-import { getVmByUuid, isAlive, secondCopyOf } from "../../state/query.ts";
+import { getVmByUuid, isAlive, replicaOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { type StoredCopy, lastCopiesOn } from "../disks/copy-guard.ts";
 import { isExpired } from "../failover/lease.ts";
-import { placeSecondCopy } from "../placement/placement.ts";
+import { placeReplica } from "../placement/placement.ts";
 
 /** Returns whether a replica should leave its worker. */
 export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
@@ -20,13 +20,13 @@ export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
  */
 export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
   if (isDrainedBriefly(state.workers.get(node))) return;
-  for (const uuid of [...state.secondCopies.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
+  for (const uuid of [...state.replicaHolders.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
     const vm = getVmByUuid(state, uuid);
-    const copy = secondCopyOf(state, uuid);
+    const copy = replicaOf(state, uuid);
     if (vm === undefined || copy === undefined || !isCopyKept(state, vm)) continue;
     const isUnderWay =
       copy.node === node
-        ? typeof placeSecondCopy(state, vm) === "string"
+        ? typeof placeReplica(state, vm) === "string"
         : copy.state !== "in-sync" && (!isExpired(state, copy.node) || isBetterOn(state, node, copy));
     if (isUnderWay) yield { vm, copy };
   }

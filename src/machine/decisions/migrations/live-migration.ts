@@ -31,7 +31,7 @@ import { unconfirmedRefusal, volumeTransfer } from "./migration.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
-import { wantsSecondCopy } from "../../model/disks/volume-record.ts";
+import { wantsReplica } from "../../model/disks/volume-record.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -145,7 +145,7 @@ function obstacleOf(vm: VmRecord, { disk }: Command<"vm-carry">, level: number):
   if (spec.diskMib > 0 && disk !== true && vm.disk !== "shared") return phrase("disk-without-live-move");
   if (spec.network !== undefined && level < networkLevel)
     return phrase("bridge-without-live-move", spec.network.bridge);
-  if (wantsSecondCopy(spec) && level < liveCopyLevel) return phrase("copies-without-live-move");
+  if (wantsReplica(spec) && level < liveCopyLevel) return phrase("copies-without-live-move");
   if (usesWorker(spec)) return phrase("resources-without-live-move");
   if (next?.settings !== undefined) return phrase("settings-without-live-move");
   if (next !== undefined) return phrase("size-without-live-move");

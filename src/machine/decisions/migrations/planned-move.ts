@@ -13,7 +13,7 @@ import { backupKey } from "../../model/disks/schedule-record.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { copyKey } from "../../model/disks/volume-record.ts";
 import { withRows } from "../../state/forecast.ts";
-import { copyInSync, secondCopyOf } from "../../state/query.ts";
+import { copyInSync, replicaOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase, Text } from "../../texts/phrase.ts";
 import { standardText } from "../../texts/wording.ts";
@@ -156,7 +156,7 @@ export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefine
 /** Returns a forecast of the state in which nothing delays the live migration, and the reason for the delay. */
 function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false }: MoveOptions) {
   const { uuid, generation, spec } = vm;
-  const copy = secondCopyOf(state, uuid);
+  const copy = replicaOf(state, uuid);
   const isFilling = !isUrgent && copy !== undefined && copy.state !== "in-sync" && !isExpired(state, copy.node);
   const isStarting = vm.desired === "running" && (vm.observed !== "running" || vm.observedGeneration !== generation);
   const hasBackup = state.schedules.keys().some((name) => state.backups.get(backupKey(name, uuid))?.turn !== undefined);

@@ -104,7 +104,7 @@ function gainOf(vm: VmRecord, source: MemoryUse, target: MemoryUse): number {
 }
 
 function diskToSend(state: MachineState, { vm, to }: { readonly vm: VmRecord; readonly to: WorkerRecord }): number {
-  return vm.disk === "shared" || state.secondCopies.get(vm.uuid) === to.node ? 0 : vm.spec.diskMib;
+  return vm.disk === "shared" || state.replicaHolders.get(vm.uuid) === to.node ? 0 : vm.spec.diskMib;
 }
 
 /** Returns whether the VM's preferences and strategy rank `to` no worse than `from`, ignoring free capacity. */

@@ -214,7 +214,7 @@ export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }:
  * one with disk space for the copy. Among these it prefers one that could also start the other VMs of the owner whose
  * copies it has, and then another zone. It overwrites no copy that may have data of its own.
  */
-export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
+export function placeReplica(state: MachineState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
     if (node === vm.owner) return phrase("has-volume");
     if ((vm.spec.validation?.replica ?? node) !== node) return phrase("not-under-test");
@@ -348,7 +348,7 @@ function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
  * fails over gets it.
  */
 function hasCopyOn(state: MachineState, { name }: VmSpec, node: NodeId): boolean {
-  return state.secondCopies.get(state.vms.get(name)?.uuid ?? "") === node;
+  return state.replicaHolders.get(state.vms.get(name)?.uuid ?? "") === node;
 }
 
 /** Whether `node` has the primary copy or the replica. The VM may start there even if `node` cannot write a replica. */

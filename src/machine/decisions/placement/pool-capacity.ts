@@ -49,7 +49,7 @@ export function unassignedCephMib(state: MachineState, name: Name): number {
 /** Returns the VMs that have a disk or a copy in a pool of this worker, or whose disks belong there. */
 export function poolUsers(state: MachineState, node: NodeId, name: Name): readonly Name[] {
   const isConcerned = ({ owner, migration, uuid }: VmRecord): boolean =>
-    [owner, migration?.disk?.to, migration?.to, state.secondCopies.get(uuid)].includes(node);
+    [owner, migration?.disk?.to, migration?.to, state.replicaHolders.get(uuid)].includes(node);
   const vms = listVms(state).filter(
     (vm) => (storageOf(vm.spec) === name && isConcerned(vm)) || (vm.owner === node && presentPoolOf(vm) === name),
   );

@@ -4,7 +4,7 @@
  */
 
 import { levelOf, mitigationLevel, processorLevel } from "../../model/level.ts";
-import { wantsSecondCopy } from "../../model/disks/volume-record.ts";
+import { wantsReplica } from "../../model/disks/volume-record.ts";
 import { suitsProcessor } from "../../model/vms/processor-maker.ts";
 import { hostModel, type GuestMachine, machineTypeLevel, type WorkerQemu } from "../../model/vms/qemu-record.ts";
 import type { NodeId, VmSpec, WorkerRecord } from "../../model/records.ts";
@@ -57,7 +57,7 @@ export function machineMissing(state: MachineState, { qemu }: WorkerRecord, spec
 
 /** Returns why the guest could not write its replica on this worker, or null. The text follows the worker's name. */
 export function replicaSupportMissing({ qemu }: WorkerRecord, spec: VmSpec): Phrase | null {
-  const lacks = spec.driver === "qemu" && wantsSecondCopy(spec) ? qemu?.lacksForReplicas : undefined;
+  const lacks = spec.driver === "qemu" && wantsReplica(spec) ? qemu?.lacksForReplicas : undefined;
   return lacks === undefined ? null : phrase("without-replica-support", ...lacks);
 }
 

@@ -21,11 +21,11 @@ import { withLargerDisk } from "../disks/disk-growth.ts";
 import { withDisks, withLargerVolume, withRevivals } from "../disks/disk-addition.ts";
 import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
 import { firstBootLevel, levelOf, patchLevel } from "../../model/level.ts";
-import { hasVolume, wantsSecondCopy } from "../../model/disks/volume-record.ts";
+import { hasVolume, wantsReplica } from "../../model/disks/volume-record.ts";
 import { differingSettings, type SettingName } from "../../model/vms/vm-settings.ts";
 import { rootDisk, withNvramBehind } from "../../model/disks/volume-layout.ts";
 import { addressWrites } from "../networks/network-addresses.ts";
-import { withCopyCapacity } from "../disks/second-copy.ts";
+import { withCopyCapacity } from "../disks/replica.ts";
 import { packageMissing, pcProblem } from "./pc.ts";
 import { machineMissing, replicaSupportMissing } from "./processor.ts";
 import { needsNvram } from "../../model/vms/pc-settings.ts";
@@ -158,7 +158,7 @@ function filterProblem(state: MachineState, before: VmRecord, after: VmRecord): 
   const wanted = withNextSettings(after).spec;
   const changed = differingSettings(withNextSettings(before).spec, wanted);
   const specs = changed.includes("allow") ? [after.spec, wanted] : changed.includes("network") ? [wanted] : [];
-  const replica = wantsSecondCopy(wanted) ? state.secondCopies.get(after.uuid) : undefined;
+  const replica = wantsReplica(wanted) ? state.replicaHolders.get(after.uuid) : undefined;
   for (const worker of [after.owner, replica ?? ""].flatMap((node) => state.workers.get(node) ?? [])) {
     const lacks = specs.map((spec) => firewallMissing(worker, spec)).find((lack) => lack !== null);
     if (lacks === undefined) continue;

@@ -6,7 +6,7 @@ import { isCount, isListOf, isMessage, isName, isShape, orNull, shape, type Shap
 import type { Name, VmRecord, VmSpec } from "../records.ts";
 import { isOver, isTask } from "../vms/task-state.ts";
 import { neededSize } from "../vms/vm-size.ts";
-import { wantsSecondCopy } from "../disks/volume-record.ts";
+import { wantsReplica } from "../disks/volume-record.ts";
 
 /** In the order in which rows store them. `vms` counts services and tasks, too. */
 export const resources = ["cpus", "memoryMib", "diskMib", "vms"] as const;
@@ -68,5 +68,5 @@ export function shareOf(vm: VmRecord): Readonly<Record<Resource, number>> {
 
 export function shareOfNew(spec: VmSpec): Readonly<Record<Resource, number>> {
   const { cpus, memoryMib } = spec;
-  return { cpus, memoryMib, diskMib: usedMib(spec) * (wantsSecondCopy(spec) ? 2 : 1), vms: 1 };
+  return { cpus, memoryMib, diskMib: usedMib(spec) * (wantsReplica(spec) ? 2 : 1), vms: 1 };
 }

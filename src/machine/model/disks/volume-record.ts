@@ -48,7 +48,7 @@ export interface Rescue {
   readonly fault: DiskFault;
 }
 
-export function wantsSecondCopy({ replicas = 1 }: Pick<VmSpec, "replicas">): boolean {
+export function wantsReplica({ replicas = 1 }: Pick<VmSpec, "replicas">): boolean {
   return replicas > 1;
 }
 

@@ -47,7 +47,7 @@ import type { UserHandlers } from "../logins/user-service.ts";
 import { acknowledgeViolation, reportViolation } from "../traces/violation-service.ts";
 import { readEvents } from "../monitoring/event-service.ts";
 import { damagedDisks } from "../disks/damage-view.ts";
-import { missingCopies } from "../disks/second-copy-view.ts";
+import { missingCopies } from "../disks/replica-view.ts";
 import { groupStatus } from "../views.ts";
 import type { ProjectHandlers } from "../vms/project-service.ts";
 import type { NetworkHandlers } from "../networks/network-service.ts";

@@ -91,7 +91,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
     authorities: parts.keys.authorities.map(fingerprintOf),
     tree: treeSizeOf(groupMember.machine, ...shards.map(({ machine }) => machine)),
-    secondCopies: secondCopiesOf(groupMember.machine, nodeId),
+    secondCopies: replicasOf(groupMember.machine, nodeId),
     diskWaits: diskWaitsOf(groupMember.machine, parts.executor.handles()),
     troubles: troublesOfNode(groupMember.machine, nodeId, { leaderlessMs, clockOffsetMs }),
     clockOffsetMs,
@@ -103,8 +103,8 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
   };
 }
 
-export function secondCopiesOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
-  return [...machine.secondCopies].flatMap(([uuid, nodeId]) => {
+export function replicasOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
+  return [...machine.replicaHolders].flatMap(([uuid, nodeId]) => {
     const vm = getVmByUuid(machine, uuid);
     if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];
     // A replica is resynced only while its VM runs.

@@ -9,7 +9,7 @@ import { placeBeside } from "../../../machine/decisions/placement/placement.ts";
 import { decideRescue, rescueOf } from "../../../machine/decisions/failover/rescue.ts";
 import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
+import { type DiskFault, hasVolume, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { isStartBlocked } from "../../../machine/state/former-disks.ts";
 import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -53,7 +53,7 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
       ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
       : `it restarts from ${to} by itself`;
   if (vm.migration !== undefined) return "";
-  const why = wantsSecondCopy(vm.spec) ? decision.message : "";
+  const why = wantsReplica(vm.spec) ? decision.message : "";
   if (fault === "full") return phrase("clauses", why, `free up space on ${worker}, and the guest continues by itself`);
   const repair = `look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
   return phrase("clauses", why, repair);

@@ -7,16 +7,11 @@ import { failoverObjection } from "../../../machine/decisions/failover/failover-
 import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { getVm, getVmByUuid, isAlive, listVms, secondCopyOf, workerName } from "../../../machine/state/query.ts";
+import { getVm, getVmByUuid, isAlive, listVms, replicaOf, workerName } from "../../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
-import {
-  hasVolume,
-  type CopyRecord,
-  containsData,
-  wantsSecondCopy,
-} from "../../../machine/model/disks/volume-record.ts";
+import { hasVolume, type CopyRecord, containsData, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { errorOf } from "../../membership/guarded-copies.ts";
 import { callRoll, type RollCallParts } from "../../membership/roll-call.ts";
@@ -98,7 +93,7 @@ export async function refuseLostFailover(
   const objection = changed == null ? null : failoverObjection(machine, vm, changed);
   if (objection === null) return;
   const answer = await confirmedAnswer(parts, vm, mostMs);
-  const replica = changed != null && !wantsSecondCopy(changed.spec) ? secondCopyOf(machine, vm.uuid) : undefined;
+  const replica = changed != null && !wantsReplica(changed.spec) ? replicaOf(machine, vm.uuid) : undefined;
   if (replica !== undefined && containsData(replica)) refuseUnsoundFile(machine, vm, replica, answer);
   const isConfirmed = vm.disk === "made" ? answer?.hasData === true : answer !== undefined;
   if (!isConfirmed) throw errorOf(machine, { node: vm.owner }, objection);

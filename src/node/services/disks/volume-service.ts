@@ -28,7 +28,7 @@ import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
 import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
-import { copySizeMib } from "./second-copy-view.ts";
+import { copySizeMib } from "./replica-view.ts";
 import { slicesOf } from "../slices.ts";
 import { workerNames } from "../views.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";

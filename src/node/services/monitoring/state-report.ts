@@ -24,7 +24,7 @@ import type { CheckDuty } from "../../membership/check-duty.ts";
 import type { Groups } from "../../shards/groups.ts";
 import { shardingOf } from "../kv/shard-service.ts";
 import type { WaitingVms } from "../vms/waiting-vms.ts";
-import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
+import { wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { stateInWords, treeSizeOf } from "../views.ts";
 import { lagOf } from "../../requests/freshness.ts";
 import { isProtected } from "../../../machine/decisions/failover/takeover.ts";
@@ -146,7 +146,7 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
   for (const [state, count] of Object.entries(copyStates(machine, vms)))
     report("blixard_cluster_volume_copies", { state }, count);
   const unprotected = vms.filter(
-    (vm) => wantsSecondCopy(vm.spec) && vm.desired === "running" && !isProtected(machine, vm),
+    (vm) => wantsReplica(vm.spec) && vm.desired === "running" && !isProtected(machine, vm),
   );
   report("blixard_cluster_vms_without_copy", {}, unprotected.length);
   reportBackups(machine, report);

@@ -11,7 +11,7 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { damagedDisks } from "../disks/damage-view.ts";
-import { missingCopies } from "../disks/second-copy-view.ts";
+import { missingCopies } from "../disks/replica-view.ts";
 import { readAs } from "../service-parts.ts";
 import type { ProjectScope } from "./project-scope.ts";
 import { byHandler, firstVisiblePage, only, type Rules } from "./rule.ts";

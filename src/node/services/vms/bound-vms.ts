@@ -16,7 +16,7 @@ import { parseAddress } from "../../../transport/address.ts";
 import { knock } from "../../../transport/knock.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { executeAsked, readAs, type ServiceParts } from "../service-parts.ts";
-import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
+import { wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
@@ -26,7 +26,7 @@ const knockMs = 1_500;
 /** Pins a new VM whose volume has one local copy, unless its `failover` is given: no other worker could start it. */
 export function withBoundVolume(state: MachineState, command: Create): Create {
   const { spec, volumes = [] } = command;
-  if (spec.failover !== undefined || wantsSecondCopy(spec) || levelOf(state) < bondLevel) return command;
+  if (spec.failover !== undefined || wantsReplica(spec) || levelOf(state) < bondLevel) return command;
   if (wantsCephPool(state, spec)) return command;
   const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;
   const hasDisk = spec.diskMib > 0 || volumes.length > 0 || image?.manifest.disk !== undefined;

@@ -17,7 +17,7 @@ import type {
 import type { ScrubProgress } from "../../../vm/replicas/scrub-progress.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { NetworkFirewall } from "../../worker/networks/firewall-status.ts";
-import type { SecondCopyView } from "../disks/second-copy-view.ts";
+import type { ReplicaView } from "../disks/replica-view.ts";
 import type { SettingDetails } from "./setting-details.ts";
 import type { Worded } from "../../../machine/texts/wording.ts";
 
@@ -49,7 +49,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly freshFrom?: number | undefined;
   readonly createdIndex?: number;
   readonly observedGeneration?: number;
-  readonly secondCopy?: SecondCopyView | undefined;
+  readonly secondCopy?: ReplicaView | undefined;
   readonly guest?: GuestMachine | undefined;
   readonly damages?: DiskDamage[];
   /** The pool that has the disks, if that is not the one of `storage`, and why they have not moved. */

@@ -41,7 +41,7 @@ import {
 import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { requireHostAccess, requireResources } from "../consoles/host-access.ts";
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
-import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
+import { wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 import type { Text } from "../../../machine/texts/phrase.ts";
 
@@ -217,7 +217,7 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
     notes.push(`the disks of ${title} stay in pool ${after.storedIn.pool} until it is stopped or restarted`);
   if (changed.includes("firmware") && (after.generation > 1 || after.desired === "running"))
     notes.push(`the disk of ${title} needs a boot loader for this firmware, and boot entries are not carried over`);
-  if (changed.includes("replicas") && wantsSecondCopy(spec) && spec.failover === "never")
+  if (changed.includes("replicas") && wantsReplica(spec) && spec.failover === "never")
     notes.push(`${title} is pinned to its worker; its replica takes over by itself only with --failover lease`);
   return notes;
 }

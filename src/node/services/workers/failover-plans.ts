@@ -31,6 +31,6 @@ export async function failoverPlanView(
     worker: workerName(machine, node),
     moves: movePlanView(machine, outcomes),
     losesQuorum: !hasQuorum(configuration, (id) => id !== node && isAlive(machine, id)),
-    secondCopies: [...machine.secondCopies.values()].filter((holder) => holder === node).length,
+    secondCopies: [...machine.replicaHolders.values()].filter((holder) => holder === node).length,
   };
 }

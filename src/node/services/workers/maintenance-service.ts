@@ -128,7 +128,7 @@ function moveProblems({ action, reason }: WorkloadPlan, { fallback }: RoundSetti
 
 /** Returns the running VMs whose replica is on `node` during its reboot, including those that swap sides. */
 function unprotectedWithout(machine: MachineState, node: NodeId, moves: readonly WorkloadPlan[]): readonly string[] {
-  const names = [...machine.secondCopies].flatMap(([uuid, keeper]) => {
+  const names = [...machine.replicaHolders].flatMap(([uuid, keeper]) => {
     const vm = getVmByUuid(machine, uuid);
     const isSwapped = moves.some((move) => move.vm.uuid === uuid && move.to === keeper);
     return vm !== undefined && isUp(vm) && (keeper === node || isSwapped) ? [vm.spec.name] : [];

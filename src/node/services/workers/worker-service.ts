@@ -35,7 +35,7 @@ import { balanceView, drainView, movePlanView, planned } from "./move-plans.ts";
 import { refuseDrainFromVolumes } from "../disks/volume-refusals.ts";
 import { refuseOccupied, refuseSnapshotLoss } from "../../membership/occupied-worker.ts";
 import { guardCopies } from "../../membership/guarded-copies.ts";
-import { copyWarnings } from "../disks/second-copy-view.ts";
+import { copyWarnings } from "../disks/replica-view.ts";
 import type { VmHere } from "../../peers.ts";
 import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
 import type { LocalOverlay } from "../../worker/networks/local-overlay.ts";

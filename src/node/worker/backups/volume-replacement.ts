@@ -12,7 +12,7 @@ import type { Command } from "../../../machine/model/commands.ts";
 import { damageLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { clientOfNode } from "../../../machine/model/access/requester.ts";
-import { getVmByUuid, secondCopyOf } from "../../../machine/state/query.ts";
+import { getVmByUuid, replicaOf } from "../../../machine/state/query.ts";
 import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
@@ -37,7 +37,7 @@ export async function beginReplacement(options: ReplacementOptions, vm: VmRecord
   if (!hasEntry) {
     requireNoMove();
     // Once this entry is applied, any earlier migration is visible here. A later one waits for the new content.
-    if (secondCopyOf(machine(), uuid) !== undefined) await execute({ ...command, kind: "volume-exclude" });
+    if (replicaOf(machine(), uuid) !== undefined) await execute({ ...command, kind: "volume-exclude" });
     requireNoMove();
   }
   return () => {

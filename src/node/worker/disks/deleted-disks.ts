@@ -47,7 +47,7 @@ export class DeletedDisks {
   async #review(): Promise<void> {
     const { machine, self } = this.#options;
     const own = listVms(machine(), self).map(({ uuid }) => uuid);
-    const copies = [...machine().secondCopies].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
+    const copies = [...machine().replicaHolders].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
     const uuids = new Set([...own, ...copies].filter((uuid) => this.#taskOf(uuid) !== null));
     for (const uuid of this.#done.keys()) if (!uuids.has(uuid)) this.#done.delete(uuid);
     // A pool that hangs must not delay the others.

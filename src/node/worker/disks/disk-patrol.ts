@@ -66,7 +66,7 @@ export class DiskPatrol {
 
   #watched(): ReadonlySet<string> {
     const { self, machine } = this.#ports;
-    const replicas = [...machine().secondCopies].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
+    const replicas = [...machine().replicaHolders].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
     const own = listVms(machine(), self).filter((vm) => vm.disk === "made" && isVolumeAtRest(vm));
     return new Set([...replicas, ...own.map(({ uuid }) => uuid)]);
   }

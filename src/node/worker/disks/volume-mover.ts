@@ -10,7 +10,7 @@ import type { Damage } from "../../../machine/model/disks/damage-record.ts";
 import { defaultPool, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, VmRecord } from "../../../machine/model/records.ts";
 import { hasVolume, isVolumeAtRest } from "../../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, listVms, secondCopyOf } from "../../../machine/state/query.ts";
+import { getVmByUuid, listVms, replicaOf } from "../../../machine/state/query.ts";
 import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../../vm/pools/volume-relocation.ts";
 import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
@@ -140,7 +140,7 @@ export class VolumeMover {
       return vm.owner === self && vm.storedIn !== undefined && !isHurried ? storageOf(vm.spec) : undefined;
     }
     const isOwn = vm.owner === self && vm.storedIn?.failedOver !== vm.generation;
-    if (!isOwn && secondCopyOf(machine(), uuid)?.node !== self) return undefined;
+    if (!isOwn && replicaOf(machine(), uuid)?.node !== self) return undefined;
     const pool = storageOf(vm.spec);
     return (this.poolOf(uuid) ?? pool) === pool ? undefined : pool;
   }
@@ -159,7 +159,7 @@ export class VolumeMover {
     const { machine, self } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     if (vm === undefined || this.#vms.launched().includes(uuid)) return false;
-    return isVolumeAtRest(vm) || (vm.owner !== self && secondCopyOf(machine(), uuid)?.state !== "in-sync");
+    return isVolumeAtRest(vm) || (vm.owner !== self && replicaOf(machine(), uuid)?.state !== "in-sync");
   }
 
   /** Never rejects. */

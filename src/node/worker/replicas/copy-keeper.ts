@@ -22,7 +22,7 @@ import { UserError } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import { isGivenUp } from "../../../machine/decisions/disks/damage.ts";
 import { levelOf, resyncLevel, sparseSectionLevel } from "../../../machine/model/level.ts";
-import { getVmByUuid, secondCopyOf } from "../../../machine/state/query.ts";
+import { getVmByUuid, replicaOf } from "../../../machine/state/query.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -37,7 +37,7 @@ import {
   type SectionRequest,
   unwritable,
 } from "../../../vm/volumes/volume-transfer.ts";
-import { joinedVm, mayFill, mayReopen } from "../../../worker/vms/second-copy.ts";
+import { joinedVm, mayFill, mayReopen } from "../../../worker/vms/replica.ts";
 import { streamAndClose } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -245,7 +245,7 @@ export class CopyKeeper {
     const timer = setInterval(() => {
       if (joinedVm(machine(), self, request) !== undefined) return;
       clearInterval(timer);
-      if (secondCopyOf(machine(), request.uuid)?.sinceIndex === request.since) return;
+      if (replicaOf(machine(), request.uuid)?.sinceIndex === request.since) return;
       const server = new CopyServer(runs.of(request.uuid));
       server.breakLink(link).catch(logUnexpected); // the next link ends it
     }, moveCheckMs).unref();

@@ -1,6 +1,6 @@
 /**
  * The owner's end of the *link*, the connection over which QEMU writes the replica of a volume (`spec/Replicas.tla`,
- * `spec/Resync.tla`). `copy-keeper.ts` is the other end. `worker/vms/second-copy.ts` decides, and this file carries out
+ * `spec/Resync.tla`). `copy-keeper.ts` is the other end. `worker/vms/replica.ts` decides, and this file carries out
  * its requests:
  *
  * - `link-copy` resyncs the replica while the guest runs. It sends rounds of changed blocks, pauses the guest for the

@@ -2,7 +2,7 @@
 
 import { drainObstacles } from "../../../../src/machine/decisions/migrations/drain.ts";
 import { runningRound } from "../../../../src/machine/model/cluster/round-record.ts";
-import { listCopies, listVms, secondCopyOf, wantedVoters } from "../../../../src/machine/state/query.ts";
+import { listCopies, listVms, replicaOf, wantedVoters } from "../../../../src/machine/state/query.ts";
 import { addMember } from "../../../../src/node/membership/add-member.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
 import { isMember, isVoter, members } from "../../../../src/raft/configuration.ts";
@@ -104,7 +104,7 @@ const start = (acceptDataLoss: boolean, namesCopy = false): Row => ({
 const submit = (command: (aim: SimulatedNode) => object) => (call: Call) =>
   call.daemon.requests.execute(oneTimeEnvelope(command(call.aim) as never), timeoutMs);
 
-const hasCopyInSync = ({ machine }: BadDay): boolean => secondCopyOf(machine, uuid)?.state === "in-sync";
+const hasCopyInSync = ({ machine }: BadDay): boolean => replicaOf(machine, uuid)?.state === "in-sync";
 
 const set =
   (values: Init<VmCreateRequest>) =>
@@ -208,7 +208,7 @@ export const rows: Readonly<Record<string, Row>> = {
     purpose: "failover",
     give: set({ replicas: 1 }),
     // Its purpose is to have one copy, not none.
-    means: (day) => secondCopyOf(day.machine, uuid) === undefined && !waitsForVictim(day),
+    means: (day) => replicaOf(day.machine, uuid) === undefined && !waitsForVictim(day),
   },
   "vm set db --failover never": {
     hasNoAim: true,

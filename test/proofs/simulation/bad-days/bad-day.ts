@@ -3,7 +3,7 @@
 import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { Name, VmRecord } from "../../../../src/machine/model/records.ts";
-import { secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { replicaOf } from "../../../../src/machine/state/query.ts";
 import type { MachineState } from "../../../../src/machine/state/state.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
 import { type Configuration, isMember } from "../../../../src/raft/configuration.ts";
@@ -20,7 +20,7 @@ export const uuid = "uuid-of-db";
 export const faults = ["has just died", "is long dead", "is frozen", "is cut off from the leader"] as const;
 export type Fault = (typeof faults)[number];
 
-/** `spare` has no second copy, but an old file of the VM. One of the four is a learner. */
+/** `spare` has no replica, but an old file of the VM. One of the four is a learner. */
 export const parts = ["leader", "owner", "holder", "spare"] as const;
 export type Part = (typeof parts)[number];
 
@@ -116,7 +116,7 @@ export class BadDay {
     return daemonOf(this.nodes.leader).requests.execute(oneTimeEnvelope(command), 5_000);
   }
 
-  /** The VM has moved from the spare to its owner, and has got its second copy there. */
+  /** The VM has moved from the spare to its owner, and has got its replica there. */
   async prepare(): Promise<void> {
     const { leader, owner, holder, spare } = this.nodes;
     const runsOn =
@@ -152,7 +152,7 @@ export class BadDay {
   }
 
   get #copyState(): string | undefined {
-    return secondCopyOf(this.machine, uuid)?.state;
+    return replicaOf(this.machine, uuid)?.state;
   }
 
   async strike(fault: Fault): Promise<void> {

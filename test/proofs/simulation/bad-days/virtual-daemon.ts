@@ -9,7 +9,7 @@ import { VoterKeeping } from "../../../../src/node/membership/voter-keeping.ts";
 import { Requests } from "../../../../src/node/requests/requests.ts";
 import { clusterService } from "../../../../src/node/services/cluster/cluster-service.ts";
 import { maintenanceHandlers } from "../../../../src/node/services/workers/maintenance-service.ts";
-import { secondCopiesOf } from "../../../../src/node/services/cluster/node-status.ts";
+import { replicasOf } from "../../../../src/node/services/cluster/node-status.ts";
 import { groupStatus } from "../../../../src/node/services/views.ts";
 import { vmService } from "../../../../src/node/services/vms/vm-service.ts";
 import { workerService } from "../../../../src/node/services/workers/worker-service.ts";
@@ -105,7 +105,7 @@ function statusOf(node: SimulatedNode): object {
   return {
     nodeId: node.id,
     groups: [groupStatus(groupMember)],
-    secondCopies: secondCopiesOf(groupMember.machine, node.id),
+    secondCopies: replicasOf(groupMember.machine, node.id),
     stopping: daemonOf(node).rounds.isRebooting,
     mayReboot: true,
   };

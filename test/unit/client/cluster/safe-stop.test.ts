@@ -113,7 +113,7 @@ test("learners and nodes without a cluster may always stop", () => {
   expect(stopRefusal(alone, "n1", new Map())).toBeNull();
 });
 
-/** Five voters. VM db has its disk on `ownerId`, and its second copy on the other one of n1 and n2. */
+/** Five voters. VM db has its disk on `ownerId`, and its replica on the other one of n1 and n2. */
 function withCopy(
   ownerId: "n1" | "n2",
   inSync: boolean,
@@ -147,7 +147,7 @@ test.for([
   );
 });
 
-test("`cluster wait --caught-up` waits for second copies, and other goals do not", () => {
+test("`cluster wait --caught-up` waits for replicas, and other goals do not", () => {
   const check = (inSync: boolean, caughtUp: boolean) =>
     checkGoals(
       { nodes: reachedNodes(withCopy("n2", inSync, {})), wantedVoters: 0 },

@@ -1,13 +1,13 @@
 /** A VM whose disk has left copies on several workers. */
 
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { getVm, listCopies, secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { getVm, listCopies, replicaOf } from "../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 export const db = name("db");
 export const uuid = uuidFor("db");
 
-/** `db` runs on n1, and its second copy is in sync on n2. */
+/** `db` runs on n1, and its replica is in sync on n2. */
 export class CopyStory {
   readonly log: MachineLog;
 
@@ -29,7 +29,7 @@ export class CopyStory {
   }
 
   get #since(): number {
-    return secondCopyOf(this.log.state, uuid)?.sinceIndex ?? 0;
+    return replicaOf(this.log.state, uuid)?.sinceIndex ?? 0;
   }
 
   get copies(): readonly string[] {
@@ -50,7 +50,7 @@ export class CopyStory {
     this.log.accept({ kind: "volume-exclude", ...this.#owner, reason: "it hangs" });
   }
 
-  /** The second copy goes to this worker, and is not filled yet. */
+  /** The replica goes to this worker, and is not filled yet. */
   placeOn(node: string): void {
     const others = this.log.state.workers.keys().filter((other) => other !== node);
     for (const other of others) this.log.accept(worker(other, { drivers: ["process"] }));

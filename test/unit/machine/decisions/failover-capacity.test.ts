@@ -16,7 +16,7 @@ const single: Options = { driver: "qemu", diskMib: 10 };
 
 /** Each story ends with a placement, which level 6 makes by free memory alone. */
 const stories: Readonly<Record<string, (level: number) => FailoverCluster>> = {
-  "a VM leaves the capacity that a second copy needs"(level) {
+  "a VM leaves the capacity that a replica needs"(level) {
     const cluster = new FailoverCluster([600, 700, 400], level);
     cluster.run("db", 600, { ...replicated, node: "n1" });
     cluster.run("new", 300, single);
@@ -34,12 +34,12 @@ const stories: Readonly<Record<string, (level: number) => FailoverCluster>> = {
     cluster.run("new", 100, { ...single, cpus: 2 });
     return cluster;
   },
-  "the second copies of one worker spread"(level) {
+  "the replicas of one worker spread"(level) {
     const cluster = new FailoverCluster([1_000, 700, 600], level);
     for (const vm of ["a", "b"]) cluster.run(vm, 500, { ...replicated, node: "n1" });
     return cluster;
   },
-  "a second copy prefers a small worker to one that cannot start it with the others"(level) {
+  "a replica prefers a small worker to one that cannot start it with the others"(level) {
     const cluster = new FailoverCluster([1_400, 600], level);
     cluster.run("a", 200, { ...replicated, node: "n1" });
     cluster.run("b", 300, { ...replicated, node: "n1" });
@@ -91,7 +91,7 @@ describe("placement", () => {
     expect(cluster.run("new", 300, { place: { strategy: "most-available", preferNear: ["app=cache"] } })).toBe("n2");
   });
 
-  test("a balance does not take the capacity that a second copy needs", () => {
+  test("a balance does not take the capacity that a replica needs", () => {
     const movesAt = (level: number): boolean => {
       const cluster = new FailoverCluster([600, 700], level);
       // A balance leaves this strategy alone.

@@ -3,7 +3,7 @@
 import { inFailoverOrder, mustLeave, reassignOf } from "../../../../src/machine/decisions/failover/failover-order.ts";
 import { planFailover, type Work } from "../../../../src/machine/decisions/failover/failover-plan.ts";
 import { surveyFailovers } from "../../../../src/machine/decisions/failover/failover-survey.ts";
-import { getVm, listVms, secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { getVm, listVms, replicaOf } from "../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 export type Options = NonNullable<Parameters<typeof create>[1]>;
@@ -31,7 +31,7 @@ export class FailoverCluster {
     this.log.accept(worker(node, { memoryMib, cpus, drivers: ["qemu", "process"] }));
   }
 
-  /** Creates a VM that runs, with its second copy in sync. Returns its worker, or null if it was refused. */
+  /** Creates a VM that runs, with its replica in sync. Returns its worker, or null if it was refused. */
   run(vm: string, memoryMib: number, options: Options = {}): string | null {
     if (!this.log.run(create(vm, { memoryMib, ...options })).ok) return null;
     const { owner: node, spec, desired } = getVm(this.log.state, vm)!;
@@ -39,13 +39,13 @@ export class FailoverCluster {
     const own = { name: name(vm), uuid: uuidFor(vm), node };
     if (spec.diskMib > 0) this.log.accept({ kind: "volume-made", ...own, made: true });
     this.log.accept(report(vm, "running", 1, { node }));
-    const copy = secondCopyOf(this.log.state, own.uuid);
+    const copy = replicaOf(this.log.state, own.uuid);
     if (copy !== undefined) this.log.accept({ kind: "volume-in-sync", ...own, since: copy.sinceIndex });
     return node;
   }
 
   copyOf(vm: string): string | undefined {
-    return this.log.state.secondCopies.get(uuidFor(vm));
+    return this.log.state.replicaHolders.get(uuidFor(vm));
   }
 
   plan(node: string) {

@@ -1,4 +1,4 @@
-/** The second copy in a live migration (rows D5, V5). */
+/** The replica in a live migration (rows D5, V5). */
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";

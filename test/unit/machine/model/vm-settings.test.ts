@@ -133,7 +133,7 @@ class Stage {
       bridges: ["br0"],
     } as never);
     this.log.accept({ kind: "project-create", name: name("shop"), limits: {} });
-    // It has room for a second copy, but not for the VM.
+    // It has room for a replica, but not for the VM.
     this.log.accept(worker("n2", { drivers: ["qemu"], memoryMib: 1, diskMib: 999 }));
     const sizes = { sizeMib: 999, snapshotMib: 0, totalMib: 999, freeMib: 999 };
     const pools = [{ name: name("shop"), kind: "directory", path: "/mnt/shop", ...sizes }] as const;

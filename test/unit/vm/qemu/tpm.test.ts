@@ -47,6 +47,6 @@ test("a guest that has powered off keeps its last change, and its copy is compar
   expect(await ended("guest-shutdown", false)).toMatchObject({ isEqual: true });
 });
 
-test("the source of a live migration writes nothing, because its file may be the second copy", async () => {
+test("the source of a live migration writes nothing, because its file may be the replica", async () => {
   expect(await ended("host-qmp-quit")).toEqual({ state: undefined, isEqual: false, hasDirectory: false });
 });

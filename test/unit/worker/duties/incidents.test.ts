@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { notifyLevel } from "../../../../src/machine/model/level.ts";
 import { changesAfter } from "../../../../src/machine/state/incidents.ts";
-import { getVm, secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { getVm, replicaOf } from "../../../../src/machine/state/query.ts";
 import { mailText, messageOf } from "../../../../src/notify/message.ts";
 import { IncidentWatch, type Observation } from "../../../../src/worker/duties/incident-watch.ts";
 import { MessagePace } from "../../../../src/worker/duties/message-pace.ts";
@@ -87,7 +87,7 @@ test("a missing copy is reported after a minute, and the incident stays open und
   elect();
   look();
   expect(send()).toEqual(["+copy-missing db"]);
-  log.accept({ kind: "volume-in-sync", ...owner, since: secondCopyOf(log.state, owner.uuid)!.sinceIndex });
+  log.accept({ kind: "volume-in-sync", ...owner, since: replicaOf(log.state, owner.uuid)!.sinceIndex });
   look();
   expect(send()).toEqual(["-copy-missing db"]);
 });

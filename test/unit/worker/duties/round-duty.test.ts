@@ -6,7 +6,7 @@ import { isLeaving } from "../../../../src/machine/decisions/migrations/copy-dra
 import { pendingMigrations } from "../../../../src/machine/decisions/migrations/migration.ts";
 import { roundKey, type RoundSettings } from "../../../../src/machine/model/cluster/round-record.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
-import { secondCopyOf } from "../../../../src/machine/state/query.ts";
+import { replicaOf } from "../../../../src/machine/state/query.ts";
 import { calls } from "../../../../src/web/server/calls.ts";
 import { Fields } from "../../../../src/web/server/fields.ts";
 import { Departures } from "../../../../src/worker/departures.ts";
@@ -145,12 +145,12 @@ test("a VM without room ends the round before any command, and runs on", () => {
   expect([adminOf("n2"), cluster.vm("large").generation]).toEqual(["active", 1]);
 });
 
-test("stopped VMs and second copies stay, and the round waits until the copies are in sync", () => {
+test("stopped VMs and replicas stay, and the round waits until the copies are in sync", () => {
   cluster.register("n3", 1_000, { diskMib: 0 });
   cluster.run("idle", { node: "n2", start: false });
   cluster.run("db", { diskMib: 10, replicas: 2 });
   const about = { name: name("db"), uuid: cluster.vm("db").uuid, node: "n1" };
-  const copy = () => secondCopyOf(cluster.state, about.uuid)!;
+  const copy = () => replicaOf(cluster.state, about.uuid)!;
   const sync = () => cluster.log.accept({ kind: "volume-in-sync", ...about, since: copy().sinceIndex });
   begin();
   lead();

@@ -41,7 +41,7 @@ test("a copy leaves a worker that could not start the VM, but only for one that 
   const run = new Scenario("n1", takeoverLevel);
   run.deferred.add("watch-link");
   run.ask(create("db", withCopy));
-  const keeper = () => run.log.state.secondCopies.get(uuidFor("db"));
+  const keeper = () => run.log.state.replicaHolders.get(uuidFor("db"));
   const register = (node: string, cpus: number): Command => worker(node, { drivers: ["qemu"], cpus });
   run.ask(register("n2", 1));
   run.ask(register("n3", 1));

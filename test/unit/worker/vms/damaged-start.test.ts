@@ -1,4 +1,4 @@
-/** A VM whose file is damaged starts from its second copy, or not at all (row D2). */
+/** A VM whose file is damaged starts from its replica, or not at all (row D2). */
 
 import { expect, test } from "vitest";
 import { getVm } from "../../../../src/machine/state/query.ts";

@@ -1,4 +1,4 @@
-/** A VM whose own disk fails moves to its second copy (row D5). */
+/** A VM whose own disk fails moves to its replica (row D5). */
 
 import { expect, test } from "vitest";
 import { rescueOf } from "../../../../src/machine/decisions/failover/rescue.ts";

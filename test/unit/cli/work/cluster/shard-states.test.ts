@@ -165,7 +165,7 @@ test("health warns of a full shard, and suggests the first one if learners hold 
   expect(keyWarnings(surveyOf({ learners: ["n2"], bytes: 101e6 }))).toEqual([]);
 });
 
-test("health warns of groups with two voters, and of missing second copies", () => {
+test("health warns of groups with two voters, and of missing replicas", () => {
   expect(redundancyWarnings(surveyOf())).toEqual([]);
   expect(redundancyWarnings(surveyOf({ names: ["n3", "n4"] }))).toEqual([expect.stringMatching(/two voters.*third/)]);
   expect(redundancyWarnings(surveyOf({ shard: { voterIds: ["n3", "n4"] } }))).toEqual([

@@ -69,7 +69,7 @@ describe("a VM in Ceph", () => {
     expect(log.accept(create("db", { driver: "qemu", diskMib: 60, storage: big }))).toMatchObject({ node: "n3" });
   });
 
-  test("gets no second copy and no other driver, however that is asked for", () => {
+  test("gets no replica and no other driver, however that is asked for", () => {
     const reason = "Ceph replicates its disks";
     expect(new CephCluster().log.refuse(createDb({ replicas: 2 }))).toContain(reason);
     expect(new CephCluster().log.refuse(createDb({ driver: "process" }))).toContain("only the driver qemu");

@@ -88,7 +88,7 @@ describe("a test guest", () => {
   test.each(["n2", "n3"])("gets its replica on %s if it asks for that", (replica) => {
     const log = begun({}, ["n1", "n2", "n3"]);
     log.accept(guest({ driver: "qemu", diskMib: 16, replicas: 2, validation: { run, replica } }));
-    expect(log.state.secondCopies.get(uuidFor("guest"))).toBe(replica);
+    expect(log.state.replicaHolders.get(uuidFor("guest"))).toBe(replica);
   });
 
   test("enters a drained worker only if the operator has named it", () => {

@@ -111,7 +111,7 @@ describe("after a recovery", () => {
     expect(digest(stateFromRows(rowsOf(cluster.log.state)))).toBe(digest(cluster.log.state));
   });
 
-  test("it starts from the second copy if the owner is dead, or was rolled back", () => {
+  test("it starts from the replica if the owner is dead, or was rolled back", () => {
     expect(new Recovered().join("n2").dead("n1", "n3").settle()).toBe("s2");
     expect(new Recovered().join("n1", { isOld: true }).join("n2").dead("n3").settle()).toBe("s2");
   });
@@ -284,7 +284,7 @@ describe("a VM of the recovered node", () => {
     expect(advice + damages![0]!.detail).not.toMatch(/forget/);
   });
 
-  test("a late disk that was only the second copy is not reported", () => {
+  test("a late disk that was only the replica is not reported", () => {
     const cluster = recovered().dead("n2", "n3");
     startsOn(cluster);
     expect([startsOn(cluster.join("n2")), cluster.story.vm.damages]).toEqual(["n1", undefined]);

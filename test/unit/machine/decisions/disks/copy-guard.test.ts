@@ -7,7 +7,7 @@ import { pendingMigrations } from "../../../../../src/machine/decisions/migratio
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { copyOrderLevel } from "../../../../../src/machine/model/level.ts";
 import { textOf } from "../../../../../src/machine/texts/wording.ts";
-import { copyWarnings } from "../../../../../src/node/services/disks/second-copy-view.ts";
+import { copyWarnings } from "../../../../../src/node/services/disks/replica-view.ts";
 import { CopyStory, db, uuid } from "../copy-story.ts";
 
 const drain = (node: string): Command => ({ kind: "worker-admin", node, admin: "draining" });

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { chooseSource, passedOverAt } from "../../../../../src/machine/decisions/disks/data-loss.ts";
-import { placeSecondCopy } from "../../../../../src/machine/decisions/placement/placement.ts";
+import { placeReplica } from "../../../../../src/machine/decisions/placement/placement.ts";
 import { copyOrderLevel } from "../../../../../src/machine/model/level.ts";
 import { applyRecovery } from "../../../../../src/machine/state/group-events.ts";
 import { listCopies } from "../../../../../src/machine/state/query.ts";
@@ -15,7 +15,7 @@ beforeEach(() => {
   story = new CopyStory(copyOrderLevel);
 });
 
-test("the VM starts from the copy that was in sync last, not from the second copy with its old file", () => {
+test("the VM starts from the copy that was in sync last, not from the replica with its old file", () => {
   story.returnToOldFile();
   expect(story.copies).toEqual(["n2 kept", "n3 behind"]);
   story.lose("n1");
@@ -59,7 +59,7 @@ test.each([
   expect(start()).toBe("n3");
   for (const node of ["n1", "n2"]) story.renew(node);
   expect(story.copies).toEqual(["n1 only", "n2 only"]);
-  expect(placeSecondCopy(story.log.state, story.vm)).toBe("n4");
+  expect(placeReplica(story.log.state, story.vm)).toBe("n4");
   expect(story.log.refuse({ kind: "vm-migrate", name: db, to: "n2" })).toMatch(/may have data of its own/);
   story.log.accept({ kind: "volume-forget", uuid, node: "n2" });
 });

@@ -7,7 +7,7 @@ import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { storageLevel } from "../../../../../src/machine/model/level.ts";
 import type { WorkerPool } from "../../../../../src/machine/model/disks/pool-record.ts";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
-import { getVm, listCopies, secondCopyOf } from "../../../../../src/machine/state/query.ts";
+import { getVm, listCopies, replicaOf } from "../../../../../src/machine/state/query.ts";
 import { poolProblems } from "../../../../../src/worker/duties/pool-problems.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
@@ -68,9 +68,9 @@ test("below their level, pools are in no command", () => {
   for (const command of commands) expect(log.refuse(command)).toMatch(/^INVALID_ARGUMENT .*(pools|stored|storage)/);
 });
 
-test("a VM and its second copy take room only in their pool, on workers that have it", () => {
+test("a VM and its replica take room only in their pool, on workers that have it", () => {
   const log = withStoppedVm(2);
-  expect(secondCopyOf(log.state, uuid)).toMatchObject({ node: "n2", storage: "fast" });
+  expect(replicaOf(log.state, uuid)).toMatchObject({ node: "n2", storage: "fast" });
   for (const node of ["n1", "n2"]) expect(roomOn(log, node)).toEqual([50, 40, 100]);
   const refusal = log.refuse(create("web", { driver: "qemu", diskMib: 41, storage: fast }));
   expect(refusal).toMatch(/n1 .* 40 of 41 MiB in pool fast.*n3 .* has no pool fast/);
@@ -92,12 +92,12 @@ test("snapshots take room in their own pool, and a new registration keeps the po
 
 test("an unavailable pool gets no VM, and its copy stays but protects nothing", () => {
   const log = withStoppedVm(2);
-  const since = secondCopyOf(log.state, uuid)!.sinceIndex;
+  const since = replicaOf(log.state, uuid)!.sinceIndex;
   log.accept({ kind: "volume-in-sync", name: db, uuid, node: "n1", since });
   expect(isProtected(log.state, vmOf(log))).toBe(true);
   log.accept(pools("n2", pool("fast", { problem: "is not mounted" })));
   expect(isProtected(log.state, vmOf(log))).toBe(false);
-  expect(secondCopyOf(log.state, uuid)).toMatchObject({ node: "n2", state: "in-sync" });
+  expect(replicaOf(log.state, uuid)).toMatchObject({ node: "n2", state: "in-sync" });
   expect(log.refuse(create("web", { node: "n2", driver: "qemu", diskMib: 1, storage: fast }))).toMatch(/not mounted/);
   expect(poolProblems(log.state)).toMatchObject([{ kind: "pool-unavailable", subject: "fast of worker n2" }]);
 });
@@ -149,7 +149,7 @@ test("a live move into another pool is refused where the target would write its 
   const log = withStoppedVm(2);
   log.accept({ kind: "vm-start", name: db });
   log.accept(report("db", "running", vmOf(log).generation));
-  const since = secondCopyOf(log.state, uuid)!.sinceIndex;
+  const since = replicaOf(log.state, uuid)!.sinceIndex;
   log.accept({ kind: "volume-in-sync", name: db, uuid, node: "n1", since });
   const carry = { kind: "vm-carry", name: db, disk: true, storage: slow } as const;
   expect(log.refuse({ ...carry, to: "n2" })).toMatch(/n2 has a copy .* in pool fast/);

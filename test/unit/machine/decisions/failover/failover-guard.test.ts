@@ -1,4 +1,4 @@
-/** No setting gives up the second copy or cancels the failover of a VM whose worker does not answer (row D2). */
+/** No setting gives up the replica or cancels the failover of a VM whose worker does not answer (row D2). */
 
 import { describe, expect, test } from "vitest";
 import type { Command, VmSettings } from "../../../../../src/machine/model/commands.ts";
@@ -10,7 +10,7 @@ import { CopyStory, db } from "../copy-story.ts";
 
 const set = (settings: VmSettings, vm = db): Command => ({ kind: "vm-set", name: vm, ...settings });
 
-/** The worker of the second copy has 4 processors, and the owner has 8. */
+/** The worker of the replica has 4 processors, and the owner has 8. */
 function storyAt(level: number): CopyStory {
   const story = new CopyStory(level, ["n1", "n2"]);
   story.offer("n2", 4);
@@ -54,7 +54,7 @@ describe.each(losses)("vm set %s", (_flags, settings, problem) => {
   });
 });
 
-test("an owner that answers, but cannot see its disk, keeps the second copy", async () => {
+test("an owner that answers, but cannot see its disk, keeps the replica", async () => {
   const refused = askDaemon(storyAt(failoverGuardLevel), { settings: { replicas: 1 } }, false);
   await expect(refused).rejects.toThrow(/does not confirm/);
 });
@@ -75,7 +75,7 @@ test("settings that leave the failover possible, or make it possible, are accept
   story.log.accept(story.reassign());
 });
 
-test("the second copy on a worker that has failed can be given up", () => {
+test("the replica on a worker that has failed can be given up", () => {
   const story = storyAt(failoverGuardLevel);
   story.lose("n2");
   story.log.accept(set({ settings: { replicas: 1 } }));

@@ -1,4 +1,4 @@
-/** What the worker of a second copy needs to take over its VM (row D5). */
+/** What the worker of a replica needs to take over its VM (row D5). */
 
 import { expect, test } from "vitest";
 import { isProtected, takeoverProblem } from "../../../../../src/machine/decisions/failover/takeover.ts";
@@ -6,7 +6,7 @@ import type { Command } from "../../../../../src/machine/model/commands.ts";
 import type { ImageManifest } from "../../../../../src/machine/model/vms/image-record.ts";
 import { takeoverLevel } from "../../../../../src/machine/model/level.ts";
 import type { VmSpec } from "../../../../../src/machine/model/records.ts";
-import { getVm, listWorkers, secondCopyOf } from "../../../../../src/machine/state/query.ts";
+import { getVm, listWorkers, replicaOf } from "../../../../../src/machine/state/query.ts";
 import { workerView } from "../../../../../src/node/services/views.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 import { textOf } from "../../../../../src/machine/texts/wording.ts";
@@ -40,7 +40,7 @@ function clusterWith(spec: Partial<VmSpec> = {}, manifest?: ImageManifest, level
   const owner = { name: db, uuid, node: "n1" };
   log.accept({ kind: "volume-made", ...owner, made: true });
   log.accept(report("db", "running", 1));
-  log.accept({ kind: "volume-in-sync", ...owner, since: secondCopyOf(log.state, uuid)!.sinceIndex });
+  log.accept({ kind: "volume-in-sync", ...owner, since: replicaOf(log.state, uuid)!.sinceIndex });
   const vm = () => getVm(log.state, "db")!;
   const failOver = () => {
     log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 1, killBudgetMs: 1 });
@@ -92,10 +92,10 @@ test("a new copy goes to no worker without the firmware, and to a small one only
   log.accept(register("n3"));
   log.accept(create("filler", { node: "n3", driver: "qemu", cpus: 8 }));
   log.accept(create("wide", { ...withCopy, cpus: 2 }));
-  expect(log.state.secondCopies.get(uuidFor("wide"))).toBe("n3");
+  expect(log.state.replicaHolders.get(uuidFor("wide"))).toBe("n3");
 });
 
-test("no other VM gets a port that a second copy needs on its worker", () => {
+test("no other VM gets a port that a replica needs on its worker", () => {
   const { log, failOver } = clusterWith({ publish });
   const kept = "keeps tcp 0.0.0.0:80 for VM db";
   expect(log.refuse(create("web", { node: "n2", driver: "qemu", publish }))).toContain(kept);
@@ -135,7 +135,7 @@ test.for([0, 1, 2, 3])("disks grow only within the room of the copy's worker, an
   expect([log.state.usage.get("n2")?.diskMib, protection()]).toEqual([150, true]);
 });
 
-test("a disk that loses its second copy in the same command needs no room for it", () => {
+test("a disk that loses its replica in the same command needs no room for it", () => {
   const { log } = clusterWith();
   log.accept(register("n2", { diskMib: 100 }));
   log.accept({ kind: "vm-set", name: db, diskMib: 200, settings: { replicas: 1 } });

@@ -44,7 +44,7 @@ test("a VM with rules on a bridge, and its replica, go only to workers that have
   expect(log.refuse(create("db", { ...spec, node: "n1" }))).toContain(lack);
   expect(log.refuse(create("db", { ...spec, node: "n2" }))).toContain("has not reported that it can");
   expect(log.accept(create("db", spec))).toMatchObject({ node: "n3" });
-  expect(log.state.secondCopies.get(dbIn(log).uuid)).toBe("n4");
+  expect(log.state.replicaHolders.get(dbIn(log).uuid)).toBe("n4");
   expect(log.accept(create("open", { ...bridged, allow: ["all"], node: "n1" }))).toMatchObject({ node: "n1" });
   expect(log.accept(create("user", { driver: "qemu", allow: ["ping"], node: "n1" }))).toMatchObject({ node: "n1" });
 });

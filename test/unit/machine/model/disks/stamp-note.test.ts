@@ -42,7 +42,7 @@ test.each<[string, StampedFile, string]>([
   ["cp in place", fileOf(sealed, { modifiedMs: 1_500_001 }), "written"],
   ["rsync -a of an older file", fileOf(sealed, { ...other, modifiedMs: 1_000_100 }), "backdated"],
   ["rsync -a --inplace of an older file", fileOf(sealed, { modifiedMs: 1_000_100 }), "backdated"],
-  ["the same for a second copy", fileOf({ ...sealed, isCopy: true }, { modifiedMs: 1_000_100 }), "older"],
+  ["the same for a replica", fileOf({ ...sealed, isCopy: true }, { modifiedMs: 1_000_100 }), "older"],
   ["a kill", fileOf(open, { modifiedMs: 1_500_001 }), "matches"],
   ["a power cut that has taken the time", fileOf(open, { ...rebooted, modifiedMs: 990_001 }), "matches"],
   ["a power cut, and another inode number", fileOf(open, { ...rebooted, inode: "11" }), "matches"],

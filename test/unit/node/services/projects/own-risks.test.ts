@@ -1,4 +1,4 @@
-/** What `cluster health` tells a user of projects about second copies and failovers (row Y8). */
+/** What `cluster health` tells a user of projects about replicas and failovers (row Y8). */
 
 import { expect, test } from "vitest";
 import { ownRisks } from "../../../../../src/node/services/projects/cluster-rules.ts";

@@ -6,9 +6,9 @@ import { planMigration } from "../../../../../src/machine/decisions/migrations/m
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { levelOf, takeoverLevel } from "../../../../../src/machine/model/level.ts";
 import { vmInWords } from "../../../../../src/machine/model/vms/vm-text.ts";
-import { getVm, secondCopyOf } from "../../../../../src/machine/state/query.ts";
-import { secondCopiesOf } from "../../../../../src/node/services/cluster/node-status.ts";
-import { missingCopies } from "../../../../../src/node/services/disks/second-copy-view.ts";
+import { getVm, replicaOf } from "../../../../../src/machine/state/query.ts";
+import { replicasOf } from "../../../../../src/node/services/cluster/node-status.ts";
+import { missingCopies } from "../../../../../src/node/services/disks/replica-view.ts";
 import { ForeignNames } from "../../../../../src/node/services/projects/foreign-names.ts";
 import { vmView } from "../../../../../src/node/services/views.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../../machine/machine-log.ts";
@@ -48,21 +48,21 @@ test("a placement and the plan of a migration hide the VM that has the port on a
   expectHidden(planMigration(state, vm(), undefined));
 });
 
-test("the reason for a missing second copy hides it", async () => {
+test("the reason for a missing replica hides it", async () => {
   const { state, vm } = clusterAfter(7, foreign, { ...create("mine", withCopy), hasDisk: true } as Command);
   expectHidden(vmView(state, vm(), "n1", { pid: 0 }));
   expectHidden(await missingCopies(state));
 });
 
-test("the reason why a second copy cannot take over hides it", async () => {
+test("the reason why a replica cannot take over hides it", async () => {
   const { log, state, vm } = clusterAfter(takeoverLevel - 1, create("mine", withCopy), foreign);
   const mine = { name: name("mine"), uuid: uuidFor("mine"), node: "n1" };
   log.accept({ kind: "volume-made", ...mine, made: true });
   log.accept(report("mine", "running", 1));
-  log.accept({ kind: "volume-in-sync", ...mine, since: secondCopyOf(state, mine.uuid)!.sinceIndex });
+  log.accept({ kind: "volume-in-sync", ...mine, since: replicaOf(state, mine.uuid)!.sinceIndex });
   expectHidden(vmView(state, vm(), "n1", { pid: 0 }));
   expectHidden(await missingCopies(state));
-  expectHidden(secondCopiesOf(state, "n1"));
+  expectHidden(replicasOf(state, "n1"));
 });
 
 test("the stored text about a failed return is withheld", () => {

@@ -1,4 +1,4 @@
-/** A rollback is refused if a move to the second copy is in the log before it, at every level (row D6). */
+/** A rollback is refused if a move to the replica is in the log before it, at every level (row D6). */
 
 import { expect, test } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";

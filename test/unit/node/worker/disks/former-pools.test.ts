@@ -9,7 +9,7 @@ import { broughtSource } from "../../../../../src/machine/decisions/disks/brough
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../../../src/machine/model/level.ts";
 import { applyMembers, applyRecovery } from "../../../../../src/machine/state/group-events.ts";
-import { getVm, secondCopyOf } from "../../../../../src/machine/state/query.ts";
+import { getVm, replicaOf } from "../../../../../src/machine/state/query.ts";
 import { openRunDirectories } from "../../../../../src/node/host/run-directories.ts";
 import { unknownDisks } from "../../../../../src/node/services/disks/brought-view.ts";
 import { FormerPools } from "../../../../../src/node/worker/disks/former-pools.ts";
@@ -25,7 +25,7 @@ const uuid = randomUUID();
 const db = name("db");
 const members = ["n1", "owner", "holder"].map((id) => ({ id, name: id, address: id, role: "voter" as const }));
 
-/** `db` runs on `owner`, and has its second copy on `holder`. n1 is the new worker, which has mounted their pools. */
+/** `db` runs on `owner`, and has its replica on `holder`. n1 is the new worker, which has mounted their pools. */
 class Site {
   readonly log = MachineLog.started(newestLevel);
   readonly machine: TestPools;
@@ -43,7 +43,7 @@ class Site {
     log.accept(create("db", { uuid, node: "owner", diskMib: 2, driver: "qemu", replicas: 2, storage: name("fast") }));
     log.accept({ kind: "volume-made", name: db, uuid, node: "owner", made: true });
     log.accept(report("db", "running", 1, { node: "owner", uuid }));
-    const since = secondCopyOf(log.state, uuid)!.sinceIndex;
+    const since = replicaOf(log.state, uuid)!.sinceIndex;
     log.accept({ kind: "volume-in-sync", name: db, uuid, node: "owner", since });
     site.#register("n1");
     return site;

@@ -1,4 +1,4 @@
-/** When the link to a second copy is cut. Time is simulated, and so is QEMU. */
+/** When the link to a replica is cut. Time is simulated, and so is QEMU. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";

@@ -1,4 +1,4 @@
-/** The real `qemu-nbd` of a second copy, as a client sees it. */
+/** The real `qemu-nbd` of a replica, as a client sees it. */
 
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-/** Disks with a second copy (row D5), with real daemons and QEMU, while the guest writes and flushes all the time. */
+/** Disks with a replica (row D5), with real daemons and QEMU, while the guest writes and flushes all the time. */
 
 import { closeSync, mkdirSync, openSync, writeSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ const fileOn = ({ dataDir }: TestNode) => readFileSync(join(dataDir, "vms", writ
 const inodeOn = ({ dataDir }: TestNode) => statSync(join(dataDir, "vms", writer.uuid, "disk.raw")).ino;
 const events = async (): Promise<string> => succeeded(await cluster.any.cli(["events"])).stdout;
 
-/** Waits until the second copy is in sync, and written by a server other than `former`. Returns its worker. */
+/** Waits until the replica is in sync, and written by a server other than `former`. Returns its worker. */
 function inSync(former = 0): Promise<{ readonly node: TestNode; readonly server: number }> {
   return eventually(
     async () => {
@@ -41,7 +41,7 @@ function inSync(former = 0): Promise<{ readonly node: TestNode; readonly server:
       return { node, server };
     },
     waitMs,
-    "the second copy is in sync",
+    "the replica is in sync",
   );
 }
 

@@ -1,8 +1,8 @@
-/** The order in which a worker links, excludes and unlinks the second copy of a volume (row D5). */
+/** The order in which a worker links, excludes and unlinks the replica of a volume (row D5). */
 
 import { beforeEach, expect, test } from "vitest";
-import { secondCopyOf } from "../../../../src/machine/state/query.ts";
-import { mayFill, mayReopen } from "../../../../src/worker/vms/second-copy.ts";
+import { replicaOf } from "../../../../src/machine/state/query.ts";
+import { mayFill, mayReopen } from "../../../../src/worker/vms/replica.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
@@ -10,7 +10,7 @@ const db = name("db");
 const uuid = uuidFor("db");
 const found = { kind: "running", name: "db", generation: 1, pid: 1, launchedMs: 0, hasLink: true } as const;
 const ofCopy = (lines: readonly string[]) => lines.filter((line) => /link|launch|volume-(?!made)/.test(line));
-const copy = () => secondCopyOf(run.log.state, uuid)!;
+const copy = () => replicaOf(run.log.state, uuid)!;
 let run: Scenario;
 let started: readonly string[];
 

@@ -1,8 +1,8 @@
-/** An operator of a VM whose disk has a second copy, who kills and cuts off its workers, and moves it. */
+/** An operator of a VM whose disk has a replica, who kills and cuts off its workers, and moves it. */
 
 import type { Command } from "../../../src/machine/model/commands.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
-import { copyInSync, secondCopyOf } from "../../../src/machine/state/query.ts";
+import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
@@ -31,7 +31,7 @@ export class CopyOperator extends BondOperator {
   }
 
   get keeper(): SimulatedNode | undefined {
-    return this.world.nodes.get((this.machine && secondCopyOf(this.machine, uuid)?.node) ?? "");
+    return this.world.nodes.get((this.machine && replicaOf(this.machine, uuid)?.node) ?? "");
   }
 
   *createWithCopy(): Steps {
@@ -171,7 +171,7 @@ export interface CopyCounts {
 }
 
 /** The script of a run in which the seed selects the episodes. Some begin before the copy is in sync again. */
-function secondCopies(parts: SimulationParts, counts: CopyCounts, plan: CopyPlan): CopyOperator {
+function replicaOperator(parts: SimulationParts, counts: CopyCounts, plan: CopyPlan): CopyOperator {
   const { untilMs, deathShare, movesLive = false } = plan;
   const { chance, scheduler } = parts.world;
   const operator = new CopyOperator(parts);
@@ -223,7 +223,7 @@ export function copiesBySeed(seed: number, mistake: Mistake = {}, plan: CopyPlan
   const vmEffects: Mistake["vmEffects"] = (node, effects) =>
     (mistake.vmEffects?.(node, effects) ?? effects).map((effect) => delayed(node, effect));
   const planted = { name: "copies", caughtBy: [], ...mistake, vmEffects };
-  const script = (parts: SimulationParts): void => void (operator = secondCopies(parts, counts, plan));
+  const script = (parts: SimulationParts): void => void (operator = replicaOperator(parts, counts, plan));
   const seconds = plan.untilMs / 1_000 + 35;
   const result = simulate({ nodes: 3, clients: 0, leases: true, seed, seconds, faults, planted, script });
   return { result, counts, faults };

@@ -1,15 +1,15 @@
-/** Disks with a second copy (row D5): a copy in sync lacks nothing, and only such a copy takes over. */
+/** Disks with a replica (row D5): a copy in sync lacks nothing, and only such a copy takes over. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { drainObstacles } from "../../../src/machine/decisions/migrations/drain.ts";
 import { PauseReasons } from "../../../src/machine/model/vms/pause-reasons.ts";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import { replaceAfterMs } from "../../../src/worker/vms/second-copy.ts";
+import { replaceAfterMs } from "../../../src/worker/vms/replica.ts";
 import { awayMs, type Steps } from "./bound-vms.ts";
 import { copyMistakes, endangersData, moveMistakes } from "./copy-mistakes.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
-import { copiesBySeed as bySeed, CopyOperator, name, uuid } from "./second-copies.ts";
+import { copiesBySeed as bySeed, CopyOperator, name, uuid } from "./replicas.ts";
 
 /** Runs these steps to their end or to the expected problems, beginning with a VM whose copy is in sync. */
 function play(steps: (ops: CopyOperator) => Steps, nodes = 3, seconds = 60, problems: readonly unknown[] = []) {

@@ -1,4 +1,4 @@
-/** A VM goes on with its second copy when its pool becomes read-only, and no setting prevents that failover (row D2, D7). */
+/** A VM goes on with its replica when its pool becomes read-only, and no setting prevents that failover (row D2, D7). */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -42,7 +42,7 @@ async function dbIs(wanted: object): Promise<void> {
 afterAll(() => disk?.unmount());
 
 const skip = (missingForMounts() ?? missingForQemu("qemu-nbd")) !== null;
-const step = story("a VM with a second copy loses its pool, and then its machine", { skip });
+const step = story("a VM with a replica loses its pool, and then its machine", { skip });
 
 step("two workers have a pool", async () => {
   // All refusals must come before the failover.
@@ -79,7 +79,7 @@ step("with an unmounted pool, snapshot list names the pool", async () => {
   await poolIs("available");
 });
 
-step("a read-only pool is unavailable, gets no new VM, and its VM starts from the second copy", async () => {
+step("a read-only pool is unavailable, gets no new VM, and its VM starts from the replica", async () => {
   await disk?.remount("ro");
   await poolIs("unavailable");
   const { warnings } = (await ask("cluster health --json")).json;

@@ -1,11 +1,11 @@
-/** The second copy of a volume in the replicated state (row D5). */
+/** The replica of a volume in the replicated state (row D5). */
 
 import { beforeEach, expect, test, vi } from "vitest";
 import { failsOverToCopy, volumeWait } from "../../../../../src/machine/decisions/disks/local-volume.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { applyRecovery } from "../../../../../src/machine/state/group-events.ts";
-import { getVm, listCopies, secondCopyOf } from "../../../../../src/machine/state/query.ts";
+import { getVm, listCopies, replicaOf } from "../../../../../src/machine/state/query.ts";
 import { emptyState, rowsOf, stateFromRows } from "../../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
@@ -14,7 +14,7 @@ const db = name("db");
 const uuid = uuidFor("db");
 const withCopy = { diskMib: 100, driver: "qemu", replicas: 2 } as const;
 const vm = () => getVm(log.state, "db")!;
-const since = (): number => secondCopyOf(log.state, uuid)?.sinceIndex ?? 0;
+const since = (): number => replicaOf(log.state, uuid)?.sinceIndex ?? 0;
 const owner = () => ({ name: db, uuid, node: vm().owner });
 const inSync = (): Command => ({ kind: "volume-in-sync", ...owner(), since: since() });
 const exclude = (): Command => ({ kind: "volume-exclude", ...owner(), reason: "it hangs" });
@@ -52,10 +52,10 @@ function begin(level: number): void {
 test("a new VM gets an empty copy on another worker, whose room is reserved, also after a restart", () => {
   expect(copies()).toEqual(["n2 empty"]);
   expect(log.state.usage.get("n2")).toMatchObject({ diskMib: 100, vms: 0 });
-  expect(stateFromRows(rowsOf(log.state)).secondCopies).toEqual(new Map([[uuid, "n2"]]));
+  expect(stateFromRows(rowsOf(log.state)).replicaHolders).toEqual(new Map([[uuid, "n2"]]));
 });
 
-test("a VM that cannot have a second copy is refused, and nothing is left of it", () => {
+test("a VM that cannot have a replica is refused, and nothing is left of it", () => {
   const refusal = (options: object) => log.run(create("web", { node: "n1", ...withCopy, ...options }));
   expect(refusal({ driver: "process" })).toMatchObject({
     code: "INVALID_ARGUMENT",
@@ -69,16 +69,16 @@ test("a VM that cannot have a second copy is refused, and nothing is left of it"
   expect(refusal({ diskMib: 199 })).toMatchObject({ ok: true });
 });
 
-test("a backup is restored although no worker can have its second copy", () => {
+test("a backup is restored although no worker can have its replica", () => {
   for (const node of ["n2", "n3"]) log.accept(worker(node, { drivers: ["process"] }));
   log.accept({ ...create("web", { node: "n1", ...withCopy }), hasDisk: true } as Command);
-  expect(secondCopyOf(log.state, uuidFor("web"))).toBeUndefined();
+  expect(replicaOf(log.state, uuidFor("web"))).toBeUndefined();
 });
 
 test("the copy goes to another zone, and to a worker on which the VM could start", () => {
   const placed = (vm: string) => (
     log.accept(create(vm, { node: "n1", ...withCopy })),
-    log.state.secondCopies.get(uuidFor(vm))
+    log.state.replicaHolders.get(uuidFor(vm))
   );
   const register = (node: string, zone: string, memoryMib: number) =>
     log.accept({ ...worker(node, { drivers: ["qemu"], memoryMib }), labels: [`zone=${zone}`] } as Command);
@@ -161,7 +161,7 @@ test("after a recovery the copy neither takes over nor is replaced", () => {
   log.accept(inSync());
   const members = ["n1", "n2", "n3"].map((id) => ({ id, name: id, address: id, role: "voter" }));
   applyRecovery(log.state, { index: log.index + 1, timeMs: 0 }, 2, members as never, members[0] as never);
-  expect([copies(), log.state.secondCopies.size]).toEqual([["n2 only"], 0]);
+  expect([copies(), log.state.replicaHolders.size]).toEqual([["n2 only"], 0]);
 });
 
 test("a command about one VM does not pass over the copies of the others", () => {

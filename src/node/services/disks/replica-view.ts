@@ -3,12 +3,12 @@
 import { isProtected, lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
 import { copiesOn, type StoredCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
-import { placeSecondCopy } from "../../../machine/decisions/placement/placement.ts";
+import { placeReplica } from "../../../machine/decisions/placement/placement.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
 import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
-import { type CopyRecord, wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, isAlive, listVms, secondCopyOf, workerName } from "../../../machine/state/query.ts";
+import { type CopyRecord, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
+import { getVmByUuid, isAlive, listVms, replicaOf, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, worded } from "../../../machine/texts/wording.ts";
 import type { MissingCopies, WorkerView } from "../../../transport/messages.generated.ts";
@@ -16,7 +16,7 @@ import { slicesOf } from "../slices.ts";
 import type { Text } from "../../../machine/texts/phrase.ts";
 import type { Init } from "../../../transport/wire.ts";
 
-export interface SecondCopyView {
+export interface ReplicaView {
   readonly worker: string;
   /** `none` while no worker is chosen for the copy. */
   readonly state: string;
@@ -31,9 +31,9 @@ export interface SecondCopyView {
 const namedLimit = 10;
 
 /** Returns undefined for a VM that needs no replica. */
-export function secondCopyView(machine: MachineState, vm: VmRecord): SecondCopyView | undefined {
-  if (!wantsSecondCopy(vm.spec)) return undefined;
-  const copy = secondCopyOf(machine, vm.uuid);
+export function replicaView(machine: MachineState, vm: VmRecord): ReplicaView | undefined {
+  if (!wantsReplica(vm.spec)) return undefined;
+  const copy = replicaOf(machine, vm.uuid);
   if (copy?.state !== undefined) {
     const lacks = takeoverProblem(machine, vm);
     const awaitsImage = lacks !== null && lastingLack(machine, vm, copy.node) === null;
@@ -48,11 +48,11 @@ export function secondCopyView(machine: MachineState, vm: VmRecord): SecondCopyV
 }
 
 function whyUnprotected(machine: MachineState, vm: VmRecord): Text {
-  const copy = secondCopyOf(machine, vm.uuid);
+  const copy = replicaOf(machine, vm.uuid);
   if (copy?.state === "in-sync")
     return phrase("copy-worker-unfit", workerName(machine, copy.node), takeoverProblem(machine, vm) ?? "");
   if (copy?.state !== undefined) return `the copy on ${workerName(machine, copy.node)} is ${copy.state}`;
-  const place = placeSecondCopy(machine, vm);
+  const place = placeReplica(machine, vm);
   if (typeof place !== "string") return place.message;
   return `${workerName(machine, place)} has capacity, but ${workerName(machine, vm.owner)} has not begun the copy yet`;
 }
@@ -66,7 +66,7 @@ export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: Cop
 /** Finds the VMs that could not fail over although they should have a replica. */
 export async function missingCopies(machine: MachineState): Promise<Init<MissingCopies>> {
   const isMissing = (vm: VmRecord): boolean =>
-    wantsSecondCopy(vm.spec) && vm.desired !== "deleted" && mayHaveData(vm) && !isProtected(machine, vm);
+    wantsReplica(vm.spec) && vm.desired !== "deleted" && mayHaveData(vm) && !isProtected(machine, vm);
   const missing: VmRecord[] = [];
   for await (const vms of slicesOf(listVms(machine), 1_000)) missing.push(...vms.filter(isMissing));
   const first = missing
@@ -86,7 +86,7 @@ export function copyWarnings(
     return { lastCopies: [...new Set(names([...lastCopiesOn(machine, node), ...only]))], blockedFailovers: [] };
   }
   const staying = (admin === "active" ? [] : copiesOn(machine, node)).filter(
-    ({ vm, copy }) => copy.state === "in-sync" && typeof placeSecondCopy(machine, vm) !== "string",
+    ({ vm, copy }) => copy.state === "in-sync" && typeof placeReplica(machine, vm) !== "string",
   );
   return { lastCopies: [], blockedFailovers: names(staying) };
 }

@@ -1,9 +1,9 @@
-/** What users see of second copies and of moves. */
+/** What users see of replicas and of moves. */
 
 import { beforeEach, expect, test } from "vitest";
 import { vmStatus } from "../../../../../src/cli/views/vms/vm-view.ts";
-import { getVm, secondCopyOf } from "../../../../../src/machine/state/query.ts";
-import { copySizeMib, missingCopies } from "../../../../../src/node/services/disks/second-copy-view.ts";
+import { getVm, replicaOf } from "../../../../../src/machine/state/query.ts";
+import { copySizeMib, missingCopies } from "../../../../../src/node/services/disks/replica-view.ts";
 import { vmView } from "../../../../../src/node/services/views.ts";
 import { readVmResponse, writeVmResponse } from "../../../../../src/transport/messages.generated.ts";
 import { decode, encode } from "../../../../../src/transport/wire.ts";
@@ -13,7 +13,7 @@ import { create, MachineLog, name, report, uuidFor, worker } from "../../../mach
 let log: MachineLog;
 const withCopy = { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 } as const;
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
-const copy = () => secondCopyOf(log.state, db.uuid)!;
+const copy = () => replicaOf(log.state, db.uuid)!;
 const register = (node: string, diskMib: number) => log.accept(worker(node, { drivers: ["qemu"], diskMib }));
 
 function statusOf(it: string, doing = ""): string {

@@ -1,4 +1,4 @@
-/** The machines of a disk with a second copy die (row D5). `npm run chaos -- --replicas --deaths N` runs longer. */
+/** The machines of a disk with a replica die (row D5). `npm run chaos -- --replicas --deaths N` runs longer. */
 
 import { expect, it } from "vitest";
 import type { CopyReport } from "../chaos/copy-run.ts";

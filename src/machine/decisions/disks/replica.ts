@@ -14,21 +14,21 @@
 
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { isBound } from "../../model/vms/bond.ts";
-import type { SecondCopyCommand } from "../../model/commands.ts";
+import type { ReplicaCommand } from "../../model/commands.ts";
 import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { levelOf, takeoverLevel } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
-import { copyKey, wantsSecondCopy, type CopyRecord } from "../../model/disks/volume-record.ts";
+import { copyKey, wantsReplica, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import { secondCopyOf, workerName } from "../../state/query.ts";
+import { replicaOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
-import { freeOn, placeSecondCopy } from "../placement/placement.ts";
+import { freeOn, placeReplica } from "../placement/placement.ts";
 import { stampWrites } from "./stamps.ts";
 import { noSuchVm } from "../vms/vm-answer.ts";
 
-export function decideSecondCopy(state: MachineState, command: SecondCopyCommand, index: number): Decision {
+export function decideReplica(state: MachineState, command: ReplicaCommand, index: number): Decision {
   const { name, uuid, node } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -36,11 +36,11 @@ export function decideSecondCopy(state: MachineState, command: SecondCopyCommand
   if (vm.owner !== node) return refuse("CONFLICT", "report-owner-differs", name, vm.owner, node);
   // The guest has ended with the lease. A late exclusion would only keep the copy from taking over.
   if (isExpired(state, node) && !isBound(vm)) return refuse("WRONG_STATE", "lease-expired", node);
-  const copy = secondCopyOf(state, uuid);
+  const copy = replicaOf(state, uuid);
   const stamped = command.kind === "volume-place" ? [] : stampWrites(state, vm, node, command.stamps);
   if (command.kind === "volume-exclude")
     return written(...(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index)), ...stamped);
-  if (!wantsSecondCopy(vm.spec) || (copy?.sinceIndex ?? 0) !== command.since)
+  if (!wantsReplica(vm.spec) || (copy?.sinceIndex ?? 0) !== command.since)
     return refuse("CONFLICT", "copy-changed", name, command.since);
   if (command.kind === "volume-in-sync")
     return written(
@@ -75,7 +75,7 @@ function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly 
 
 /** Returns the writes for a replica on a worker that has none yet, and reserves its disk space. */
 function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly Write[] | Refused {
-  const node = placeSecondCopy(state, vm);
+  const node = placeReplica(state, vm);
   if (typeof node !== "string") return node;
   const { spec, uuid } = vm;
   const older = state.copies.get(copyKey(uuid, node));
@@ -103,8 +103,8 @@ export function copyWritesFor(
   index: number,
 ): readonly Write[] | Refused {
   const { spec } = vm;
-  if (wantsSecondCopy(spec) === (before !== undefined && wantsSecondCopy(before.spec))) return [];
-  if (!wantsSecondCopy(spec)) return release(secondCopyOf(state, vm.uuid));
+  if (wantsReplica(spec) === (before !== undefined && wantsReplica(before.spec))) return [];
+  if (!wantsReplica(spec)) return release(replicaOf(state, vm.uuid));
   if (spec.driver !== "qemu") return refuse("INVALID_ARGUMENT", "copies-of-driver", spec.name, spec.driver);
   return spec.diskMib === 0
     ? refuse("INVALID_ARGUMENT", "copies-without-disk", spec.name)
@@ -118,7 +118,7 @@ export function copyWritesFor(
 export function withCopyCapacity(state: MachineState, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;
   const vm = decision.writes.find((write) => write.table === "vm")?.record;
-  const copy = vm == null || !wantsSecondCopy(vm.spec) ? undefined : secondCopyOf(state, vm.uuid);
+  const copy = vm == null || !wantsReplica(vm.spec) ? undefined : replicaOf(state, vm.uuid);
   const worker = copy && state.workers.get(copy.node);
   if (vm == null || copy === undefined || worker === undefined) return decision;
   const { name } = vm.spec;

@@ -16,10 +16,10 @@ import {
   type LiveMigratingVm,
   nextCopyNode,
 } from "../../machine/decisions/migrations/live-migration.ts";
-import { placeSecondCopy } from "../../machine/decisions/placement/placement.ts";
+import { placeReplica } from "../../machine/decisions/placement/placement.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
-import { wantsSecondCopy, type CopyRecord } from "../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { wantsReplica, type CopyRecord } from "../../machine/model/disks/volume-record.ts";
+import { getVmByUuid, replicaOf } from "../../machine/state/query.ts";
 import { hasJob } from "./jobs.ts";
 import { advanceStamp } from "./stamps.ts";
 import { report, traceDisk } from "./volume.ts";
@@ -70,7 +70,7 @@ export function joinedVm(machine: MachineState, self: NodeId, asked: CopyRequest
 }
 
 function askedCopy(machine: MachineState, self: NodeId, { uuid, owner, since }: CopyRequest): CopyRecord | undefined {
-  const copy = secondCopyOf(machine, uuid);
+  const copy = replicaOf(machine, uuid);
   const isAsked = copy?.node === self && copy.sinceIndex === since && getVmByUuid(machine, uuid)?.owner === owner;
   return isAsked ? copy : undefined;
 }
@@ -86,9 +86,9 @@ interface CopyRequest {
  * If they are known to be equal, it returns the row of the copy, with which the guest must be linked before it runs.
  */
 export function* prepareCopy(worker: Worker, vm: VmRecord): Steps<number | undefined> {
-  if (!wantsSecondCopy(latestOf(worker.machine, vm).spec)) return undefined;
+  if (!wantsReplica(latestOf(worker.machine, vm).spec)) return undefined;
   const usable = (): number | undefined => {
-    const copy = secondCopyOf(worker.machine, vm.uuid);
+    const copy = replicaOf(worker.machine, vm.uuid);
     return copy?.state === "in-sync" && !isExpired(worker.machine, copy.node) ? copy.sinceIndex : undefined;
   };
   const since = usable();
@@ -111,24 +111,24 @@ function* exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: st
   });
 }
 
-export function watchSecondCopies(worker: Worker, own: readonly VmRecord[]): void {
+export function watchReplicas(worker: Worker, own: readonly VmRecord[]): void {
   for (const vm of own) {
     const running = worker.processes.get(vm.uuid);
     if (running === undefined || running.isSuspended) continue;
     // Wait until the guest has booted: linking pauses it briefly, and the resync loads its disk.
     const isUp = vm.observedGeneration === vm.generation && (vm.observed === "running" || vm.observed === "paused");
-    if ((wantsSecondCopy(vm.spec) && isUp) || running.mayBeLinked)
-      watchOnce(worker, running, () => keepSecondCopy(worker, running));
+    if ((wantsReplica(vm.spec) && isUp) || running.mayBeLinked)
+      watchOnce(worker, running, () => keepReplica(worker, running));
   }
 }
 
-function* keepSecondCopy(worker: Worker, running: Process): Steps {
+function* keepReplica(worker: Worker, running: Process): Steps {
   let pauseMs = pause.firstMs;
   let behindSinceMs = worker.nowMs;
   for (let vm = ownVm(worker, running); vm !== undefined; vm = ownVm(worker, running)) {
-    const copy = secondCopyOf(worker.machine, vm.uuid);
+    const copy = replicaOf(worker.machine, vm.uuid);
     const isLinked = running.mayBeLinked || copy?.state === "in-sync";
-    if (!isLinked && (!wantsSecondCopy(vm.spec) || isMigratingLive(vm))) break;
+    if (!isLinked && (!wantsReplica(vm.spec) || isMigratingLive(vm))) break;
     try {
       if (isLinked) yield* watchAndUnlink(worker, vm, running, copy);
       else if (copy === undefined || mustMove(worker, vm, copy, behindSinceMs)) yield* place(worker, vm, copy);
@@ -167,7 +167,7 @@ function leavesAlone(worker: Worker, running: Process): boolean {
 
 /** Returns a key that changes when the retry pause should end: the replica or its worker's lease has changed. */
 function circumstances(worker: Worker, running: Process): string {
-  const copy = ownVm(worker, running) && secondCopyOf(worker.machine, running.uuid);
+  const copy = ownVm(worker, running) && replicaOf(worker.machine, running.uuid);
   return `${copy?.sinceIndex} ${copy && worker.machine.leases.get(copy.node)?.epoch}`;
 }
 
@@ -175,13 +175,13 @@ function circumstances(worker: Worker, running: Process): string {
 export function mustMove({ machine, nowMs }: Worker, vm: VmRecord, copy: CopyRecord, behindSinceMs = nowMs): boolean {
   const isDue = isLeaving(machine, copy) || nowMs - behindSinceMs >= replaceAfterMs;
   if (!isDue && lastingLack(machine, vm, copy.node) === null) return false;
-  const other = placeSecondCopy(machine, vm);
+  const other = placeReplica(machine, vm);
   return typeof other === "string" && (isDue || lastingLack(machine, vm, other) === null);
 }
 
 export function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
   const { spec, uuid, owner: node } = vm;
-  if (typeof placeSecondCopy(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has capacity");
+  if (typeof placeReplica(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has capacity");
   yield* report(worker, { kind: "volume-place", name: spec.name, uuid, node, since: copy?.sinceIndex ?? 0 });
 }
 
@@ -189,7 +189,7 @@ function* link(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord)
   const { uuid, node: to, sinceIndex: since } = copy;
   if (isExpired(worker.machine, to)) throw new RequestFailed("its worker has no lease");
   const isOver = (): boolean =>
-    ownVm(worker, running) === undefined || secondCopyOf(worker.machine, uuid)?.sinceIndex !== since;
+    ownVm(worker, running) === undefined || replicaOf(worker.machine, uuid)?.sinceIndex !== since;
   running.mayBeLinked = true;
   let filled: CopyFilled | undefined;
   try {
@@ -235,7 +235,7 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
   let reason: string | null = null;
   const isOver = (): boolean => {
     if (ownVm(worker, running) === undefined) reason = "the VM has ended";
-    else if (secondCopyOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
+    else if (replicaOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
     else if (isExpired(worker.machine, to)) reason = "its worker has lost its lease";
     else if (leavesAlone(worker, running)) reason = "the VM moves";
     // No other copy can be filled from a disk that fails.
