@@ -30,7 +30,7 @@ VARIABLES
     ownLease,       \* ownLease[i]: the latest state of its own lease that i has ever applied; a restart does not change it
     offers,         \* offers[i]: what workers offer at i, and what is reserved of it
     rooms,          \* history: what the entry at an index did to a reservation or an offer
-    free            \* free[p]: process p has no deadline; see "Bound VMs"
+    free            \* free[p]: process p has no deadline; see "Pinned VMs"
 
 butFree     == <<leases, holding, grants, lapsed, ownLease, offers, rooms>>
 leaseVars   == <<butFree, free>>
@@ -152,7 +152,7 @@ IsLeaseOutcome(k, c, table, change) ==
          [] OTHER                  -> FALSE
 
 -----------------------------------------------------------------------------
-(* Bound VMs.  The process of such a VM has no deadline, and runs on       *)
+(* Pinned VMs.  The process of such a VM has no deadline, and runs on      *)
 (* without a lease.  So the VM leaves a worker that does not answer only   *)
 (* after an assertion.  `bond` is "never", or "ending" until the worker    *)
 (* reports that the process is gone; other records lack the field.         *)
@@ -720,7 +720,7 @@ RestoreOwn(i, n, digest, table, held) ==
 
 Guest(i, uuid, generation) == [uuid |-> uuid, server |-> i, generation |-> generation]
 
-(* The processes that the bound VMs of i may have, as their records say.   *)
+(* The processes that the pinned VMs of i may have, as their records say.  *)
 BoundAt(i, table) ==
     [p \in {Process(i, table[vm].uuid) : vm \in {name \in DOMAIN table : table[name].owner = i /\ BondIn(table[name]) # ""}} |-> "bound"]
 

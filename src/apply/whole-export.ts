@@ -44,7 +44,7 @@ export function wholeWorkloads(
   vms: readonly VmView[],
   services: readonly VmView[],
 ): Pick<WholeExport["cluster"], "vms" | "services"> {
-  const plain = exportCluster(vms, services, (spec) => (wouldBeBound(spec) ? { ...spec, failover: "lease" } : spec));
+  const plain = exportCluster(vms, services, (spec) => (wouldBePinned(spec) ? { ...spec, failover: "lease" } : spec));
   return {
     vms: byNames(vms, (view) => {
       const { wanted, hidden } = settingsIn(view);
@@ -67,6 +67,6 @@ export function wholeWorkloads(
  * Returns whether `apply` would pin this unpinned VM. A VM that is created with a disk is pinned by default; one that
  * got its disk later is not.
  */
-function wouldBeBound({ failover, diskMib, replicas = 1 }: VmSpec): boolean {
+function wouldBePinned({ failover, diskMib, replicas = 1 }: VmSpec): boolean {
   return failover === undefined && diskMib > 0 && replicas < 2;
 }

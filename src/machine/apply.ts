@@ -22,7 +22,7 @@ import type { Passage } from "./tables/packed-bytes.ts";
 import type { Happening } from "./model/records.ts";
 import type { RowChange } from "./tables/row-change.ts";
 import { decideImage } from "./decisions/vms/image.ts";
-import { decideOff, decideSurvivor } from "./decisions/failover/bond.ts";
+import { decideOff, decideSurvivor } from "./decisions/failover/pinning.ts";
 import { decideLeaseTimes } from "./decisions/failover/lease-terms.ts";
 import { decideAcquire, decideExpire } from "./decisions/failover/lease.ts";
 import { levelOf, newestLevel } from "./model/level.ts";

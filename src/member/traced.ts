@@ -5,7 +5,7 @@ import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../machine/apply.ts";
 import type { VmRecord, VmSpec } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import { type Bond, bondOf } from "../machine/model/vms/bond.ts";
+import { type Pinning, pinningOf } from "../machine/model/vms/pinning.ts";
 import { leaseChange } from "../machine/state/write.ts";
 import { priorityOf } from "../machine/decisions/placement/preemption.ts";
 import { listLeases, listVms, listWorkers } from "../machine/state/query.ts";
@@ -280,7 +280,7 @@ export function tracedChange(index: number, change: VmChange): TracedVmChange {
   };
 }
 
-function tracedBond(bond: Bond | undefined): { readonly bond?: Bond } {
+function tracedBond(bond: Pinning | undefined): { readonly bond?: Pinning } {
   return bond === undefined ? {} : { bond };
 }
 
@@ -319,7 +319,7 @@ export function recoveredVms(machine: MachineState) {
       size: { ...tracedSize(spec), ...neededSize({ spec, ...(next && { next }) }) },
       room: reservation,
       ...tracedMove(migration),
-      ...tracedBond(bondOf(vm)),
+      ...tracedBond(pinningOf(vm)),
       ...tracedClaims(claimsOf(vm)),
     };
   });
@@ -335,7 +335,7 @@ export function tracedOffers(machine: MachineState): { readonly offers?: readonl
 export function tracedVms(machine: MachineState): readonly (TracedVm & { readonly vm: string })[] {
   return listVms(machine).map((vm) => {
     const { spec, uuid, owner, desired, observed, generation, migration } = vm;
-    const more = { ...tracedMove(migration), ...tracedBond(bondOf(vm)), ...tracedClaims(claimsOf(vm)) };
+    const more = { ...tracedMove(migration), ...tracedBond(pinningOf(vm)), ...tracedClaims(claimsOf(vm)) };
     return { vm: spec.name, uuid, owner, desired, observed, generation, ...more };
   });
 }

@@ -8,7 +8,7 @@ import type { GroupId } from "../raft/message.ts";
 import type { Output } from "../member/group-member.ts";
 import type { Retirement } from "../storage/storage.ts";
 import { endNetworks } from "../vm/network/machine-networks.ts";
-import { endFreeVms, endOutdatedVms } from "./host/end-vms.ts";
+import { endPinnedVms, endOutdatedVms } from "./host/end-vms.ts";
 import { stackOf } from "./host/stack.ts";
 import { memberName } from "./membership/past-parts.ts";
 import { fetchSnapshot } from "./peers.ts";
@@ -109,7 +109,7 @@ export class RunningDaemon implements Daemon {
     if (identity.stored.removedAt !== undefined || this.#isLeaving) return;
     this.#isLeaving = true;
     log.warn("this node was removed from the cluster", { configurationIndex });
-    this.#endFreeVms()
+    this.#endPinnedVms()
       .then(() => Promise.all([keys.forgetSealKey(), identity.markRemoved(configurationIndex)]))
       .then(
         () => this.stopSoon("removed from the cluster", exitStatus.conflict),
@@ -118,10 +118,10 @@ export class RunningDaemon implements Daemon {
   }
 
   /** Kills the pinned and the frozen VMs, because a node that knows of its removal does not start again. */
-  async #endFreeVms(): Promise<void> {
+  async #endPinnedVms(): Promise<void> {
     const { config, log, leases, networks } = this.#parts;
     leases.stop();
-    for (const { name: vm, uuid } of await endFreeVms(config.dataDir))
+    for (const { name: vm, uuid } of await endPinnedVms(config.dataDir))
       log.error("a VM ran here although this node was removed; it was ended, and its disk stays", { vm, uuid });
     await endOutdatedVms(config.dataDir);
     await networks.stop();

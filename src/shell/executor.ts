@@ -11,7 +11,7 @@ import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
 import type { TracedJobRequest } from "../trace/lines/traced-request.ts";
 import type { MachineRequest, Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
-import { countOutliving } from "../worker/vms/free-process.ts";
+import { countOutliving } from "../worker/vms/pinned-process.ts";
 import { isFrozen, type LeaseLoss, leaseLossOf } from "../worker/vms/freezer-state.ts";
 import { type JobKind, jobText } from "../worker/vms/job-table.ts";
 import { awaitedJob, runningJobs } from "../worker/vms/jobs.ts";

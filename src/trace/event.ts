@@ -59,7 +59,7 @@ export interface TracedVm {
   readonly observed: string;
   readonly generation: number;
   readonly move?: TracedMove;
-  readonly bond?: TracedBond;
+  readonly bond?: TracedPinning;
   readonly claims?: TracedClaims;
 }
 
@@ -70,7 +70,7 @@ export interface TracedClaims {
 }
 
 /** The VM is pinned to its worker; with `ending`, only until its present process has ended. */
-export type TracedBond = "never" | "ending";
+export type TracedPinning = "never" | "ending";
 
 /**
  * The effect of an applied entry on a VM. If there is no record, both the desired and the observed state are `absent`.
@@ -92,7 +92,7 @@ export interface TracedVmChange {
   /** The capacity that the VM needs, if the step changes it. */
   readonly size?: Pick<TracedSize, "cpus" | "memoryMib"> & Partial<TracedSize>;
   /** Whether the VM is pinned after the step. */
-  readonly bond?: TracedBond;
+  readonly bond?: TracedPinning;
   /** The claims after the step. */
   readonly claims?: TracedClaims;
   /** For `vm-create` and `vm-set`: the addresses of the claims that are not ending. */

@@ -141,7 +141,7 @@ export interface VmMemory {
    * Returns how long the guest was paused for the last part if the whole memory was sent; otherwise null. Also works
    * after a restart of the daemon.
    */
-  sent(): Promise<{ readonly stillMs: number } | null>;
+  sent(): Promise<{ readonly pausedMs: number } | null>;
   /** True while a VM that was started with `waits` has not received its whole memory. */
   isAwaited(): Promise<boolean>;
   /**
@@ -214,7 +214,7 @@ export interface VmLink {
   /** Returns those of these chunks of 1 MiB that belong to a disk of the guest. */
   amongDisks(chunkIndexes: readonly number[]): Promise<readonly number[]>;
   /** Runs `work` with the guest paused and all its writes in both files. Rejects if a file may lack a write. */
-  whileStill<T>(work: () => Promise<T>): Promise<T>;
+  whilePaused<T>(work: () => Promise<T>): Promise<T>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */
   attach(target: CopyTarget, onProgress: OnProgress): Promise<void>;
   /** Returns how many bytes a replica with the content `base` may lack. */

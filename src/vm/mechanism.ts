@@ -59,7 +59,7 @@ export interface VmControl {
   /** See `VmHandle.mayBePaused`. */
   mayBePaused?(): Promise<boolean>;
   /** Whether the guest stands still although its process runs. It must not wait for that process. Default: false. */
-  isStill?(): Promise<boolean>;
+  isPaused?(): Promise<boolean>;
   /** Why the status is `blocked`, for people; null if it is another one. */
   readonly blocked?: string | null;
   /** See `VmHandle.refusals`. */

@@ -189,7 +189,7 @@ export class SupervisedVm implements VmHandle {
     const aliveMs = this.#findAlive();
     if (aliveMs === null) return null;
     const isFrozen = this.#isFrozen();
-    const runs = !isFrozen && isActive(this.identity) && (await this.#control.isStill?.()) !== true;
+    const runs = !isFrozen && isActive(this.identity) && (await this.#control.isPaused?.()) !== true;
     const deadline = await readDeadline(this.#dir);
     if (isFrozen) return deadline && { aliveMs: Math.min(aliveMs, deadline.untilMs), runs, isFrozen, ...deadline };
     return deadline && { aliveMs, runs, ...deadline };

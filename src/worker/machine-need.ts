@@ -8,7 +8,7 @@
 import { titleOf } from "../base/workload-name.ts";
 import { isUp } from "../machine/decisions/migrations/planned-move.ts";
 import { hasNoProcess } from "../machine/decisions/vms/vm-patch.ts";
-import { isBound } from "../machine/model/vms/bond.ts";
+import { isPinned } from "../machine/model/vms/pinning.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
 import { copyInSync, getVmByUuid, workerName } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -60,7 +60,7 @@ export class MachineNeed {
     if (ending[0] !== undefined) return `${describe(ending[0])} is shutting down, and needs the quorum`;
     if (nowMs - this.#sinceMs >= signalSpreadMs) return null;
     const running = others.filter(({ status }) => status?.stopping === false).flatMap(({ id }) => guestsOn(state, id));
-    const exposed = running.find((vm) => !isBound(vm) || copyInSync(state, vm) !== undefined);
+    const exposed = running.find((vm) => !isPinned(vm) || copyInSync(state, vm) !== undefined);
     return exposed === undefined ? null : `${describe(exposed)} needs the quorum, and its machine may shut down soon`;
   }
 

@@ -7,7 +7,7 @@
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import type { TracedDiskChange } from "../../src/trace/event.ts";
-import type { Steps } from "../proofs/simulation/bound-vms.ts";
+import type { Steps } from "../proofs/simulation/pinned-vms.ts";
 import { CopyOperator, name, uuid } from "../proofs/simulation/replicas.ts";
 import { damage, keep } from "./make-samples.ts";
 import { type Files, find } from "./sample-files.ts";

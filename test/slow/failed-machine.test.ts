@@ -6,7 +6,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
-import { said } from "../system/bound-vms.ts";
+import { said } from "../system/pinned-vms.ts";
 import { eventually } from "../system/eventually.ts";
 import { traceLines } from "../system/evidence.ts";
 import { boot, bootAll, changeTrace, checkMs, endAll, followers, formCluster } from "../system/machine-cluster.ts";

@@ -73,7 +73,7 @@ const refused: readonly (readonly [string, string, RegExp])[] = [
   ["image remove loader", "WRONG_STATE", /19997 more/],
   ["project delete shop", "WRONG_STATE", /shop/],
   ["worker remove n1", "WRONG_STATE", /20000 VMs/],
-  // The command reads the bound VMs before the cluster refuses it.
+  // The command reads the pinned VMs before the cluster refuses it.
   ["worker drain n1 --dead --assert off --confirm n1", "WRONG_STATE", /lease|answers/],
   ["node stop --safely", "WRONG_STATE", /only voter/],
 ];

@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { checkpointFiles } from "../../src/trace/checkpoint-files.ts";
-import { becomes, create, said, waitMs } from "./bound-vms.ts";
+import { becomes, create, said, waitMs } from "./pinned-vms.ts";
 import { type Cluster, shortLeases } from "./cluster.ts";
 import { atThisPace, eventually } from "./eventually.ts";
 import { guestsIn, traceLines } from "./evidence.ts";
@@ -173,7 +173,7 @@ step(
   "a member that was said to be off and has kept its VM running is found out when it returns",
   async () => {
     const { uuid } = await create(cluster, "db", dying, "--driver", "process", "--failover", "never");
-    // Without its daemon the machine is cut off from the cluster, and the bound VM runs on.
+    // Without its daemon the machine is cut off from the cluster, and the pinned VM runs on.
     await dying.kill9();
     await becomes(cluster, "db", "unreachable");
     await leader.json(["worker", "drain", dying.name, ...said, "--confirm", dying.name]);

@@ -157,7 +157,7 @@ test(
   async () => {
     const [owner] = (await cluster.followers()) as [TestNode];
     const uuid = await create("given-up", "process", owner);
-    // A bound VM needs an assertion first: see `bound-vms-assertions.test.ts`.
+    // A pinned VM needs an assertion first: see `pinned-vms-assertions.test.ts`.
     await owner.json(["vm", "set", "given-up", "--failover", "lease"]);
     await owner.json(["vm", "restart", "given-up", "--wait"]);
     await write("given-up", "process", "precious");

@@ -175,7 +175,7 @@ const cases: Record<Exclude<PauseReason, "lease-end">, (from: Release, to: Relea
     guest.passTo(to);
     expect([await guest.status(), await guest.control.memory.sent()]).toEqual(["paused", expect.anything()]);
     await guest.staysPausedIn(() =>
-      expect(guest.control.link.whileStill(async () => {})).rejects.toThrow(to === present ? "moves" : "has failed"),
+      expect(guest.control.link.whilePaused(async () => {})).rejects.toThrow(to === present ? "moves" : "has failed"),
     );
     await guest.resume();
     await guest.runs();
@@ -189,7 +189,7 @@ const cases: Record<Exclude<PauseReason, "lease-end">, (from: Release, to: Relea
     expect(await guest.status()).toBe("paused");
     await guest.resume();
     await guest.runs();
-    expect(await guest.control.link.whileStill(async () => guest.hasEqualCopy())).toBe(true);
+    expect(await guest.control.link.whilePaused(async () => guest.hasEqualCopy())).toBe(true);
   },
 
   async "awaits-link"(from, to) {
@@ -203,7 +203,7 @@ const cases: Record<Exclude<PauseReason, "lease-end">, (from: Release, to: Relea
 
   async "link-work"(from, to) {
     const guest = await linked(from);
-    await new Promise((onStop) => void guest.control.link.whileStill(() => new Promise(() => onStop(null))));
+    await new Promise((onStop) => void guest.control.link.whilePaused(() => new Promise(() => onStop(null))));
     guest.passTo(to);
     if (to === present) await guest.staysPausedIn(guest.resume);
     expect(await guest.control.link.name()).toBeNull();

@@ -146,7 +146,7 @@ step("the recovery says where the disks are", async () => {
   expect((await json("n4", "vm status one")).advice).toMatch(/former workers.*n5.*--keep-disks/);
 });
 
-step("a former member joins only with --keep-disks, which shuts down its bound VMs", async () => {
+step("a former member joins only with --keep-disks, which shuts down its pinned VMs", async () => {
   const token = succeeded(await typed("n4", "cluster token n5")).stdout.trim();
   const refused = await on("n5", `join ${token} --data-dir ${dataOf("n5")}`);
   expectRefusal(refused, 6, "WRONG_EPOCH", /Repeat the command with --keep-disks/);

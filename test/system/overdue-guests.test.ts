@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { commandLine } from "../../src/vm/vm-process.ts";
-import { count, create, threeWorkers, waitMs } from "./bound-vms.ts";
+import { count, create, threeWorkers, waitMs } from "./pinned-vms.ts";
 import type { Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
@@ -41,7 +41,7 @@ async function failover(cluster: Cluster, former: TestNode, witness: TestNode): 
   await delay(1_000);
 }
 
-test("a VM, a service and a task of a suspended machine are reservations, and a bound VM is none", async () => {
+test("a VM, a service and a task of a suspended machine are reservations, and a pinned VM is none", async () => {
   const { cluster, owner, others } = await threeWorkers(run);
   const { pid } = await create(cluster, "web", owner, "--driver", "process");
   await create(cluster, "db", owner, "--driver", "process", "--failover", "never");

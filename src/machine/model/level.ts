@@ -406,8 +406,8 @@ export const patchLevel = 5;
 /** From this level on, a generation of a VM has one process: every further start needs an entry of the log. */
 export const startLevel = 5;
 
-/** From this level on, VMs can be pinned to their worker (`bond.ts`). */
-export const bondLevel = 5;
+/** From this level on, VMs can be pinned to their worker (`pinning.ts`). */
+export const pinningLevel = 5;
 
 /** From this level on, traces contain the steps of volumes. */
 export const volumeTraceLevel = 5;

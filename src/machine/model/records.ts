@@ -65,7 +65,7 @@ export interface VmSpec extends PcSettings {
   readonly preempt?: boolean;
   /** Time after which an unconfirmed start is rolled back. Default: see `startWithinMs` in `reservation.ts`. */
   readonly startWithinMs?: number;
-  /** `never` pins the VM to its worker (`bond.ts`). Default: `lease`. */
+  /** `never` pins the VM to its worker (`pinning.ts`). Default: `lease`. */
   readonly failover?: "never" | "lease";
   /** Number of workers that have the volume (`replica.ts`). Default: 1. */
   readonly replicas?: number;

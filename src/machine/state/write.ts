@@ -1,6 +1,6 @@
 /** Carries out the writes of decisions. Only this file writes to the tables (row P1). */
 
-import { type Bond, bondOf } from "../model/vms/bond.ts";
+import { type Pinning, pinningOf } from "../model/vms/pinning.ts";
 import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmDesired, VmObserved, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
@@ -32,7 +32,7 @@ export interface VmChange {
   /** The capacity that the VM needs, if the step changes it. Its priority and its time for a start, if these change. */
   readonly size?: VmSize & { readonly priority?: number; readonly ttlMs?: number };
   /** Whether the VM is pinned after the step. */
-  readonly bond?: Bond;
+  readonly bond?: Pinning;
   /** What the VM has in networks after the step. */
   readonly claims?: Claims;
   /** Kind of the command that caused the step. */
@@ -139,16 +139,16 @@ export function vmChange(before: VmRecord | undefined, after: VmRecord | null, c
   if (vm === undefined) return undefined;
   const { desired, observed, generation, migration } = vm;
   const size = before === undefined || after === null ? undefined : changedSize(before, after);
-  const bond = after === null ? undefined : bondOf(after);
+  const bond = after === null ? undefined : pinningOf(after);
   const claims = after === null ? undefined : claimsOf(after);
-  const isStill =
+  const isUnchanged =
     before?.desired === desired &&
     before.observed === observed &&
     before.generation === generation &&
-    bondOf(before) === bond &&
+    pinningOf(before) === bond &&
     JSON.stringify(claimsOf(before)) === JSON.stringify(claims);
   const isNamed = before?.spec.name === vm.spec.name;
-  if (after !== null && isStill && isNamed && before.migration?.sinceIndex === migration?.sinceIndex && !size)
+  if (after !== null && isUnchanged && isNamed && before.migration?.sinceIndex === migration?.sinceIndex && !size)
     return undefined;
   return {
     vm: vm.spec.name,

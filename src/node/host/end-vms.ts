@@ -43,7 +43,7 @@ export async function endLocalVms(dataDir: string, options: EndOptions): Promise
 }
 
 /** Kills the VMs without a lease deadline. The caller holds the directory lock, and has detached from its VMs. */
-export function endFreeVms(dataDir: string): Promise<readonly EndedVm[]> {
+export function endPinnedVms(dataDir: string): Promise<readonly EndedVm[]> {
   return killVms(dataDir, true);
 }
 
@@ -71,10 +71,10 @@ export async function endOutdatedVms(dataDir: string): Promise<void> {
   });
 }
 
-async function killVms(dataDir: string, areFree: boolean): Promise<readonly EndedVm[]> {
+async function killVms(dataDir: string, arePinned: boolean): Promise<readonly EndedVm[]> {
   const runs = openRunDirectories({ dataDir });
   const dirs: RunDir[] = [];
-  for (const dir of await runs.list()) if ((await runs.isFree(dir)) === areFree) dirs.push(dir);
+  for (const dir of await runs.list()) if ((await runs.hasNoDeadline(dir)) === arePinned) dirs.push(dir);
   return endVms(dataDir, dirs, { graceMs: 0, force: true });
 }
 

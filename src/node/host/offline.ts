@@ -5,7 +5,7 @@ import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import type { Member } from "../../raft/configuration.ts";
-import { boundTo } from "../../machine/decisions/failover/bond.ts";
+import { pinnedTo } from "../../machine/decisions/failover/pinning.ts";
 import { mayHaveData } from "../../machine/decisions/disks/local-volume.ts";
 import { listVms, listWorkers } from "../../machine/state/query.ts";
 import { isOnCephPool, listCephPools } from "../../machine/state/ceph-volumes.ts";
@@ -292,7 +292,7 @@ async function found(
     .map(({ worker }) => worker);
   const byWorker = (vmsOf: (node: string) => readonly string[]): Founded["bound"] =>
     former.map(({ name: worker, node }) => ({ worker, vms: vmsOf(node) })).filter(({ vms }) => vms.length > 0);
-  const bound = byWorker((node) => boundTo(machine, node));
+  const bound = byWorker((node) => pinnedTo(machine, node));
   const disks = byWorker((node) =>
     listVms(machine, node)
       .filter((vm) => mayHaveData(vm) && !isOnCephPool(machine, vm))

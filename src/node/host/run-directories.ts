@@ -37,7 +37,7 @@ export interface RunDirectories {
   /** Creates the directory for a new volume, and returns the path of the volume. */
   readonly newVolume: (dir: RunDir) => Promise<string>;
   /** Returns true if the latest process has no deadline. */
-  readonly isFree: (dir: RunDir) => Promise<boolean>;
+  readonly hasNoDeadline: (dir: RunDir) => Promise<boolean>;
   /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
   /** Ends the server of a replica, and deletes all that describes earlier runs. The VM must have ended. */
@@ -98,7 +98,7 @@ export function openRunDirectories(
       await makeRunDirectory(dir);
       return volumePath(dir);
     },
-    isFree: hasNoDeadline,
+    hasNoDeadline,
     removeIncoming: () => removeRemains(parent, null),
     forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
   };

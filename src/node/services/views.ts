@@ -4,7 +4,7 @@ import { usedMib } from "../../machine/model/disks/volume-layout.ts";
 import { healthOf } from "../../machine/model/vms/health.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { workerWait } from "../../machine/decisions/failover/lease.ts";
-import { mayRunUnseen } from "../../machine/decisions/failover/bond.ts";
+import { mayRunUnseen } from "../../machine/decisions/failover/pinning.ts";
 import { hasNoProcess } from "../../machine/decisions/vms/vm-patch.ts";
 import { volumeWait } from "../../machine/decisions/disks/local-volume.ts";
 import { serviceState } from "../../machine/model/vms/service-state.ts";

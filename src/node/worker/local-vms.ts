@@ -500,14 +500,14 @@ export class LocalVms {
       }
       if (found.kind !== "running") continue;
       const { name, generation, pid } = found.handle.identity;
-      const isFree = await runs.isFree(dir);
+      const hasNoDeadline = await runs.hasNoDeadline(dir);
       const hasLink = found.handle.link?.exists === true;
       const awaitsAdmission = found.handle.admission?.isAdmitted === false;
       const sighting = (await found.handle.sight()) ?? undefined;
       const launchedMs = this.#add(found.handle);
       const { freezer } = found.handle;
       if (freezer?.isFrozen === true) this.#reportedFrozen.add(found.handle);
-      const state = { isFree, hasLink, awaitsAdmission, sighting };
+      const state = { hasNoDeadline, hasLink, awaitsAdmission, sighting };
       const freezerState = freezer && { permit: freezer.permit, isFrozen: freezer.isFrozen };
       return { kind: "running", name, generation, pid, launchedMs, ...state, freezer: freezerState };
     }

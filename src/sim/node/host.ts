@@ -137,12 +137,12 @@ export class Host {
     if (planted?.forgetsProcesses) this.processes.delete(uuid);
     else if (process?.exit === null) {
       const { name, generation } = process;
-      const isFree = process.untilMs === noDeadlineMs;
+      const hasNoDeadline = process.untilMs === noDeadlineMs;
       const hasLink = this.links.hasLink(uuid);
       const awaitsAdmission = process.pause.has("awaits-admission");
       const launchedMs = this.#launchedMs(process);
       const sighting = this.#sightingOf(process);
-      const found = { name, generation, pid: 1, launchedMs, isFree, hasLink, awaitsAdmission, sighting };
+      const found = { name, generation, pid: 1, launchedMs, hasNoDeadline, hasLink, awaitsAdmission, sighting };
       if (process.freezer === null) return { kind: "running", ...found };
       this.freezers.noteAdoption(process);
       return { kind: "running", ...found, freezer: { permit: process.freezer.permit, isFrozen: isFrozen(process) } };

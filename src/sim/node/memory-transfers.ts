@@ -80,7 +80,7 @@ export class MemoryTransfers {
     if (host.trouble.receive === "fails") return waiting.failed("the driver cannot take the memory");
     process.memory = answer.memory;
     if (diskMib > 0) host.volumes.receive(uuid, answer.records, answer.origin);
-    waiting.done({ stillMs: 0, bytes: answer.memory.length });
+    waiting.done({ pausedMs: 0, bytes: answer.memory.length });
   }
 
   /** At the source: handles a request of a target, which may be a repetition. */

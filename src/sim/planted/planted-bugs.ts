@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { plantedAnswers } from "./answers.ts";
 import { plantedAppends } from "./appends.ts";
 import type { PlantedBug } from "./planted-bug.ts";
-import { plantedBonds } from "./bonds.ts";
+import { plantedPinning } from "./pinning.ts";
 import { plantedDisks } from "./disks.ts";
 import { plantedElections } from "./elections.ts";
 import { plantedExecutors } from "./executors.ts";
@@ -36,7 +36,7 @@ export const plantedAreas: Readonly<Record<string, readonly (() => PlantedBug)[]
   upgrades: plantedUpgrades,
   answers: plantedAnswers,
   reads: plantedReads,
-  executor: [...plantedExecutors, ...plantedLeases, ...plantedBonds, ...plantedMigrations, ...plantedPrograms],
+  executor: [...plantedExecutors, ...plantedLeases, ...plantedPinning, ...plantedMigrations, ...plantedPrograms],
   reservations: plantedReservations,
   trace: plantedTraces,
 };

@@ -56,8 +56,8 @@ export class DiskStall {
     const now = this.#sample;
     const former = before?.suspicion ?? null;
     const kept = former !== null && inFlight >= former.requests && now - former.last <= busySamples ? former : null;
-    const isStill = before !== undefined && before.inFlight > 0 && inFlight > 0 && completed === before.completed;
-    if (!isStill) return { inFlight, completed, suspicion: kept };
+    const isStalled = before !== undefined && before.inFlight > 0 && inFlight > 0 && completed === before.completed;
+    if (!isStalled) return { inFlight, completed, suspicion: kept };
     const { requests, since } = kept ?? { requests: before.inFlight, since: now - 1 };
     return { inFlight, completed, suspicion: { requests, since, last: now } };
   }

@@ -209,10 +209,10 @@ export class QemuControl implements VmControl {
     return (await recordedState(this.#dir)) !== "running";
   }
 
-  async isStill(): Promise<boolean> {
-    const wasLaunchedStill = commandLine(this.#pid).includes("-S");
+  async isPaused(): Promise<boolean> {
+    const wasLaunchedPaused = commandLine(this.#pid).includes("-S");
     const [state, hasEnded] = await Promise.all([recordedState(this.#dir), isExiting(this.#dir)]);
-    return hasEnded || (state === "initial" ? wasLaunchedStill : state !== "running");
+    return hasEnded || (state === "initial" ? wasLaunchedPaused : state !== "running");
   }
 
   get diskFault(): DiskFault | null {

@@ -253,19 +253,19 @@ export class QemuMemory implements VmMemory {
   }
 
   /** Falls back to the recorded events if QEMU does not answer, because the adoption of all VMs waits for this. */
-  async sent(): Promise<{ readonly stillMs: number } | null> {
+  async sent(): Promise<{ readonly pausedMs: number } | null> {
     await this.#cancelled;
     const isOwn = this.#hasBegun && this.#pause.has("leaving");
     if (!isOwn) this.#formerEnded = this.#formerEnded.then(() => this.#endFormer());
     const asked = this.#formerEnded
       .then(async () => {
         if ((await this.#qmp.runState()) !== "postmigrate") return null;
-        return { stillMs: (await this.#qmp.must<MigrationInfo>("query-migrate")).downtime ?? 0 };
+        return { pausedMs: (await this.#qmp.must<MigrationInfo>("query-migrate")).downtime ?? 0 };
       })
       .catch((error: unknown) => (isQmpError(error, "ended") ? null : fallBack("unknown" as const, QmpError)(error)));
     const answer = await within(briefMs, asked, "unknown" as const);
     if (answer !== "unknown") return answer;
-    return (await recordedState(this.#dir)) === "sent" ? { stillMs: 0 } : null;
+    return (await recordedState(this.#dir)) === "sent" ? { pausedMs: 0 } : null;
   }
 
   /** Ends a migration that an earlier daemon left unfinished. A guest suspended for the switchover continues. */

@@ -22,7 +22,7 @@ const pauseMs = 100;
 
 export interface Scrub {
   readonly path: string;
-  readonly link: Pick<VmLink, "amongDisks" | "whileStill">;
+  readonly link: Pick<VmLink, "amongDisks" | "whilePaused">;
   /** Returns the hashes of these chunks of the copy. With `isUrgent`, the guest waits for the answer. */
   readonly hashesOfCopy: (chunkIndexes: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
   /** Lists the data of the copy from chunk `first` on. A worker of an earlier release answers with `until` 0. */
@@ -92,7 +92,7 @@ async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<n
   for (let at = 0; at < chunkIndexes.length; at += scrubChunks.still) {
     await delay(pauseMs, undefined, { signal });
     const some = chunkIndexes.slice(at, at + scrubChunks.still);
-    const [damaged] = await amongDisks(scrub, await link.whileStill(() => differing(scrub, some, true)));
+    const [damaged] = await amongDisks(scrub, await link.whilePaused(() => differing(scrub, some, true)));
     if (damaged !== undefined) return damaged;
   }
   return null;

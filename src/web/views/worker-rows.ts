@@ -22,8 +22,8 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
     const { nodeId, name, labels, cpus, memoryMib, freeMemoryMib, freeCpus, freeDiskMib } = worker;
     const loads = kinds.map((kind) => state.workloads[kind].loadOf(nodeId));
     const isSilent = state.silentSinceMs.has(nodeId);
-    const bound = listed(state.workloads.vm.loadOf(nodeId).bound);
-    const isEarly = isSilent && bound !== "" && worker.health !== "failed";
+    const pinned = listed(state.workloads.vm.loadOf(nodeId).pinned);
+    const isEarly = isSilent && pinned !== "" && worker.health !== "failed";
     const use = state.statuses.get(nodeId)?.use;
     const free = {
       memory: formatMebibytes(freeMemoryMib),
@@ -43,7 +43,7 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
       blocks: blocksOf(worker, loads, isSilent),
       free: isSilent ? { memory: "", cpus: "", disk: "" } : free,
       isDraining: worker.admin !== "active",
-      bound,
+      bound: pinned,
       offRefusal: isEarly ? "Its pinned VMs cannot leave before its lease has ended." : "",
     };
   });

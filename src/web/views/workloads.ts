@@ -33,7 +33,7 @@ export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
 
 /** It repeats the fields of the view by which thousands are sorted, so that these lie together in memory. */
 export interface Workload extends Pick<VmView, "name" | "cpus" | "memoryMib" | "diskMib"> {
-  readonly isBound: boolean;
+  readonly isPinned: boolean;
   readonly view: VmView;
   readonly details: Details;
   readonly group: Group;
@@ -50,7 +50,7 @@ export interface Load {
   /** Those that run or should, the largest first. */
   readonly reserving: readonly Workload[];
   /** The names of the pinned VMs. */
-  readonly bound: readonly string[];
+  readonly pinned: readonly string[];
 }
 
 /** Returns the address of the machine of a node. */
@@ -132,7 +132,7 @@ export function hasLocalDisk({ diskMib, details }: Workload): boolean {
 function loadOf(owned: readonly Workload[]): Load {
   const reserving = owned.filter(({ group }) => group !== "failed");
   reserving.sort((a, b) => b.memoryMib - a.memoryMib || (a.name < b.name ? -1 : 1));
-  return { reserving, bound: owned.filter(({ isBound }) => isBound).map(({ name }) => name) };
+  return { reserving, pinned: owned.filter(({ isPinned }) => isPinned).map(({ name }) => name) };
 }
 
 /** A workload that has failed and was then stopped has no trouble, but keeps its colour. */
@@ -174,7 +174,7 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
     group,
     troubles,
     heading: trouble?.severity === "down" ? trouble.label : word,
-    isBound: details.failover === "never",
+    isPinned: details.failover === "never",
     row: { kind, name, state, worker, reachedAt, project, labels, cpus, ...sizes, action },
     words: [name, worker, reachedAt, project, description, ...labels].join("\n").toLowerCase(),
   };

@@ -37,9 +37,9 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   }
   for (const read of others) {
     const vm = getVmByUuid(worker.machine, read.uuid) ?? read;
-    // Keep this worker's VMs and incoming live migrations. Stop the others; `checkBonds` stops the pinned ones.
+    // Keep this worker's VMs and incoming live migrations. Stop the others; `checkPinning` stops the pinned ones.
     const isExpected = vm.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
-    if (!isExpected && worker.processes.get(vm.uuid)?.isFree !== true) yield* endForeign(worker, vm);
+    if (!isExpected && worker.processes.get(vm.uuid)?.hasNoDeadline !== true) yield* endForeign(worker, vm);
   }
   noteMissing(worker, directories);
   worker.isReady = true;
@@ -121,11 +121,11 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       return traceEnd(worker, { name: spec.name, uuid }, exit);
     }
     case "running": {
-      const { generation, launchedMs, pid, isFree = false } = found;
+      const { generation, launchedMs, pid, hasNoDeadline = false } = found;
       traceAdopted(worker, { name: spec.name, uuid }, found.sighting);
       trace(worker, { event: "AdoptVm", vm: spec.name, uuid, generation });
       const freezer = found.freezer && adoptedFreezer(worker, found.freezer);
-      const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree, freezer });
+      const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, hasNoDeadline, freezer });
       running.adopted = found.sighting;
       running.mayBeLinked = found.hasLink === true;
       running.pendingAdmission = found.awaitsAdmission === true ? {} : null;
@@ -140,7 +140,7 @@ function* noteSuspension(worker: Worker, vm: VmRecord): Steps {
   // A frozen QEMU cannot answer. If its guest was suspended, it has no permission, and is killed.
   if (running === undefined || isFrozen(running)) return;
   try {
-    running.isSuspended = yield* isStill(worker, vm, running);
+    running.isSuspended = yield* isPaused(worker, vm, running);
   } catch (error) {
     const hasEnded = error instanceof RequestFailed && error.code === "WRONG_STATE";
     if (!hasEnded) throw error;
@@ -151,7 +151,7 @@ function* noteSuspension(worker: Worker, vm: VmRecord): Steps {
  * Whether an earlier daemon left the guest suspended for a live migration: its memory was sent, or it arrived here and
  * was not resumed. Further requests may have been committed since the hand-over.
  */
-function* isStill(worker: Worker, vm: VmRecord, { uuid, generation }: Process): Steps<boolean> {
+function* isPaused(worker: Worker, vm: VmRecord, { uuid, generation }: Process): Steps<boolean> {
   if (yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" })) return true;
   if (vm.owner !== worker.options.self) return isMigratingLive(vm);
   const hasLaterRequest =
@@ -167,8 +167,8 @@ function* isStill(worker: Worker, vm: VmRecord, { uuid, generation }: Process): 
 function* reportOrphan(worker: Worker, uuid: string): Steps {
   const found = yield* request(worker, { kind: "adopt", uuid });
   if (found.kind === "running") {
-    const { name, generation, pid, launchedMs, isFree } = found;
-    if (isFree === true) return void addProcess(worker, { uuid, name, generation, launchedMs, isFree });
+    const { name, generation, pid, launchedMs, hasNoDeadline } = found;
+    if (hasNoDeadline === true) return void addProcess(worker, { uuid, name, generation, launchedMs, hasNoDeadline });
     if (found.freezer?.isFrozen === true) {
       const freezer = adoptedFreezer(worker, found.freezer);
       return void addProcess(worker, {
@@ -176,7 +176,7 @@ function* reportOrphan(worker: Worker, uuid: string): Steps {
         name: name || unknownName,
         generation,
         launchedMs,
-        isFree: false,
+        hasNoDeadline: false,
         freezer,
       });
     }

@@ -41,7 +41,7 @@ export type FoundVm =
       readonly pid: number;
       readonly launchedMs: number;
       /** Whether the process has no deadline. */
-      readonly isFree?: boolean;
+      readonly hasNoDeadline?: boolean;
       /** Whether an earlier daemon has begun to link the process with a replica. */
       readonly hasLink?: boolean;
       /** Whether the process has a volume in Ceph, and `let-write` has not succeeded for it. */
@@ -381,8 +381,8 @@ interface Results {
   readonly probe: string | null;
   /** Null: the guest has no agent that knows them. Empty: the guest has none yet, or does not answer. */
   readonly "find-addresses": readonly string[] | null;
-  /** `stillMs`: how long the guest had been suspended when the last of the memory arrived. */
-  readonly "fetch-memory": { readonly stillMs: number; readonly bytes: number };
+  /** `pausedMs`: how long the guest had been suspended when the last of the memory arrived. */
+  readonly "fetch-memory": { readonly pausedMs: number; readonly bytes: number };
 }
 
 export type ResultOf<K extends Request["kind"]> = K extends keyof Results ? Results[K] : undefined;

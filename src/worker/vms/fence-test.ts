@@ -20,7 +20,7 @@ export function checkFenceTests(worker: Worker, own: readonly VmRecord[]): void 
   if (!mayRun || leaseUntilMs === undefined) return;
   for (const { uuid, trial } of own) {
     const running = trial?.testsFence === true ? worker.processes.get(uuid) : undefined;
-    if (running === undefined || running.isFree || running.keepsDeadline === true) continue;
+    if (running === undefined || running.hasNoDeadline || running.keepsDeadline === true) continue;
     running.keepsDeadline = true;
     traceKill(worker, running, "fence-test");
     wakeAt(worker, worker.nowMs); // withdraws the permission to freeze

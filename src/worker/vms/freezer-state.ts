@@ -43,7 +43,7 @@ export interface LeaseLoss {
 /** Returns undefined if the VM has no process with a deadline here. */
 export function leaseLossOf({ machine, processes }: Worker, vm: VmRecord): LeaseLoss | undefined {
   const running = processes.get(vm.uuid);
-  if (running === undefined || running.isFree) return undefined;
+  if (running === undefined || running.hasNoDeadline) return undefined;
   if (running.freezer?.permit != null) return { onLeaseLoss: "freeze" };
   if (onLeaseLossOf(machine) === "kill" || kindOf(vm.spec.name) !== "vm") return { onLeaseLoss: "kill" };
   const killReason =

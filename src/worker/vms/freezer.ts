@@ -159,7 +159,7 @@ function* adjustPermit(worker: Worker, running: Process, freezer: Freezer): Step
 
 function shouldFreeze({ machine }: Worker, vm: VmRecord, running: Process): boolean {
   const isWanted = onLeaseLossOf(machine) === "freeze" || vm.trial?.testsFreeze === true;
-  return isWanted && !running.isFree && !isLeaving(running) && !isMigratingLive(vm);
+  return isWanted && !running.hasNoDeadline && !isLeaving(running) && !isMigratingLive(vm);
 }
 
 /** Returns undefined if the guest has the right permission, or cannot get one yet. */

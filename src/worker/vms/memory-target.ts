@@ -62,8 +62,8 @@ function* fetchMemory(worker: Worker, vm: LiveMigratingVm): Steps {
   if (isOver()) return;
   const running = yield* awaitMemory(worker, vm);
   const beganMs = worker.nowMs;
-  const { stillMs, bytes } = yield* fill(worker, vm, running);
-  running.stillSinceMs = worker.nowMs - stillMs;
+  const { pausedMs, bytes } = yield* fill(worker, vm, running);
+  running.pausedSinceMs = worker.nowMs - pausedMs;
   const tookMs = Math.round(worker.nowMs - beganMs);
   log(worker, "info", "the memory of a VM was received", { vm: name, bytes, tookMs });
   if (isOver()) return;

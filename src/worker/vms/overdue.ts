@@ -42,7 +42,7 @@ function* watch(worker: Worker, running: Process, graceEndMs: number): Steps {
     const asked = version();
     const sighting = yield* request(worker, { kind: "sight", uuid });
     const isReplaced = (worker.processes.get(uuid) ?? running) !== running;
-    if (sighting === null || running.isFree || isReplaced) return;
+    if (sighting === null || running.hasNoDeadline || isReplaced) return;
     if (sighting.isFrozen === true) {
       // The report of the driver follows.
       yield* sleep(worker, pauseMs.least);
@@ -103,8 +103,8 @@ function isOverdue(worker: Worker, running: Process): boolean {
 }
 
 /** Returns Infinity for a process without a deadline. */
-function deadlineOf(worker: Worker, { isFree, adopted }: Process): number {
-  if (isFree) return Infinity;
+function deadlineOf(worker: Worker, { hasNoDeadline, adopted }: Process): number {
+  if (hasNoDeadline) return Infinity;
   if (adopted === undefined) return worker.deadlineMs ?? Infinity;
   return Math.max(formerDeadline(worker, adopted), worker.deadlineMs ?? -Infinity);
 }

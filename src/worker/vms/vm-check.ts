@@ -9,7 +9,7 @@ import type { WorkerAction, VmRecord } from "../../machine/model/records.ts";
 import { watchAddresses } from "./addresses.ts";
 import { checkHealth } from "./health.ts";
 import { checkVolumes } from "./volume.ts";
-import { checkBonds } from "./free-process.ts";
+import { checkPinning } from "./pinned-process.ts";
 import { watchDisks } from "./guest-disks.ts";
 import { continueVm } from "./live-migration.ts";
 import { checkLiveMigrations } from "./live-migration-check.ts";
@@ -33,7 +33,7 @@ import { isInFreezer } from "./freezer-state.ts";
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
   checkFreezers(worker);
-  checkBonds(worker);
+  checkPinning(worker);
   for (const action of requiredActions(machine, options.self)) {
     if (action.kind === "start" && !mayRun) continue;
     const needsGuest = action.kind === "start" || action.kind === "pause";

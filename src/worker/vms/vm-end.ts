@@ -63,8 +63,8 @@ export function* endVm(
     traceKill(worker, running, reason);
   }
   // A guest that is suspended or awaits admission does not respond to requests.
-  const isStill = running.isSuspended || running.pendingAdmission !== null;
-  yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || isStill);
+  const isPaused = running.isSuspended || running.pendingAdmission !== null;
+  yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || isPaused);
   return lastExit(worker, vm);
 }
 
@@ -122,7 +122,7 @@ export function hastenStop(worker: Worker, { uuid, graceMs = Infinity }: VmRecor
 /** Stops every process with a deadline because the lease has expired, except those that `isKept` accepts. */
 export function endAll(worker: Worker, isKept: (running: Process) => boolean): void {
   for (const running of worker.processes.values()) {
-    if (running.isFenced || running.isFree || isKept(running)) continue;
+    if (running.isFenced || running.hasNoDeadline || isKept(running)) continue;
     running.isFenced = true;
     const failed = (error: string): void => {
       running.isFenced = false;

@@ -2,7 +2,7 @@
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/migrations/live-migration.ts";
-import { bondOf } from "../../machine/model/vms/bond.ts";
+import { pinningOf } from "../../machine/model/vms/pinning.ts";
 import { isStartBlocked } from "../../machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -142,10 +142,10 @@ function* startProcess(
     traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked, ...runs });
   if (volume !== undefined) traceImage(worker, volume, { event: "OpenImage" });
   trace(worker, line);
-  const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";
-  if (isFree) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
-  const leaseUntilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
-  const launching = { uuid, name: spec.name, isFree };
+  const hasNoDeadline = !waits && pinningOf(latestOf(machine, vm)) === "never";
+  if (hasNoDeadline) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
+  const leaseUntilMs = hasNoDeadline ? noDeadlineMs : worker.leaseUntilMs;
+  const launching = { uuid, name: spec.name, hasNoDeadline };
   worker.launching.add(launching);
   try {
     const { launchedMs, hasFreezer } = yield* request(worker, {
@@ -156,7 +156,7 @@ function* startProcess(
       leaseUntilMs,
       waits,
       ...storage,
-      ...(!isFree && getsFreezer(worker, vm) && { withFreezer: true }),
+      ...(!hasNoDeadline && getsFreezer(worker, vm) && { withFreezer: true }),
     });
     const freezer = hasFreezer === true ? newFreezer() : undefined;
     const launched = { ...launching, generation, launchedMs, launchedMib: spec.diskMib, freezer };
@@ -172,13 +172,13 @@ function* startProcess(
 /** Adds a running process to the state of the worker. */
 export function addProcess(
   worker: Worker,
-  running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "launchedMib" | "isFree" | "freezer">,
+  running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "launchedMib" | "hasNoDeadline" | "freezer">,
   isSuspended = false,
 ): Process {
   const added: Process = {
     ...running,
     isSuspended,
-    stillSinceMs: null,
+    pausedSinceMs: null,
     diskFault: null,
     killAtMs: null,
     isFenced: false,
@@ -210,8 +210,8 @@ export function renewLease(worker: Worker, untilMs: number): void {
  * Extends the deadline of one process. If this fails, its watchdog ends the VM, because no VM may outlive the lease.
  */
 export function* renewProcess(worker: Worker, leased: LeasedProcess): Steps {
-  const { uuid, name, isFree, keepsDeadline } = leased;
-  const untilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
+  const { uuid, name, hasNoDeadline, keepsDeadline } = leased;
+  const untilMs = hasNoDeadline ? noDeadlineMs : worker.leaseUntilMs;
   if (untilMs === undefined || keepsDeadline === true || isFrozen(leased)) return;
   try {
     yield* request(worker, { kind: "renew", uuid, untilMs });

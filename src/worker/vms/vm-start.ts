@@ -57,7 +57,7 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
     return failure === null ? undefined : yield* reportFailedStart(worker, vm, before, failure);
   }
   // A pinned VM outlives the lease, but these reports need one. The start continues when the lease is back.
-  const mustWait = (): boolean => running.isFree && !worker.mayRun;
+  const mustWait = (): boolean => running.hasNoDeadline && !worker.mayRun;
   if (mustWait()) return;
   // The process may have ended while it was resumed.
   if (worker.processes.get(uuid) !== running) return yield* handleOwnEnd(worker, vm);
@@ -107,9 +107,9 @@ function* continueWithMemory(worker: Worker, vm: VmRecord, running: Process | un
   yield* continueVm(worker, vm, running);
   // Renew the stamp in the background, because a live migration continues the same run of the guest.
   workBeside(worker, renewStamp(worker, vm.uuid, "handover"));
-  const stillMs = Math.round(worker.nowMs - (running.stillSinceMs ?? worker.nowMs));
-  log(worker, "info", "a VM continues here after its live migration", { vm: vm.spec.name, stillMs });
-  reportMeasurement(worker, vm.uuid, { pauseMs: stillMs });
+  const pausedMs = Math.round(worker.nowMs - (running.pausedSinceMs ?? worker.nowMs));
+  log(worker, "info", "a VM continues here after its live migration", { vm: vm.spec.name, stillMs: pausedMs });
+  reportMeasurement(worker, vm.uuid, { pauseMs: pausedMs });
   return running;
 }
 

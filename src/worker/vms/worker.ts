@@ -53,9 +53,9 @@ export interface Process {
   /** Whether the guest is suspended for a live migration, here or at the source. */
   isSuspended: boolean;
   /** Since when the guest is suspended, if it arrived by live migration. */
-  stillSinceMs: number | null;
-  /** Whether the process has no deadline, or is about to lose it (`free-process.ts`). It never gets one again. */
-  isFree: boolean;
+  pausedSinceMs: number | null;
+  /** Whether the process has no deadline, or is about to lose it (`pinned-process.ts`). It never gets one again. */
+  hasNoDeadline: boolean;
   /** Whether the process is being stopped because the lease has expired, or its VM has left. */
   isFenced: boolean;
   /** How this daemon has found the process, if an earlier one has given it a deadline (`overdue.ts`). */
@@ -137,7 +137,7 @@ export type Outcome =
 export type FencingEpochQueue = { readonly id: number; readonly ask: FencedAsk }[];
 
 /** What the renewal of a lease needs to know about a process. */
-export type LeasedProcess = Pick<Process, "uuid" | "name" | "isFree" | "keepsDeadline" | "freezer">;
+export type LeasedProcess = Pick<Process, "uuid" | "name" | "hasNoDeadline" | "keepsDeadline" | "freezer">;
 
 export interface Worker extends StepContext {
   readonly options: WorkerOptions;

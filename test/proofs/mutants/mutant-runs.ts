@@ -2,7 +2,7 @@
 
 import { simulate, type SimulationOptions } from "../../../src/sim/simulate.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { boundVms } from "../simulation/bound-vms.ts";
+import { pinnedVms } from "../simulation/pinned-vms.ts";
 import { cephBySeed } from "../simulation/ceph-runs.ts";
 import { movingDisks } from "../simulation/moving-disks.ts";
 import { outages } from "../simulation/outages.ts";
@@ -19,7 +19,7 @@ const workloads: Readonly<Record<string, (seed: number) => unknown>> = {
   failovers: withClients({ faults: ["pause", "isolate-leader", "one-way", "crash", "guest-ends"], seconds: 25 }),
   moves: withClients({ faults: ["loss", "crash", "launch-crash"], moveShare: 0.85, slowVmsMs: 100 }),
   programs: withClients({ faults: ["pause", "crash", "guest-ends"], programShare: 0.95 }),
-  pinned: withClients({ clients: 0, seconds: 40, script: (parts) => boundVms(parts, 20_000) }),
+  pinned: withClients({ clients: 0, seconds: 40, script: (parts) => pinnedVms(parts, 20_000) }),
   outages: withClients({ clients: 0, seconds: 90, freezes: true, script: (parts) => outages(parts, 60_000) }),
   impatient: runWithSlowVms,
   replicas: (seed) => copiesBySeed(seed, {}, { untilMs: 30_000, deathShare: 0.3 }),

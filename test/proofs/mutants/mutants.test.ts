@@ -32,7 +32,7 @@ const knownMutants = [
   ["isTracked: negate", "loses data", "NoStaleStart"],
   ["fence: drop-statement `if (addresses.length + others.length > 0)", "runs twice", "OneWriter"],
   ["conclude: drop-condition `failure === null`", "changed without an entry", "NoVmChangeWithoutCommit"],
-  ["renewProcess: negate `isFree`", "runs twice", "AtMostOneOwnerRunning"],
+  ["renewProcess: negate `hasNoDeadline`", "runs twice", "AtMostOneOwnerRunning"],
 ] as const;
 
 test.each(knownMutants)("%s: %s, and verify names %s", { timeout }, async (part, kind, by) => {

@@ -6,7 +6,7 @@ import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
 import { CopyOperator } from "./replicas.ts";
-import type { Steps } from "./bound-vms.ts";
+import type { Steps } from "./pinned-vms.ts";
 
 const name = "nightly" as Name;
 const vms = ["db", "web", "mail"] as Name[];

@@ -14,7 +14,7 @@ import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import type { Image } from "../../../src/sim/world/ceph.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { World } from "../../../src/sim/world/world.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 
 export const name = "db" as Name;
 export const uuid = "uuid-of-db";

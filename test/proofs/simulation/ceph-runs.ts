@@ -8,7 +8,7 @@ import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem } from "../../../src/sim/world/world.ts";
 import type { StoredGroup } from "../../../src/storage/storage.ts";
 import type { VmEffect } from "../../../src/worker/vms/event.ts";
-import { awayMs, type Steps } from "./bound-vms.ts";
+import { awayMs, type Steps } from "./pinned-vms.ts";
 import { CephOperator, name, pool } from "./ceph-operator.ts";
 import { recoverFromOne, restoreBeside } from "./ceph-recoveries.ts";
 import { backupOf } from "./recovery.ts";

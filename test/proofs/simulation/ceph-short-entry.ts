@@ -2,7 +2,7 @@
 
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import { recordProblem } from "../../../src/sim/world/world.ts";
-import type { Steps } from "./bound-vms.ts";
+import type { Steps } from "./pinned-vms.ts";
 import { CephOperator, pool } from "./ceph-operator.ts";
 
 const entryMs = 20_000;

@@ -3,7 +3,7 @@
 import type { Name } from "../../../src/machine/model/records.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
-import type { Steps } from "./bound-vms.ts";
+import type { Steps } from "./pinned-vms.ts";
 import { CephOperator, type Job, name, pool } from "./ceph-operator.ts";
 import { recover } from "./recovery.ts";
 

@@ -6,7 +6,7 @@ import type { MemoryDisk } from "../../../src/sim/disk/memory-disk.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
-import { awayMs, type Steps } from "./bound-vms.ts";
+import { awayMs, type Steps } from "./pinned-vms.ts";
 import { name, uuid } from "./replicas.ts";
 
 export function switchOff(node: SimulatedNode): void {

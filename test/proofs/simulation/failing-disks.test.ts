@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import type { Steps } from "./bound-vms.ts";
+import type { Steps } from "./pinned-vms.ts";
 import { CopyOperator, name, uuid } from "./replicas.ts";
 import { expectValidResult } from "./valid-result.ts";
 

@@ -7,7 +7,7 @@ import { copyInSync, listVms } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";
 import { finish } from "../../unit/machine/decisions/failover-cluster.ts";
-import { awayMs, type Steps } from "./bound-vms.ts";
+import { awayMs, type Steps } from "./pinned-vms.ts";
 import { CopyOperator } from "./replicas.ts";
 
 const kinds: readonly Partial<VmSpec>[] = [

@@ -8,7 +8,7 @@ import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationOptions, SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 
 export const voters = 5;
 const { lease: terms, failover: policy } = leaseTimes({ name: "n1", listen: "", dataDir: "" });

@@ -8,7 +8,7 @@ import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
-import { awayMs, type Steps } from "./bound-vms.ts";
+import { awayMs, type Steps } from "./pinned-vms.ts";
 import { cephBySeed } from "./ceph-runs.ts";
 import { movingDisks } from "./moving-disks.ts";
 import { name, OutageOperator, outages, processOn, uuid } from "./outages.ts";

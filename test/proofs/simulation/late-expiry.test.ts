@@ -6,7 +6,7 @@ import type { Name } from "../../../src/machine/model/records.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 
 const [name, image] = ["web", "default"] as [Name, Name];

@@ -7,7 +7,7 @@ import type { Store } from "../../../src/machine/state/state.ts";
 import { commandOf } from "../../../src/sim/planted/reservations.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf, type Operator } from "../../../src/sim/world/operator.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 import type { Mistake } from "./replicas.ts";
 import { expectValidResult } from "./valid-result.ts";
 

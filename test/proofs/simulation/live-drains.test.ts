@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import type { Steps } from "./bound-vms.ts";
+import type { Steps } from "./pinned-vms.ts";
 import { CopyOperator } from "./replicas.ts";
 import { expectValidResult } from "./valid-result.ts";
 

@@ -5,7 +5,7 @@ import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { Process } from "../../../src/sim/node/host.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
-import { awayMs, BondOperator, type Steps } from "./bound-vms.ts";
+import { awayMs, BondOperator, type Steps } from "./pinned-vms.ts";
 
 export const name = "web" as Name;
 export const uuid = "uuid-of-web";

@@ -8,7 +8,7 @@ import { simulate, type SimulationOptions, type SimulationParts } from "../../..
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
-import { awayMs, BondOperator, type Steps } from "./bound-vms.ts";
+import { awayMs, BondOperator, type Steps } from "./pinned-vms.ts";
 import { verifyResult } from "./valid-result.ts";
 
 const uuid = "uuid-of-it";
@@ -239,7 +239,7 @@ describe("the law holds", () => {
     expectHeld((await play(restartLate)).verdict);
   });
 
-  test.each([suspendMachine, restartLate])("for a bound VM, which has no deadline (%#)", async (steps) => {
+  test.each([suspendMachine, restartLate])("for a pinned VM, which has no deadline (%#)", async (steps) => {
     const { verdict, lines } = await play(steps, { ...vm, failover: "never" });
     expectHeld(verdict);
     expect(lines).toEqual([]);

@@ -8,8 +8,8 @@ import type { RaftOptions } from "../../../src/raft/state.ts";
 import { levelOf } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
-import { plantedBonds } from "../../../src/sim/planted/bonds.ts";
-import { boundSeconds, boundVms } from "./bound-vms.ts";
+import { plantedPinning } from "../../../src/sim/planted/pinning.ts";
+import { boundSeconds, pinnedVms } from "./pinned-vms.ts";
 import { configurationInForce } from "../../../src/raft/state.ts";
 import { disconnectPeers } from "../../../src/sim/node/peer-disconnection.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
@@ -226,7 +226,7 @@ function pausedWithVm(parts: SimulationParts): void {
 
 const scripts = {
   pausedWithVm,
-  boundVms,
+  pinnedVms,
   cutOffFromDisk: (parts: SimulationParts) => cutOffWithVm(parts, 64),
   cutOffWithoutDisk: (parts: SimulationParts) => cutOffWithVm(parts, 0),
   replaceTwoAtATime,
@@ -299,7 +299,7 @@ const bonds: Partial<Conditions> = {
   seconds: boundSeconds,
   faults: [],
   clients: 0,
-  script: "boundVms",
+  script: "pinnedVms",
 };
 
 const special: Readonly<Record<string, Partial<Conditions>>> = {
@@ -316,7 +316,7 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
   "address-lost-by-a-change": networks,
   "port-given-twice": networks,
   "worker-left-out-of-a-network": networks,
-  ...Object.fromEntries(plantedBonds.map((make) => [make().name, bonds])),
+  ...Object.fromEntries(plantedPinning.map((make) => [make().name, bonds])),
   // A leader that is cut off continues to append entries. Later it requests a vote from a node with a shorter log of a
   // later term.
   "vote-ignoring-last-term": {

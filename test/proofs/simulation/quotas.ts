@@ -5,7 +5,7 @@ import type { Name } from "../../../src/machine/model/records.ts";
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 
 const seconds = 10;
 

@@ -6,7 +6,7 @@ import { PauseReasons } from "../../../src/machine/model/vms/pause-reasons.ts";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { replaceAfterMs } from "../../../src/worker/vms/replica.ts";
-import { awayMs, type Steps } from "./bound-vms.ts";
+import { awayMs, type Steps } from "./pinned-vms.ts";
 import { copyMistakes, endangersData, moveMistakes } from "./copy-mistakes.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 import { copiesBySeed as bySeed, CopyOperator, name, uuid } from "./replicas.ts";

@@ -8,7 +8,7 @@ import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
-import { awayMs, BondOperator, type Steps } from "./bound-vms.ts";
+import { awayMs, BondOperator, type Steps } from "./pinned-vms.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { VmEffect } from "../../../src/worker/vms/event.ts";

@@ -6,7 +6,7 @@ import { leaseTimes } from "../../../src/node/host/lease-times.ts";
 import { goodDisk } from "../../../src/sim/faults/faults.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 import { expectValidResult } from "./valid-result.ts";
 import { expectValidRun } from "./valid-run.ts";
 

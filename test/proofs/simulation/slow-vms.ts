@@ -5,7 +5,7 @@ import type { Name } from "../../../src/machine/model/records.ts";
 import { getVmByUuid } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 
 const seconds = 25;
 

@@ -6,7 +6,7 @@ import { run } from "../../../src/shell/task.ts";
 import type { GuestVolume } from "../../../src/sim/node/guest-volumes.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import { awayMs, type Steps } from "./bound-vms.ts";
+import { awayMs, type Steps } from "./pinned-vms.ts";
 import { makeLeader, mustRetire, rejoinWithPool, saveDataDirectory, switchOff } from "./data-directories.ts";
 import { CopyOperator, type Mistake, name, uuid } from "./replicas.ts";
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import type { Steps } from "./bound-vms.ts";
+import type { Steps } from "./pinned-vms.ts";
 import { CopyOperator, name, uuid } from "./replicas.ts";
 import { type Cell, cells, changes, isAboutLog, type Outcome, playCell, titleOf } from "./stamp-table.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";

@@ -8,7 +8,7 @@ import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { Files, Line } from "../../conformance/sample-files.ts";
-import { BondOperator, type Steps } from "./bound-vms.ts";
+import { BondOperator, type Steps } from "./pinned-vms.ts";
 import { cephRecovery, cephWriters } from "./ceph-stories.ts";
 import { recover } from "./recovery.ts";
 
@@ -242,7 +242,7 @@ function* stamps(it: Narrator): Steps {
   yield* it.order({ kind: "vm-restart", name, force: false }, "running");
 }
 
-/** A bound VM in a project and a network gets other settings. Then the cluster loses its quorum. */
+/** A pinned VM in a project and a network gets other settings. Then the cluster loses its quorum. */
 function* recovery(it: Narrator): Steps {
   const [project, network] = ["red", "lan"] as [Name, Name];
   yield* it.order({ kind: "project-create", name: project, limits: { cpus: 4, memoryMib: 256, diskMib: 64, vms: 2 } });

@@ -8,7 +8,7 @@ import type { Name } from "../../../src/machine/model/records.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
 import { append, type Files, find, type Line, type NewLine, type Location } from "../../conformance/sample-files.ts";
-import type { Steps } from "../simulation/bound-vms.ts";
+import type { Steps } from "../simulation/pinned-vms.ts";
 import { CopyOperator, name as db, uuid as dbId } from "../simulation/replicas.ts";
 import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { replicaOf } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import type { Steps } from "../simulation/bound-vms.ts";
+import type { Steps } from "../simulation/pinned-vms.ts";
 import { CopyOperator, name, uuid } from "../simulation/replicas.ts";
 import { applied, filesOf, invariantBrokenBy } from "./changed-run.ts";
 

@@ -37,7 +37,7 @@ function guestsRun(site: Site): Promise<void> {
   return until("all guests run", async () => expect(guestsOf(site).map(({ vm }) => vm)).toEqual(vms));
 }
 
-/** A bound VM outlives its daemon. `pc` does not listen to a request to shut down. */
+/** A pinned VM outlives its daemon. `pc` does not listen to a request to shut down. */
 async function endVms(site: Site, machine: SmallMachine): Promise<void> {
   await site.give(`node end-vms --data-dir ${site.path(machine.name)} --force`, machine);
   expect(guestsOn(site, machine)).toEqual([]);
@@ -69,7 +69,7 @@ async function rebootOwner(site: Site): Promise<void> {
   expect(await site.give("cluster balance --dry-run")).toMatchObject({ moved: 0 });
 }
 
-/** Brings all VMs to the machine of `db`, so that one failure hits a bound VM and those with a lease. */
+/** Brings all VMs to the machine of `db`, so that one failure hits a pinned VM and those with a lease. */
 async function gather(site: Site): Promise<void> {
   const machine = await ownerOf(site, "db");
   await bringPc(site, machine);
@@ -174,7 +174,7 @@ async function backUpAgain(site: Site): Promise<void> {
 
 export const failures: readonly Step[] = [
   { name: "the machine of a replica reboots", run: rebootCopy, boots: ["pc"] },
-  { name: "the machine of a bound VM reboots", run: rebootThird, boots: ["pc"] },
+  { name: "the machine of a pinned VM reboots", run: rebootThird, boots: ["pc"] },
   { name: "the machine of a VM is drained and reboots", run: rebootOwner, boots: ["db", "pc", cephVm] },
   { name: "all VMs come to one machine", run: gather, boots: ["pc"] },
   { name: "this machine is cut off", run: cutOff, boots: ["db", cephVm] },

@@ -150,7 +150,7 @@ describe.skipIf(reason !== null)(`a silent QEMU${reason === null ? "" : `: skipp
     const answers = [sender, other].map(({ dir, qmp }) =>
       new QemuMemory(dir, qmp, unlinked, new PauseReasons()).sent(),
     );
-    expect(await Promise.all(answers)).toEqual([{ stillMs: 0 }, null]);
+    expect(await Promise.all(answers)).toEqual([{ pausedMs: 0 }, null]);
     sender.wake();
     await sender.qmp.must("cont");
     await eventually(async () => (await recordedState(sender.dir)) === "running", waitMs, "the guest has continued");

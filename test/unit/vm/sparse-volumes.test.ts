@@ -62,7 +62,7 @@ const ask: AskSection = (request) => {
 
 /** Its QEMU uses the whole file. */
 function scrub(layout: Volume): Promise<number | null> {
-  const link: Scrub["link"] = { amongDisks: async (found) => found, whileStill: (work) => work() };
+  const link: Scrub["link"] = { amongDisks: async (found) => found, whilePaused: (work) => work() };
   return findDamage({
     path: disk,
     link,

@@ -83,7 +83,7 @@ test("VMs that wait for the same reason get their advice once", () => {
   ]);
 });
 
-test("a worker with bound VMs cannot be called off while it holds its lease", () => {
+test("a worker with pinned VMs cannot be called off while it holds its lease", () => {
   const state = stateOf([vmOf("a", {}, { failover: "never" })], {
     silentSinceMs: new Map([
       ["n1", 0],

@@ -33,7 +33,7 @@ export async function stopNode(daemon: DaemonSession, safely = false, forRestart
   return {
     json: { nodeId, name, pid, stopped: true, leaseLeftMs: leftMs },
     text: () => `node ${name} stopped`,
-    notes: [...(leftMs === null ? [] : [leaseNote(leftMs)]), ...(bound.length === 0 ? [] : [bondNote(bound)])],
+    notes: [...(leftMs === null ? [] : [leaseNote(leftMs)]), ...(bound.length === 0 ? [] : [pinningNote(bound)])],
   };
 }
 
@@ -43,7 +43,7 @@ function leaseNote(leftMs: number): string {
   return `its VMs run on for ${seconds} s: start the node within that time, or they are stopped and those without a disk start on other workers`;
 }
 
-function bondNote(vms: readonly string[]): string {
+function pinningNote(vms: readonly string[]): string {
   return `these VMs are pinned to it and run on: ${vms.join(", ")}. \`blixard node end-vms\` ends them`;
 }
 

@@ -22,26 +22,26 @@ export async function confirmOff(
       next: "Nothing was changed. Give the same name twice.",
     });
   // Without a terminal the question is refused, and no daemon needs to be asked.
-  const bound = flags.yes || flags.confirm !== undefined || process.stdin.isTTY ? await boundVms(daemon, node) : "";
+  const pinned = flags.yes || flags.confirm !== undefined || process.stdin.isTTY ? await pinnedVms(daemon, node) : "";
   if (flags.confirm === undefined && flags.yes) {
-    const stay = `these VMs are pinned to ${node} and stay: ${bound}. To let them leave, add --confirm ${node}`;
-    return { notes: bound === "" ? [] : [stay] };
+    const stay = `these VMs are pinned to ${node} and stay: ${pinned}. To let them leave, add --confirm ${node}`;
+    return { notes: pinned === "" ? [] : [stay] };
   }
-  const leave = bound === "" ? "" : ` These VMs are pinned to it, and no lease ends them: ${bound}.`;
+  const leave = pinned === "" ? "" : ` These VMs are pinned to it, and no lease ends them: ${pinned}.`;
   if (flags.confirm === undefined) await confirmByTyping(node, inCluster(flags, `${offMeaning(node)}${leave}`));
-  const released = `these pinned VMs may now fail over: ${bound}. One with a disk waits for \`blixard vm start NAME --accept-data-loss\``;
-  return { releasesBound: true, notes: bound === "" ? [] : [released] };
+  const released = `these pinned VMs may now fail over: ${pinned}. One with a disk waits for \`blixard vm start NAME --accept-data-loss\``;
+  return { releasesBound: true, notes: pinned === "" ? [] : [released] };
 }
 
 /** Returns the pinned VMs of the worker as text, each with its state. */
-async function boundVms(daemon: DaemonSession, node: string): Promise<string> {
+async function pinnedVms(daemon: DaemonSession, node: string): Promise<string> {
   const { vms } = await listWorkloads(daemon, "vm", true);
-  const bound = vms
+  const pinned = vms
     .filter(({ ownerId, ownerName }) => ownerId === node || ownerName === node)
     .filter(({ details }) => (JSON.parse(details || "{}") as { failover?: string }).failover === "never")
     .map(({ name, desired }) => `${name} (wanted ${desired})`);
-  const more = bound.length - mostNamed;
-  return `${bound.slice(0, mostNamed).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+  const more = pinned.length - mostNamed;
+  return `${pinned.slice(0, mostNamed).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 /** Explains the consequences of the statement that a machine is off. */

@@ -3,7 +3,7 @@
  * does so only if no machine that has survived can have newer data.
  */
 
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import type { LeaseCommand, VmCommand, VolumeCommand } from "../../model/commands.ts";
 import type { Write } from "../../model/decision.ts";
 import type { DiskView, FormerCommand, FormerDiskRecord, FormerWorkerRecord } from "../../model/disks/former-record.ts";
@@ -13,7 +13,7 @@ import { copyKey, containsData } from "../../model/disks/volume-record.ts";
 import { formerDiskOf, isStartBlocked, listFormerWorkers } from "../../state/former-disks.ts";
 import { getVmByUuid, isAlive } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { boundTo, mayRunUnseen } from "../failover/bond.ts";
+import { pinnedTo, mayRunUnseen } from "../failover/pinning.ts";
 
 export type BroughtSource =
   /** `node` is the successor that has the file. `isCopy`: the file was the replica. */
@@ -31,7 +31,7 @@ export type BroughtSource =
 export function broughtSource(state: MachineState, vm: VmRecord): BroughtSource | null {
   const record = formerDiskOf(state, vm);
   if (record === undefined) return null;
-  const workers = record.isRecovered === true ? awaitedWorkers(state, isBound(vm)) : [];
+  const workers = record.isRecovered === true ? awaitedWorkers(state, isPinned(vm)) : [];
   if (workers.length > 0) return { kind: "waiting", workers };
   const owner = lastOwner(record.views);
   if (owner === undefined) return { kind: "disputed" };
@@ -70,8 +70,8 @@ export function startedFromWrites(state: MachineState, vm: VmRecord, node: NodeI
 }
 
 /** Returns the former workers that may still have a newer disk, or run a VM. */
-export function awaitedWorkers(state: MachineState, isForBoundVm: boolean): readonly FormerWorkerRecord[] {
-  const isDead = ({ dead }: FormerWorkerRecord): boolean => (isForBoundVm ? dead === "confirmed" : dead !== undefined);
+export function awaitedWorkers(state: MachineState, isForPinnedVm: boolean): readonly FormerWorkerRecord[] {
+  const isDead = ({ dead }: FormerWorkerRecord): boolean => (isForPinnedVm ? dead === "confirmed" : dead !== undefined);
   return listFormerWorkers(state).filter((one) => one.isLost === true && one.successor === undefined && !isDead(one));
 }
 
@@ -113,7 +113,7 @@ export function pendingReturns(state: MachineState): readonly ReturnCommand[] {
 function releaseOf(state: MachineState, { node, isLost }: FormerWorkerRecord): readonly ReturnCommand[] {
   const lease = state.leases.get(node);
   if (lease?.held !== false || lease.off !== undefined || (state.usage.get(node)?.vms ?? 0) === 0) return [];
-  if ((isLost === true && awaitedWorkers(state, true).length > 0) || boundTo(state, node).length === 0) return [];
+  if ((isLost === true && awaitedWorkers(state, true).length > 0) || pinnedTo(state, node).length === 0) return [];
   return [{ kind: "lease-off", node, epoch: lease.epoch, asserted: "it has ended its VMs, and joined as a new node" }];
 }
 

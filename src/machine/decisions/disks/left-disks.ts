@@ -13,7 +13,7 @@ import { copyKey, hasVolume } from "../../model/disks/volume-record.ts";
 import { formerDiskOf, ofOtherEpoch } from "../../state/former-disks.ts";
 import { getVmByUuid, listImages } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { boundTo } from "../failover/bond.ts";
+import { pinnedTo } from "../failover/pinning.ts";
 
 const mebibyte = 2 ** 20;
 
@@ -67,7 +67,7 @@ export function viewsWithoutLog(state: MachineState, uuids: readonly string[], f
 export function awaitsDeath(state: MachineState, former: NodeId): boolean {
   const record = state.formerWorkers.get(former);
   if (record?.isLost === true && record.successor === undefined && record.dead !== "confirmed") return true;
-  return state.leases.get(former)?.off === undefined && boundTo(state, former).length > 0;
+  return state.leases.get(former)?.off === undefined && pinnedTo(state, former).length > 0;
 }
 
 /** Returns whether the description has all disks of the file. With an older layout, a VM could overwrite some. */

@@ -4,7 +4,7 @@
  */
 
 import { isExpired } from "../failover/lease.ts";
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import { isEmptied } from "../../model/placement/drain-record.ts";
 import type { VmRecord } from "../../model/records.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -26,7 +26,7 @@ export function mayHaveData(vm: VmRecord): boolean {
 
 /** Returns whether the VM gets another worker only if an operator asks for that. Otherwise it waits for its own. */
 export function staysAtWorker(vm: VmRecord): boolean {
-  return mayHaveData(vm) || isBound(vm);
+  return mayHaveData(vm) || isPinned(vm);
 }
 
 /**
@@ -51,7 +51,7 @@ export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   const hasFailed = isExpired(state, vm.owner);
   const why = state.former.has(vm.owner) ? "was removed from the cluster" : "does not answer";
   if (!mayHaveData(vm)) {
-    if (!isBound(vm) || !isGivingWay(vm)) return null;
+    if (!isPinned(vm) || !isGivingWay(vm)) return null;
     return hasFailed
       ? `${worker}, to which it is pinned and which ${why}`
       : `capacity on ${worker}, to which it is pinned`;
@@ -78,7 +78,7 @@ export function waitingForVolumesOf(state: MachineState, node: string): readonly
     .map((name) => state.vms.get(name))
     .filter((vm) => vm !== undefined)
     .filter(
-      (vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && !isBound(vm) && volumeWait(state, vm) !== null,
+      (vm) => vm.owner === node && kindOf(vm.spec.name) === "vm" && !isPinned(vm) && volumeWait(state, vm) !== null,
     )
     .filter((vm) => copyInSync(state, vm) === undefined)
     .map(({ spec }) => spec.name);

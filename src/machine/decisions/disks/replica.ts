@@ -13,7 +13,7 @@
  */
 
 import { usedMib } from "../../model/disks/volume-layout.ts";
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import type { ReplicaCommand } from "../../model/commands.ts";
 import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { levelOf, takeoverLevel } from "../../model/level.ts";
@@ -35,7 +35,7 @@ export function decideReplica(state: MachineState, command: ReplicaCommand, inde
   if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);
   if (vm.owner !== node) return refuse("CONFLICT", "report-owner-differs", name, vm.owner, node);
   // The guest has ended with the lease. A late exclusion would only keep the copy from taking over.
-  if (isExpired(state, node) && !isBound(vm)) return refuse("WRONG_STATE", "lease-expired", node);
+  if (isExpired(state, node) && !isPinned(vm)) return refuse("WRONG_STATE", "lease-expired", node);
   const copy = replicaOf(state, uuid);
   const stamped = command.kind === "volume-place" ? [] : stampWrites(state, vm, node, command.stamps);
   if (command.kind === "volume-exclude")

@@ -4,7 +4,7 @@ import { unreachable } from "../../../base/assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../../model/commands.ts";
 import { accept, refuse, type Accepted, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import { bondProblem } from "../failover/bond.ts";
+import { pinningProblem } from "../failover/pinning.ts";
 import { broughtSource, isIdleOnFounder, startedFromWrites } from "./brought-disk.ts";
 import { isExpired } from "../failover/lease.ts";
 import { hasRun, mayHaveData } from "./local-volume.ts";
@@ -129,7 +129,7 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
   const leavesFounder = from !== undefined && isIdleOnFounder(state, vm);
   if (!isExpired(state, vm.owner) && !leavesFounder)
     return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
-  const bond = bondProblem(state, vm);
+  const bond = pinningProblem(state, vm);
   if (bond !== null) return bond;
   if (vm.migration?.disk?.state === "complete") return refuse("CONFLICT", "vm-moving", name);
   if (isBrought === true) return decideBrought(state, vm, from, index);

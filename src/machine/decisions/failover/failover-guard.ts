@@ -4,7 +4,7 @@
  * died still has its lease. From level 8 on, the state machine asks again.
  */
 
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import { refuse, type Refused } from "../../model/decision.ts";
 import { failoverGuardLevel, levelOf } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
@@ -38,11 +38,11 @@ function lostCopy(state: MachineState, before: VmRecord, after: VmRecord): Phras
 
 function lostFailover(state: MachineState, before: VmRecord, after: VmRecord): Phrase | null {
   const hasDataElsewhere = !mayHaveData(before) || copyInSync(state, before) !== undefined;
-  if (isBound(before) || !hasDataElsewhere) return null;
+  if (isPinned(before) || !hasDataElsewhere) return null;
   const { name } = before.spec;
   const owner = workerName(state, before.owner);
   // Refuse pinning even if no worker has capacity: that may change, but only a new process unpins a VM.
-  if (isBound(after)) return phrase("failover-cancelled", name, owner, phrase("would-be-bound", owner));
+  if (isPinned(after)) return phrase("failover-cancelled", name, owner, phrase("would-be-bound", owner));
   const lack = placeRefusal(state, after);
   if (lack === null || placeRefusal(state, before) !== null) return null;
   return phrase("failover-cancelled", name, owner, lack.message);

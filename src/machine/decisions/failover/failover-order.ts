@@ -4,7 +4,7 @@ import type { VmCommand } from "../../model/commands.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { isOver } from "../../model/vms/task-state.ts";
 import type { MachineState } from "../../state/state.ts";
-import { mayRunUnseen } from "./bond.ts";
+import { mayRunUnseen } from "./pinning.ts";
 import { failsOverToCopy, mayHaveData } from "../disks/local-volume.ts";
 import { needOf } from "../placement/placement.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";

@@ -4,7 +4,7 @@
  */
 
 import { titleOf } from "../../../base/workload-name.ts";
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import type { Decision } from "../../model/decision.ts";
 import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
@@ -80,7 +80,7 @@ function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
   const worker = workerName(state, vm.owner);
   const disk = wantsReplica(vm.spec) ? "its replica is not in sync" : "its disk has no replica";
   const couldLeave = vm.spec.diskMib === 0 || wantsReplica(vm.spec) || isOnCephPool(state, vm);
-  const why = isBound(vm) && couldLeave ? "it is pinned to it" : disk;
+  const why = isPinned(vm) && couldLeave ? "it is pinned to it" : disk;
   return { vm, action: "down", reason: `${titleOf(vm.spec.name)} waits for worker ${worker}, because ${why}` };
 }
 

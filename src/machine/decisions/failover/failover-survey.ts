@@ -3,7 +3,7 @@
  * examines every worker for every VM. So it runs only for workers whose VMs do not evidently fit.
  */
 
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import { presentPoolOf } from "../../model/disks/pool-record.ts";
 import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { isOver, isTask } from "../../model/vms/task-state.ts";
@@ -49,7 +49,7 @@ export function* surveyFailovers(state: MachineState, most = Infinity): Work<rea
 }
 
 function needsPlace(state: MachineState, vm: VmRecord): boolean {
-  if (isOver(vm) || isBound(vm) || needOf(vm).memoryMib === 0) return false;
+  if (isOver(vm) || isPinned(vm) || needOf(vm).memoryMib === 0) return false;
   return !mayHaveData(vm) || copyInSync(state, vm) !== undefined;
 }
 

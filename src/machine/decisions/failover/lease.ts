@@ -1,7 +1,7 @@
 /**
  * Leases of workers (`spec/MCLease.tla`; row W6 of `test/conformance.md`). The VMs of a silent worker must restart
  * elsewhere, and none may run twice. So a worker may run VMs only while it holds a lease, except for pinned VMs
- * (`bond.ts`). Three entries decide a failover:
+ * (`pinning.ts`). Three entries decide a failover:
  *
  * 1. `lease-acquire` grants a lease. Its epoch is the index of this entry, so it is never used again.
  * 2. `lease-expire` ends it. This file reads no clock: renewals are not entries, and the leader proposes the expiry
@@ -18,8 +18,8 @@ import type { LeaseCommand, LeaseGranted, VmCommand } from "../../model/commands
 import { accept, refuse, type Decision } from "../../model/decision.ts";
 import { recordEvent } from "../../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../../model/records.ts";
-import { isBound } from "../../model/vms/bond.ts";
-import { bondProblem, boundTo, returnEvents } from "./bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
+import { pinningProblem, pinnedTo, returnEvents } from "./pinning.ts";
 import { placeWithoutVolume } from "../disks/data-loss.ts";
 import { placeBeside } from "../placement/placement.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -42,7 +42,7 @@ export function isExpired(state: MachineState, node: NodeId): boolean {
  * worker requests a lease only when nothing runs on it, except for pinned VMs.
  */
 export function ranUnderFormerLease(state: MachineState, vm: VmRecord): boolean {
-  return vm.observed === "running" && !isBound(vm) && (state.leases.get(vm.owner)?.epoch ?? 0) > vm.changedIndex;
+  return vm.observed === "running" && !isPinned(vm) && (state.leases.get(vm.owner)?.epoch ?? 0) > vm.changedIndex;
 }
 
 /**
@@ -109,8 +109,8 @@ export function decideExpire(state: MachineState, command: Command<"lease-expire
   if (!lease.held) return accept(value);
   const subject = state.workers.get(node)?.name ?? node;
   const why = asserted === "" ? phrase("lease-not-renewed") : phrase("machine-off", asserted);
-  const bound = boundTo(state, node);
-  const text = bound.length === 0 ? why : phrase("bound-vms-stay", why, bound.join(", "), bound.length, subject);
+  const pinned = pinnedTo(state, node);
+  const text = pinned.length === 0 ? why : phrase("bound-vms-stay", why, pinned.join(", "), pinned.length, subject);
   const event = recordEvent({ kind: "worker", what: "failed", subject, node, text });
   return accept(value, { table: "lease", key: node, record: { ...lease, held: false } }, event);
 }
@@ -132,8 +132,8 @@ export function decideReassign(
     return refuse("CONFLICT", "vm-owner-differs", name, vm.uuid, vm.generation, vm.owner);
   }
   if (!isExpired(state, from)) return refuse("WRONG_STATE", "lease-not-expired", from, name);
-  const bond = bondProblem(state, vm);
-  if (bond !== null) return bond;
+  const problem = pinningProblem(state, vm);
+  if (problem !== null) return problem;
   if (vm.desired === "deleted") return accept(answerFor(vm, true), { table: "vm", key: name, record: null });
   if (isTask(vm)) return reassignTask(state, vm, index);
   const copy = copyInSync(state, vm);

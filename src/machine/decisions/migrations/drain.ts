@@ -8,7 +8,7 @@ import { isOver, isTask } from "../../model/vms/task-state.ts";
 import { copyInSync, listVms, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { standardText } from "../../texts/wording.ts";
-import { bondProblem } from "../failover/bond.ts";
+import { pinningProblem } from "../failover/pinning.ts";
 import { isExpired } from "../failover/lease.ts";
 import { volumeWait, mayHaveData } from "../disks/local-volume.ts";
 import { decideMigrate, drainPartLength } from "./migration.ts";
@@ -76,8 +76,8 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const { name } = vm.spec;
   const title = titleOf(name);
   const level = levelOf(state);
-  const bond = bondProblem(state, vm);
-  if (bond !== null) return standardText(bond.message, level);
+  const problem = pinningProblem(state, vm);
+  if (problem !== null) return standardText(problem.message, level);
   if (isStranded(state, vm))
     return `${title} cannot move, because its disk is on a worker that was removed from the cluster. \`blixard vm start ${name} --accept-data-loss\` starts it elsewhere, from the newest copy that can be reached, or else with an empty disk`;
   const wait = volumeWait(state, vm);

@@ -6,7 +6,7 @@
 
 import type { VmCommand } from "../../model/commands.ts";
 import { accept, refuse, type Decision } from "../../model/decision.ts";
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import { hasRun, mayHaveData } from "../disks/local-volume.ts";
 import { priorityOf, victimsLeft } from "./preemption.ts";
 import type { VmRecord } from "../../model/records.ts";
@@ -24,7 +24,7 @@ function placeWaiting(state: MachineState, vm: VmRecord): Placed {
   const { spec, owner, placement } = vm;
   const there = placeNew(state, spec, owner);
   if (placement.strategy === "manual" && placement.preempts !== undefined) return there;
-  if (isBound(vm) && hasRun(vm)) return there;
+  if (isPinned(vm) && hasRun(vm)) return there;
   if (!("accepted" in there)) return { ...there, placement: { ...there.placement, strategy: placement.strategy } };
   return placeNew(state, spec);
 }

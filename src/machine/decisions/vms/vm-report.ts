@@ -15,7 +15,7 @@
 import type { VmCommand } from "../../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import type { VmDesired, VmExit, VmRecord } from "../../model/records.ts";
-import { bondLevel, levelOf } from "../../model/level.ts";
+import { pinningLevel, levelOf } from "../../model/level.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import type { MachineState } from "../../state/state.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
@@ -95,8 +95,8 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
     changedIndex: index,
   };
   // Pending settings apply once the old process is gone. A `paused` report that overtakes a restart is about the old
-  // process; only below `bondLevel` does it count as a new one.
-  const isUp = report.observed === "running" || (report.observed === "paused" && levelOf(state) < bondLevel);
+  // process; only below `pinningLevel` does it count as a new one.
+  const isUp = report.observed === "running" || (report.observed === "paused" && levelOf(state) < pinningLevel);
   const isNewProcess = isOver || (isUp && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
   const settledRecord = isNewProcess ? withNextSettings(record) : record;
   return accept(answerFor(record, true), { table: "vm", key: vm.spec.name, record: settledRecord });

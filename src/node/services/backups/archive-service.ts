@@ -26,7 +26,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
 import { requireWholeSnapshot, contentOfSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
-import { withBoundVolume } from "../vms/bound-vms.ts";
+import { withPinnedVolume } from "../vms/pinned-vms.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
 import { replaceDisk } from "./disk-replacement.ts";
@@ -235,7 +235,7 @@ async function createWithDisk(
     return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
   const timed = request.choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  const command = request.bindsDisk ? withBoundVolume(parts.groupMember.machine, timed) : timed;
+  const command = request.bindsDisk ? withPinnedVolume(parts.groupMember.machine, timed) : timed;
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {

@@ -1,7 +1,7 @@
 /** Handlers of the gRPC service `Cluster`. */
 
 import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
-import { isBound } from "../../../machine/model/vms/bond.ts";
+import { isPinned } from "../../../machine/model/vms/pinning.ts";
 import { listAcknowledgements } from "../../../machine/state/acknowledgements.ts";
 import { isCheckOn, listCheckpoints, listVms, wantedVoters } from "../../../machine/state/query.ts";
 import { strandedAdvice, UserError } from "../../../base/errors.ts";
@@ -307,7 +307,7 @@ function daemonItself(
       await recordAccess(parts, context, "node-stop", parts.self.name, true);
       if (forRestart) await parts.prepareRestart();
       parts.stopSoon("asked to stop");
-      const bound = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => isBound(vm) && !hasNoProcess(vm));
+      const bound = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => isPinned(vm) && !hasNoProcess(vm));
       return { leaseMs: parts.leaseLeftMs(), bound: bound.map(({ spec }) => spec.name) };
     },
   };

@@ -1,6 +1,6 @@
 /** Tells users where the data of a VM is if the VM does not run with it, and what they can do. */
 
-import { mayRunUnseen } from "../../../machine/decisions/failover/bond.ts";
+import { mayRunUnseen } from "../../../machine/decisions/failover/pinning.ts";
 import { type BroughtSource, broughtSource, newerBroughtDisk } from "../../../machine/decisions/disks/brought-disk.ts";
 import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import { volumeWait } from "../../../machine/decisions/disks/local-volume.ts";
@@ -24,7 +24,7 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
   if (brought !== undefined && isStartBlocked(machine, vm) && isAlive(machine, vm.owner))
     return adviceOnFounder(machine, vm, brought);
   if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
-  if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
+  if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForPinned(machine, vm);
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
   const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
   const copy = copyInSync(machine, vm);
@@ -65,7 +65,7 @@ function adviceOnFounder(machine: MachineState, vm: VmRecord, brought: BroughtSo
   return phrase("loss-start-here", advice, vm.spec.name, workerName(machine, vm.owner));
 }
 
-function adviceForBond(machine: MachineState, vm: VmRecord): string {
+function adviceForPinned(machine: MachineState, vm: VmRecord): string {
   const { owner } = vm;
   const worker = workerName(machine, owner);
   const back = machine.former.has(owner)

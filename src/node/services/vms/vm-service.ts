@@ -37,7 +37,7 @@ import { archiveHandlers } from "../backups/archive-service.ts";
 import { consoleOf } from "../consoles/console-stream.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../../machine/model/vms/image-record.ts";
-import { withBoundVolume } from "./bound-vms.ts";
+import { withPinnedVolume } from "./pinned-vms.ts";
 import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
 import { refuseMigrationFromVolume } from "../disks/volume-refusals.ts";
 import { ExecInputs } from "../consoles/exec-input.ts";
@@ -337,7 +337,7 @@ async function createVm(
   const uuid = ProjectScope.of(parts.groupMember, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
   const asked = withKeptVariables(parts.groupMember.machine, { ...created, uuid });
   const command = choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.groupMember.machine, command) : command, context);
+  return changeVm(parts, request, bindsDisk ? withPinnedVolume(parts.groupMember.machine, command) : command, context);
 }
 
 /**

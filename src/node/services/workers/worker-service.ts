@@ -26,7 +26,7 @@ import { isDeviceName } from "../../../machine/model/networks/vm-network.ts";
 import { kindOf, shortName } from "../../../base/workload-name.ts";
 import { bridgesHere } from "../../../vm/qemu/network/tap.ts";
 import { callAndClose, requireConnection } from "../../host/member-call.ts";
-import { releaseBoundVms } from "../vms/bound-vms.ts";
+import { releasePinnedVms } from "../vms/pinned-vms.ts";
 import { awaitedWorker } from "../disks/brought-view.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { configurationInForce } from "../../../raft/state.ts";
@@ -261,7 +261,7 @@ async function drainDeadWorker(
     throw new UserError("WRONG_STATE", "this machine answers, so it is not off", {
       next: withFlags`Without ${flag("dead")} its VMs are moved one by one.`,
     });
-  if (asked.releasesBound) await releaseBoundVms(parts, node, asked.asserted, context);
+  if (asked.releasesBound) await releasePinnedVms(parts, node, asked.asserted, context);
   const { index } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
   await changed(parts, asked, { kind: "worker-admin", node, admin: "draining" }, context);
   const worker = getWorker(parts.groupMember.machine, node);

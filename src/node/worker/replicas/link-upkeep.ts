@@ -15,8 +15,8 @@ import type { ExecutorOptions } from "../executor-options.ts";
 
 /** How often the replica is synced. A resync also sends the writes of the last one or two periods before a failure. */
 const syncEveryMs = 60_000;
-/** The guest stands still for at most this time. */
-const stillMs = 2_000;
+/** The timeout of a call during which the guest is paused. */
+const pausedCallTimeoutMs = 2_000;
 /** A failed scrub is retried after this fraction of the scrub interval. */
 const retryPart = 1 / 50;
 
@@ -73,7 +73,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
   const askCopy = async (request: Init<LinkCopyRequest>, isUrgent = false): Promise<LinkCopyResponse> => {
     try {
       const step = { step: "hash", uuid, link: name, ...request };
-      return await peer.vm.linkCopy(step, isUrgent ? { timeoutMs: stillMs } : {});
+      return await peer.vm.linkCopy(step, isUrgent ? { timeoutMs: pausedCallTimeoutMs } : {});
     } catch (error) {
       failure = failureOfCopy(error);
       throw error;

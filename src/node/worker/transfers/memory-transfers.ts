@@ -91,14 +91,14 @@ export class MemoryTransfers {
       throw new UserError("UNREACHABLE", `node ${from} cannot be asked for the memory`);
     signal.addEventListener("abort", () => source.close(), { once: true });
     let bytes = 0;
-    let stillSinceMs: number | null = null;
+    let pausedSinceMs: number | null = null;
     let bitmaps: Uint8Array = new Uint8Array();
     const pieces = async function* (): AsyncIterable<Uint8Array> {
       for await (const chunk of source.vm.carry({ ...question, clock: trace.clock })) {
         bytes += chunk.memory.length;
         if (chunk.memory.length > 0) yield chunk.memory;
         if (!chunk.sent) continue;
-        stillSinceMs = monotonicClock() - chunk.stillMs;
+        pausedSinceMs = monotonicClock() - chunk.stillMs;
         trace.observe(chunk.clock);
         bitmaps = chunk.backupMarks;
         if (chunk.comparedMs > 0) void handle?.link?.noteCompared(chunk.comparedMs);
@@ -109,10 +109,10 @@ export class MemoryTransfers {
     try {
       if (diskMib > 0) arrival = await VolumeArrival.begin(runs.of(question.uuid), memory, openDisk);
       await memory.receive(pieces());
-      if (stillSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
+      if (pausedSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
       if (bitmaps.length > 0) await handle?.bitmapTracker?.arrive(bitmaps);
       await arrival?.complete(signal);
-      return { stillMs: monotonicClock() - stillSinceMs, bytes };
+      return { pausedMs: monotonicClock() - pausedSinceMs, bytes };
     } catch (error) {
       const failure = await arrival?.abandon();
       // If the process has ended, its last output has the cause. The worker reads it when it learns of the exit.
@@ -144,8 +144,8 @@ export class MemoryTransfers {
       const bitmaps = (await lastBitmaps?.()) ?? new Uint8Array();
       const bitmapsMs = Math.round(monotonicClock() - sentMs);
       await transfer.confirmed.promise;
-      const stillMs = ((await memory.sent())?.stillMs ?? 0) + bitmapsMs;
-      yield { sent: true, clock: trace.clock, stillMs, comparedMs, backupMarks: bitmaps };
+      const pausedMs = ((await memory.sent())?.pausedMs ?? 0) + bitmapsMs;
+      yield { sent: true, clock: trace.clock, stillMs: pausedMs, comparedMs, backupMarks: bitmaps };
     } catch (error) {
       transfer.sent.reject(error);
       throw error;

@@ -252,7 +252,7 @@ export class QemuLink implements VmLink {
     return chunkIndexes.filter((chunkIndex) => ranges?.some((range) => isIn(range, chunkIndex)) ?? true);
   }
 
-  async whileStill<T>(work: () => Promise<T>): Promise<T> {
+  async whilePaused<T>(work: () => Promise<T>): Promise<T> {
     const compare = async (): Promise<T> => {
       const result = await work();
       if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");

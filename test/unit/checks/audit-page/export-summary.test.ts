@@ -54,7 +54,7 @@ describe("the life of a VM", () => {
     ]);
   });
 
-  test("has a run until the assertion that the machine is off, because a bound VM outlives the failure", () => {
+  test("has a run until the assertion that the machine is off, because a pinned VM outlives the failure", () => {
     const story = new SampleEvents().start().fail(n1).entry("asserted-off", { kind: "worker", vm: "" });
     expect(runsOf(livesOf(story.entry("moved pending", { node: n2 }))[0]!)).toEqual([[n1, 2, 4]]);
   });

@@ -58,7 +58,7 @@ test("`export` has all VMs and services", async () => {
   expect(Object.values(exported).map((kind) => Object.keys(kind).length)).toEqual([1_100, 1_100]);
 });
 
-test("`worker drain --dead` names the first bound VMs, and counts the others", async () => {
+test("`worker drain --dead` names the first pinned VMs, and counts the others", async () => {
   const { stderr } = await ask("worker drain n2 --dead --assert off --confirm n2");
   expect(stderr).toMatch(/may now fail over: 0+ \(wanted running\), .*019 \(wanted running\) and 1080 more\./);
 });

@@ -55,7 +55,7 @@ export async function startedWorker(given: object, running?: { uuid: string; han
   const { runs } = given as Partial<ExecutorOptions>;
   const of = runs?.of ?? (() => ({ path: "/nonexistent" }));
   // A free process is adopted also without a record.
-  const started = jobWorker({ drivers, ...given, runs: { ...runs, of, isFree: async () => true } });
+  const started = jobWorker({ drivers, ...given, runs: { ...runs, of, hasNoDeadline: async () => true } });
   Object.assign(started.vms.disks, intactDisks);
   started.executor.start(running === undefined ? [] : [running.uuid]);
   if (running !== undefined) await started.vms.consoleOf(running.uuid);

@@ -1,7 +1,7 @@
 /** A restarted daemon and the VMs that it finds (row P5). */
 
 import { expect, test } from "vitest";
-import { bondLevel } from "../../../../src/machine/model/level.ts";
+import { pinningLevel } from "../../../../src/machine/model/level.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
@@ -67,9 +67,9 @@ test("a VM that the node learns to own only when it has caught up continues to r
 
 test("a process without a deadline continues only where its VM is bound", () => {
   const isEnded = (vm?: Parameters<typeof create>[1]): boolean => {
-    const run = new Scenario("n1", bondLevel);
+    const run = new Scenario("n1", pinningLevel);
     if (vm !== undefined) run.log.accept(create("web", vm));
-    return run.restart("web", { ...found, isFree: true }).includes("stop by force");
+    return run.restart("web", { ...found, hasNoDeadline: true }).includes("stop by force");
   };
   expect(isEnded({ node: "n1", failover: "never" })).toBe(false);
   expect(isEnded({ node: "n2", failover: "never" })).toBe(true);
@@ -79,7 +79,7 @@ test("a process without a deadline continues only where its VM is bound", () => 
 });
 
 test("an adopted process loses its deadline when its VM is bound, but only under a lease", () => {
-  const run = new Scenario("n1", bondLevel);
+  const run = new Scenario("n1", pinningLevel);
   run.ask(create("web", { node: "n1" }));
   run.restart("web", found);
   run.mayRun = false;
@@ -88,11 +88,11 @@ test("an adopted process loses its deadline when its VM is bound, but only under
   expect(run.handle({ kind: "changed" }).join()).toMatch(/FreeVm/);
 });
 
-test("a bound VM that was renamed after the restored rows keeps its process", () => {
-  const run = new Scenario("n1", bondLevel);
+test("a pinned VM that was renamed after the restored rows keeps its process", () => {
+  const run = new Scenario("n1", pinningLevel);
   run.log.accept(create("web", { node: "n1", failover: "never", start: false }));
   run.deferred.add("catch-up");
-  run.restart("web", { ...found, generation: 2, isFree: true });
+  run.restart("web", { ...found, generation: 2, hasNoDeadline: true });
   run.log.accept({ kind: "vm-rename", name: name("web"), newName: name("shop") });
   run.log.accept({ kind: "vm-start", name: name("shop") });
   const lines = run.succeed("catch-up");

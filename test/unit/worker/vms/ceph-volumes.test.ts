@@ -20,7 +20,7 @@ class CephScenario extends Scenario {
     this.results.set("find-writers", ["own:0/1"]);
     this.results.set("confirm-end", []);
     this.results.set("read-notes", { addresses: [] });
-    this.results.set("fetch-memory", { stillMs: 1, bytes: 1 });
+    this.results.set("fetch-memory", { pausedMs: 1, bytes: 1 });
   }
 
   /** `db` is stopped on n1. This worker has not seen it yet. */

@@ -17,7 +17,7 @@ function ends({ traced }: Scenario): readonly string[] {
 
 test.each([
   ["not-owner", "n2", found],
-  ["survivor", "n1", { ...found, isFree: true }],
+  ["survivor", "n1", { ...found, hasNoDeadline: true }],
 ])("an adopted process is ended with the reason %s", (reason, node, process) => {
   const run = new Scenario("n1", causeTraceLevel);
   run.log.accept(create("web", { node }));

@@ -42,7 +42,7 @@ test("the guest continues at the source if the target does not take over in time
 test("the target receives the memory, becomes the owner, and continues the guest", () => {
   const run = moving("n2");
   expect(run.ask(begin)).toEqual(["trace AwaitVm 1", "launch", "fetch-memory"]);
-  expect(run.succeed("fetch-memory", { stillMs: 5, bytes: 1 })).toEqual([
+  expect(run.succeed("fetch-memory", { pausedMs: 5, bytes: 1 })).toEqual([
     "trace ReceiveVm 1",
     "trace AskHandOver 1",
     "submit vm-hand-over",
@@ -148,7 +148,7 @@ test("a VM that gets other disks only at its next start stays where it is", () =
 test("the target reports the disk before it asks to become the owner, and one entry changes both", () => {
   const run = movingWithDisk("n2");
   expect(run.ask({ ...begin, disk: true })).toEqual(["trace AwaitVm 1", "launch", "fetch-memory"]);
-  expect(run.succeed("fetch-memory", { stillMs: 5, bytes: 1 }).slice(0, 6)).toEqual([
+  expect(run.succeed("fetch-memory", { pausedMs: 5, bytes: 1 }).slice(0, 6)).toEqual([
     "trace ReceiveVm 1",
     "submit volume-copied",
     "trace AskHandOver 1",
@@ -164,7 +164,7 @@ test("a target whose process ends while it reports the disk leaves the guest at 
   const run = movingWithDisk("n2");
   run.ask({ ...begin, disk: true });
   run.deferred.add("submit");
-  run.succeed("fetch-memory", { stillMs: 5, bytes: 1 });
+  run.succeed("fetch-memory", { pausedMs: 5, bytes: 1 });
   run.end("web", exited("lease-expired"));
   run.deferred.delete("submit");
   expect(run.succeed("submit", { ok: true, index: run.log.index, value: {} })).toEqual([
@@ -220,7 +220,7 @@ test("the memory of a move that was cancelled meanwhile is not confirmed, and no
   const target = moving("n2");
   target.ask(begin);
   target.log.accept(keep(target));
-  expect(target.succeed("fetch-memory", { stillMs: 5, bytes: 1 }).join()).not.toMatch(/ReceiveVm|hand-over/);
+  expect(target.succeed("fetch-memory", { pausedMs: 5, bytes: 1 }).join()).not.toMatch(/ReceiveVm|hand-over/);
 });
 
 test.each([

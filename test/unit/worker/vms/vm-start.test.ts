@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { hasRun } from "../../../../src/machine/decisions/disks/local-volume.ts";
-import { bondLevel } from "../../../../src/machine/model/level.ts";
+import { pinningLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -153,7 +153,7 @@ test("a deletion does not wait for a graceful stop in progress, and nothing else
 });
 
 test("the end of the lease stops each VM once, except those that are bound to the worker", () => {
-  run = new Scenario("n1", bondLevel);
+  run = new Scenario("n1", pinningLevel);
   run.ask(create("web", { node: "n1" }));
   run.ask(create("bound", { node: "n1", failover: "never" }));
   run.deferred.add("stop");

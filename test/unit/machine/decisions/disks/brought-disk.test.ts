@@ -153,7 +153,7 @@ describe("after a recovery", () => {
     expect(cluster.source).toMatchObject({ kind: "waiting", workers: [{ node: "n9" }] });
   });
 
-  test("a bound VM needs confirmed deaths, and its bond ends only when nobody is awaited", () => {
+  test("a pinned VM needs confirmed deaths, and its bond ends only when nobody is awaited", () => {
     const bind: History = ({ log }) =>
       log.accept({ kind: "vm-set", name: db, settings: { replicas: null, failover: "never" } });
     const cluster = new Recovered(bind).join("n1", { view: viewAfter(bind) }).dead("n2");

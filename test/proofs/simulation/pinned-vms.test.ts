@@ -13,7 +13,7 @@ import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
 import { verifyRest, tracesOf, withoutFirst } from "../verify/removed-lines.ts";
-import { awayMs, BondOperator, boundSeconds, boundVms, type Steps } from "./bound-vms.ts";
+import { awayMs, BondOperator, boundSeconds, pinnedVms, type Steps } from "./pinned-vms.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 import { backupOf, recover, restore } from "./recovery.ts";
 
@@ -26,7 +26,7 @@ interface Stage extends SimulationParts {
   readonly others: readonly SimulatedNode[];
 }
 
-/** Plays the steps with a bound VM that runs on a follower. An expectation that fails in them ends the test. */
+/** Plays the steps with a pinned VM that runs on a follower. An expectation that fails in them ends the test. */
 function play(diskMib: number, steps: (stage: Stage) => Steps): SimulationResult {
   let isOver = false;
   const script = (parts: SimulationParts): void => {
@@ -60,7 +60,7 @@ const outages: Record<string, (stage: Stage) => () => void> = {
   },
 };
 
-test.each(Object.keys(outages))("a bound VM keeps its process while %s", async (outage) => {
+test.each(Object.keys(outages))("a pinned VM keeps its process while %s", async (outage) => {
   for (const diskMib of [0, 64]) {
     const result = play(diskMib, function* (stage) {
       const { ops, owner } = stage;
@@ -181,7 +181,7 @@ const reboots: Record<string, (owner: SimulatedNode) => void> = {
   guest: (owner) => owner.host.end(uuid, "guest-reset"),
 };
 
-test.each(Object.keys(reboots))("after a reboot of the %s, a bound VM starts only with a lease", async (reboot) => {
+test.each(Object.keys(reboots))("after a reboot of the %s, a pinned VM starts only with a lease", async (reboot) => {
   for (const diskMib of [0, 64]) {
     const result = play(diskMib, function* (stage) {
       const { ops, owner } = stage;
@@ -262,7 +262,7 @@ test.each(["its daemon is dead", "its worker is cut off"])(
   },
 );
 
-test("a worker is removed only after its bound VM has left", async () => {
+test("a worker is removed only after its pinned VM has left", async () => {
   const result = play(0, function* (stage) {
     const { ops, owner, operator, world } = stage;
     function* isRemoved(): Steps<boolean> {
@@ -387,7 +387,7 @@ test.each(Object.keys(recoveries))("`%s` drops an assertion, because the machine
   expect(await verifyResult({ ...result, lines })).toMatchObject({ kind: "rejected", event: { event: "Recover" } });
 });
 
-test("the node that `recover` continues with adopts its bound VM, which stays free", async () => {
+test("the node that `recover` continues with adopts its pinned VM, which stays free", async () => {
   const result = play(64, function* ({ ops, owner, others }) {
     const process = owner.host.processes.get(uuid);
     others.forEach(giveUp);
@@ -404,7 +404,7 @@ test("the node that `recover` continues with adopts its bound VM, which stays fr
   await expectValidResult(result);
 });
 
-test("a check that begins after the start of a bound VM takes from its record that the process is free", async () => {
+test("a check that begins after the start of a pinned VM takes from its record that the process is free", async () => {
   const isResume = (line: TraceLine): boolean => line.event === "Resume" && line.vms[0]?.observed === "running";
   const result = play(0, function* ({ ops, owner, world }) {
     while (![...world.nodes.values()].every(({ trace }) => trace.lines.some(isResume))) {
@@ -433,7 +433,7 @@ test("bonds, moves, outages and true assertions by seed", { timeout: 900_000 }, 
       faults,
       clients: 0,
       leases: true,
-      script: boundVms,
+      script: pinnedVms,
     });
     await expectValidResult(result);
     for (const { lines } of result.lines) for (const { event } of lines) seen.add(event);

@@ -6,7 +6,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { becomes, count, create, said, threeWorkers, waitMs } from "./bound-vms.ts";
+import { becomes, count, create, said, threeWorkers, waitMs } from "./pinned-vms.ts";
 import { shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { guestsIn, traceLines } from "./evidence.ts";
@@ -77,7 +77,7 @@ test("a removed node ends its copy; after a recovery, each former machine needs 
   await becomes(cluster, "web", "running");
 });
 
-test("after a restore, bound VMs are listed by machine, and each former machine needs a new assertion", async () => {
+test("after a restore, pinned VMs are listed by machine, and each former machine needs a new assertion", async () => {
   const { cluster, owner, others } = await threeWorkers(run);
   const [kept, back] = others as [TestNode, TestNode];
   const web = await create(cluster, "web", owner, "--driver", "process", "--failover", "never");

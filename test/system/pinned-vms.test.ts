@@ -1,6 +1,6 @@
 /**
  * VMs that are bound to their worker (row D9), with real daemons: they outlive lease, daemon, watchdog and quorum.
- * `bound-vms-assertions.test.ts` moves them to other workers.
+ * `pinned-vms-assertions.test.ts` moves them to other workers.
  */
 
 import { randomUUID } from "node:crypto";
@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { optionalPart } from "../skips/optional-part.ts";
-import { becomes, count, create, threeWorkers, waitMs } from "./bound-vms.ts";
+import { becomes, count, create, threeWorkers, waitMs } from "./pinned-vms.ts";
 import { shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { isAlive } from "./own-processes.ts";

@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { ranUnderFormerLease } from "../../../../../src/machine/decisions/failover/lease.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
-import { bondLevel } from "../../../../../src/machine/model/level.ts";
+import { pinningLevel } from "../../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { getVm } from "../../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
@@ -24,7 +24,7 @@ const acquire = () =>
 const happened = (what: string) => eventsAfter(log.state, 0, 100).events.filter((event) => event.what === what);
 
 beforeEach(() => {
-  log = MachineLog.started(bondLevel);
+  log = MachineLog.started(pinningLevel);
   for (const node of ["n1", "n2"]) log.accept(worker(node));
   epoch = 0;
   acquire();

@@ -1,6 +1,6 @@
-/** Decisions about workers that have lost their lease and may still run pinned VMs (`model/vms/bond.ts`). */
+/** Decisions about workers that have lost their lease and may still run pinned VMs (`model/vms/pinning.ts`). */
 
-import { isBound } from "../../model/vms/bond.ts";
+import { isPinned } from "../../model/vms/pinning.ts";
 import type { LeaseCommand, LeaseGranted, SurvivorReport } from "../../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
@@ -12,28 +12,28 @@ import { phrase } from "../../texts/wording.ts";
 /** Returns whether the VM may still run on a worker without a lease: it is pinned, and fencing is not confirmed. */
 export function mayRunUnseen(state: MachineState, vm: VmRecord): boolean {
   const lease = state.leases.get(vm.owner);
-  return isBound(vm) && lease?.held === false && lease.off === undefined;
+  return isPinned(vm) && lease?.held === false && lease.off === undefined;
 }
 
 /** Returns why no other worker may get the VM although the lease of its owner has expired, or null. */
-export function bondProblem(state: MachineState, vm: VmRecord): Refused | null {
+export function pinningProblem(state: MachineState, vm: VmRecord): Refused | null {
   return mayRunUnseen(state, vm)
     ? refuse("WRONG_STATE", "vm-may-run", vm.spec.name, workerName(state, vm.owner))
     : null;
 }
 
 /** Returns the names of the VMs that are pinned to `node`. */
-export function boundTo(state: MachineState, node: NodeId): readonly string[] {
+export function pinnedTo(state: MachineState, node: NodeId): readonly string[] {
   return listVms(state, node)
-    .filter(isBound)
+    .filter(isPinned)
     .map(({ spec }) => spec.name);
 }
 
 /** Returns the event for a worker that gets a lease again and has kept pinned VMs meanwhile. */
 export function returnEvents(state: MachineState, node: NodeId): readonly Write[] {
-  const bound = boundTo(state, node);
-  if (bound.length === 0) return [];
-  const text = phrase("bound-vms-kept", bound.join(", "));
+  const pinned = pinnedTo(state, node);
+  if (pinned.length === 0) return [];
+  const text = phrase("bound-vms-kept", pinned.join(", "));
   return [recordEvent({ kind: "worker", what: "returned", subject: workerName(state, node), node, text })];
 }
 

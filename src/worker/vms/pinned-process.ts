@@ -1,6 +1,6 @@
-/** Removes the lease deadline of pinned VMs, and kills those that were reassigned (`machine/model/vms/bond.ts`). */
+/** Removes the lease deadline of pinned VMs, and kills those that were reassigned (`machine/model/vms/pinning.ts`). */
 
-import { bondOf, isBound } from "../../machine/model/vms/bond.ts";
+import { pinningOf, isPinned } from "../../machine/model/vms/pinning.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -12,9 +12,9 @@ import type { Process, Steps, Worker } from "./worker.ts";
 import { isInFreezer } from "./freezer-state.ts";
 
 /** Whether the process may run here without a lease. The lease neither ends it nor waits for its end. */
-function outlivesLease(worker: Worker, machine: MachineState, { isFree, uuid }: Process): boolean {
-  const vm = isFree ? getVmByUuid(machine, uuid) : undefined;
-  return vm?.owner === worker.options.self && isBound(vm);
+function outlivesLease(worker: Worker, machine: MachineState, { hasNoDeadline, uuid }: Process): boolean {
+  const vm = hasNoDeadline ? getVmByUuid(machine, uuid) : undefined;
+  return vm?.owner === worker.options.self && isPinned(vm);
 }
 
 /** Returns the number of such processes. `machine` may be newer than the state of the last step. */
@@ -23,7 +23,7 @@ export function countOutliving(worker: Worker, machine: MachineState): number {
 }
 
 /** Call only when this node has caught up: stale state must neither remove a deadline nor kill a process. */
-export function checkBonds(worker: Worker): void {
+export function checkPinning(worker: Worker): void {
   const { machine, mayRun, options } = worker;
   for (const running of worker.processes.values()) {
     // Skip a suspended guest: its live migration decides whether it continues. A frozen one is thawed first.
@@ -31,12 +31,12 @@ export function checkBonds(worker: Worker): void {
     if (running.isFenced || outlivesLease(worker, machine, running)) continue;
     const { name, uuid, generation } = running;
     const vm = getVmByUuid(machine, uuid);
-    if (running.isFree) {
+    if (running.hasNoDeadline) {
       running.isFenced = true;
       workBeside(worker, endSurvivor(worker, running));
-    } else if (mayRun && vm?.owner === options.self && bondOf(vm) === "never") {
+    } else if (mayRun && vm?.owner === options.self && pinningOf(vm) === "never") {
       trace(worker, { event: "FreeVm", vm: name, uuid, generation });
-      running.isFree = true;
+      running.hasNoDeadline = true;
       workBeside(worker, renewProcess(worker, running));
     }
   }

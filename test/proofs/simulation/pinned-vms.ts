@@ -1,4 +1,4 @@
-/** An operator of bound VMs: changes their bonds, moves them, cuts off their workers, and asserts only what is true. */
+/** An operator of pinned VMs: changes their bonds, moves them, cuts off their workers, and asserts only what is true. */
 
 import type { Command } from "../../../src/machine/model/commands.ts";
 import type { Name, VmRecord } from "../../../src/machine/model/records.ts";
@@ -41,7 +41,7 @@ export class BondOperator {
     leader?.enter(() => leader.ask({ kind: "submit", envelope }, () => {}));
   }
 
-  /** Creates a bound VM, and waits until it runs. */
+  /** Creates a pinned VM, and waits until it runs. */
   *create(vm: string, diskMib: number, node?: SimulatedNode): Steps {
     const [name, image] = [vm, "default"] as [Name, Name];
     const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib, image, failover: "never" } as const;
@@ -145,8 +145,8 @@ const episodes: readonly Episode[] = [
   },
 ];
 
-/** The script of a run in which the seed selects what happens to two bound VMs, until `untilMs` after its beginning. */
-export function boundVms(parts: SimulationParts, untilMs = 40_000): void {
+/** The script of a run in which the seed selects what happens to two pinned VMs, until `untilMs` after its beginning. */
+export function pinnedVms(parts: SimulationParts, untilMs = 40_000): void {
   const { chance, scheduler } = parts.world;
   const operator = new BondOperator(parts);
   const lots = chance.stream("bonds");
@@ -167,5 +167,5 @@ export function boundVms(parts: SimulationParts, untilMs = 40_000): void {
   operator.run(steps());
 }
 
-/** Virtual seconds after which the last episode of `boundVms` is over. */
+/** Virtual seconds after which the last episode of `pinnedVms` is over. */
 export const boundSeconds = 62;

@@ -1,12 +1,12 @@
-/** What the services do for VMs that are pinned to their worker (`machine/model/vms/bond.ts`). */
+/** What the services do for VMs that are pinned to their worker (`machine/model/vms/pinning.ts`). */
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { isOwnAddress } from "../../../base/loopback-address.ts";
-import { boundTo } from "../../../machine/decisions/failover/bond.ts";
+import { pinnedTo } from "../../../machine/decisions/failover/pinning.ts";
 import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { bondLevel, levelOf } from "../../../machine/model/level.ts";
+import { pinningLevel, levelOf } from "../../../machine/model/level.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -24,9 +24,9 @@ type Create = Extract<VmCommand, { kind: "vm-create" }>;
 const knockMs = 1_500;
 
 /** Pins a new VM whose volume has one local copy, unless its `failover` is given: no other worker could start it. */
-export function withBoundVolume(state: MachineState, command: Create): Create {
+export function withPinnedVolume(state: MachineState, command: Create): Create {
   const { spec, volumes = [] } = command;
-  if (spec.failover !== undefined || wantsReplica(spec) || levelOf(state) < bondLevel) return command;
+  if (spec.failover !== undefined || wantsReplica(spec) || levelOf(state) < pinningLevel) return command;
   if (wantsCephPool(state, spec)) return command;
   const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;
   const hasDisk = spec.diskMib > 0 || volumes.length > 0 || image?.manifest.disk !== undefined;
@@ -34,7 +34,7 @@ export function withBoundVolume(state: MachineState, command: Create): Create {
 }
 
 /** Lets the pinned VMs of a worker leave it, because an operator asserts that its machine is off. */
-export async function releaseBoundVms(
+export async function releasePinnedVms(
   parts: ServiceParts,
   node: NodeId,
   asserted: string,
@@ -43,7 +43,7 @@ export async function releaseBoundVms(
   await readAs(parts, { consistent: true }, context);
   const { machine } = parts.groupMember;
   const lease = machine.leases.get(node);
-  if (lease === undefined || boundTo(machine, node).length === 0) return;
+  if (lease === undefined || pinnedTo(machine, node).length === 0) return;
   await refuseAnswering(parts, node);
   const command = { kind: "lease-off", node, epoch: lease.epoch, asserted } as const;
   // Use a new request id, because the drain that follows needs that of the client.

@@ -1,13 +1,13 @@
 /**
  * Makes traces/accepted/bound-vm and damaged versions of it. A bound VM outlives the lease of its worker; later the
  * machine is off, and the VM leaves. Run it when the format of trace lines changes:
- * `npx tsx test/conformance/bond-samples.ts`. It prints all verdicts; check them before you commit.
+ * `npx tsx test/conformance/pinning-samples.ts`. It prints all verdicts; check them before you commit.
  */
 
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
-import { BondOperator, type Steps } from "../proofs/simulation/bound-vms.ts";
+import { BondOperator, type Steps } from "../proofs/simulation/pinned-vms.ts";
 import { damage, keep } from "./make-samples.ts";
 import { find, type Line } from "./sample-files.ts";
 

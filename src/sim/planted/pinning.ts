@@ -2,15 +2,15 @@
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { apply } from "../../machine/apply.ts";
-import { mayRunUnseen } from "../../machine/decisions/failover/bond.ts";
-import { bondOf, isBound } from "../../machine/model/vms/bond.ts";
+import { mayRunUnseen } from "../../machine/decisions/failover/pinning.ts";
+import { pinningOf, isPinned } from "../../machine/model/vms/pinning.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import { recording } from "./executors.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { commandOf, periodicallyOnLeader } from "./reservations.ts";
 
-export const plantedBonds: readonly (() => PlantedBug)[] = [
+export const plantedPinning: readonly (() => PlantedBug)[] = [
   () => ({
     name: "bound-vm-started-without-a-lease",
     caughtBy: ["LaunchVm", "two owners"],
@@ -24,7 +24,7 @@ export const plantedBonds: readonly (() => PlantedBug)[] = [
       if (parts?.leases == null) return;
       const mayRun = parts.leases.mayRun.bind(parts.leases);
       const mustStart = (): boolean =>
-        listVms(parts.groupMember.machine, id).some((vm) => isBound(vm) && vm.observed !== "starting");
+        listVms(parts.groupMember.machine, id).some((vm) => isPinned(vm) && vm.observed !== "starting");
       parts.leases.mayRun = () => mayRun() || mustStart();
     }),
   }),
@@ -81,7 +81,7 @@ export const plantedBonds: readonly (() => PlantedBug)[] = [
       record(event);
       if (event.event !== "AdoptVm" || host.processes.get(event.uuid)?.untilMs === noDeadlineMs) return;
       const vm = groupMember?.machine.vms.get(event.vm);
-      if (vm === undefined || bondOf(vm) !== "never") return;
+      if (vm === undefined || pinningOf(vm) !== "never") return;
       record({ ...event, event: "FreeVm" });
       host.renew(event.uuid, noDeadlineMs);
     }),
