@@ -21,7 +21,7 @@ const flags = {
 
 export async function listImages(daemon: DaemonSession, consistent: boolean): Promise<readonly ImageView[]> {
   const request = { onlyImported: true, read: { consistent } };
-  return (await daemon.read((asked, options) => asked.image.list(request, options))).images;
+  return (await daemon.read((client, options) => client.image.list(request, options))).images;
 }
 
 /** Returns whether this is an old version that `--new-version` has renamed. Its URL usually serves a newer file. */

@@ -8,7 +8,7 @@ import type { NetworkView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, refusal, type ResourceChange, type ResourceKind } from "./resource.ts";
 
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly NetworkView[]> {
-  return (await daemon.read((asked, options) => asked.cluster.listNetworks({ read: { consistent } }, options)))
+  return (await daemon.read((client, options) => client.cluster.listNetworks({ read: { consistent } }, options)))
     .networks;
 }
 
@@ -33,8 +33,8 @@ function planned(daemon: DaemonSession, item: WantedItem, view: NetworkView | un
   const settings = networkSettingsOf(item.flags as NetworkFlags);
   const wanted = networkWords({ ...settings, range: settings.range || view?.settings?.range });
   const change = changeOf(item, view && wordsOf(view), wanted, () =>
-    daemon.write((asked, request, options) =>
-      asked.cluster.createNetwork({ request, name: item.name, settings }, options),
+    daemon.write((client, request, options) =>
+      client.cluster.createNetwork({ request, name: item.name, settings }, options),
     ),
   );
   const [first] = change.differences;

@@ -8,7 +8,7 @@ import { cookieWarning } from "../machine/model/networks/port-ranges.ts";
 import { changeProject } from "../client/vms/project-change.ts";
 
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly ProjectView[]> {
-  return (await daemon.read((asked, options) => asked.cluster.listProjects({ read: { consistent } }, options)))
+  return (await daemon.read((client, options) => client.cluster.listProjects({ read: { consistent } }, options)))
     .projects;
 }
 

@@ -12,6 +12,6 @@ export type ResourceName = keyof typeof resourceKinds;
 
 /** Returns the level of the cluster, and whether the user may change all that it has. */
 export async function clusterFacts(daemon: DaemonSession): Promise<{ level: number; isAdmin: boolean }> {
-  const { program, caller } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { program, caller } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   return { level: program?.level || 1, isAdmin: caller === null || caller.role === "admin" };
 }

@@ -46,7 +46,7 @@ async function parseWholeTarget(text: string): Promise<string> {
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly ScheduleView[]> {
   // This prefix matches no backup, so only the schedules are returned.
   const request = { read: { consistent }, prefix: "/" };
-  return (await daemon.read((asked, options) => asked.cluster.listBackups(request, options))).schedules;
+  return (await daemon.read((client, options) => client.cluster.listBackups(request, options))).schedules;
 }
 
 export const schedules: ResourceKind = {
@@ -80,8 +80,8 @@ async function planned(
   const { key, differences } = await accessOf(daemon, item, schedule, view, isAdmin);
   const change = changeOf(item, view && wordsOf(view), wordsOf(schedule), async (notify) => {
     const recoveryKey = chosen?.recoveryKey;
-    const answer = await daemon.write((asked, request, options) =>
-      asked.cluster.setSchedule({ request, name, schedule, key, recoveryKey }, options),
+    const answer = await daemon.write((client, request, options) =>
+      client.cluster.setSchedule({ request, name, schedule, key, recoveryKey }, options),
     );
     // Print the recovery key at once: a later change may fail, and only this response contains the key.
     for (const line of recoveryKeyNotes(name, answer.recoveryKey)) notify(line);
@@ -171,7 +171,7 @@ async function accessOf(
     );
   }
   if (!isAdmin || given.every((word) => word === undefined)) return none;
-  const stored = await daemon.read((asked, options) => asked.cluster.readScheduleKey({ name: item.name }, options));
+  const stored = await daemon.read((client, options) => client.cluster.readScheduleKey({ name: item.name }, options));
   const [accessKey = stored.accessKey, secretKey = stored.secretKey] = given;
   const differs = [accessKey !== stored.accessKey, secretKey !== stored.secretKey];
   const changed = accessSecrets.filter((_secret, at) => differs[at]);

@@ -101,7 +101,7 @@ async function planFor(daemon: DaemonSession, item: Wanted, name: string): Promi
   const request = { ...item.request, name };
   await requireSettingLevels(daemon, [request]);
   const response = await daemon
-    .read((asked, options) => asked[item.kind].plan(request, options))
+    .read((client, options) => client[item.kind].plan(request, options))
     .catch((error: unknown) => {
       const isOfItem = error instanceof UserError && error.code === "INVALID_ARGUMENT";
       throw isOfItem ? refused(item, { code: error.code, message: error.message, next: error.place.next }) : error;
@@ -157,23 +157,23 @@ function refused(item: Wanted, { code, message, phrase, next }: NonNullable<Plan
 export async function makeChange(daemon: DaemonSession, change: Change): Promise<Change> {
   const { kind, name, action, request, differences, formerName, start } = change;
   if (action === "create") {
-    await daemon.write((asked, id, options) =>
+    await daemon.write((client, id, options) =>
       kind === "vm"
-        ? asked.vm.create({ ...request, request: id, ...newVmDefaults }, options)
-        : asked.service.start({ ...request, request: id }, options),
+        ? client.vm.create({ ...request, request: id, ...newVmDefaults }, options)
+        : client.service.start({ ...request, request: id }, options),
     );
     return change;
   }
   const differs = (setting: string): boolean => differences.some((difference) => difference.setting === setting);
   const renamed = differs("name")
-    ? await daemon.write((asked, id, options) =>
-        asked.vm.rename({ request: id, name: formerName, newName: name }, options),
+    ? await daemon.write((client, id, options) =>
+        client.vm.rename({ request: id, name: formerName, newName: name }, options),
       )
     : null;
   const fields = setFieldsOf(change);
   const set = fields && (await sendSettings(daemon, { ...fields, name }));
   if (differs("start"))
-    await daemon.write((asked, id, options) => asked.vm[start ? "start" : "stop"]({ request: id, name }, options));
+    await daemon.write((client, id, options) => client.vm[start ? "start" : "stop"]({ request: id, name }, options));
   // Add the rename's warnings about backup schedules, which the plan cannot predict.
   const warnings = (renamed?.warnings ?? []).map((text) => `warning: ${text}`);
   const made = { ...change, notes: [...new Set([...change.notes, ...warnings, ...(set?.notes ?? [])])] };

@@ -39,7 +39,7 @@ export async function abandonedAmong(
 /** Returns whether the schedule still backs up this VM or the cluster state. If so, its next backup cleans up. */
 async function isScheduled(daemon: DaemonSession, schedule: string, { vm, tag }: FileName): Promise<boolean> {
   const request = { read: { consistent: true }, prefix: `${schedule}/${vm === "" ? "cluster" : tag}` };
-  return (await daemon.read((asked, options) => asked.cluster.listBackups(request, options))).backups.length > 0;
+  return (await daemon.read((client, options) => client.cluster.listBackups(request, options))).backups.length > 0;
 }
 
 /**

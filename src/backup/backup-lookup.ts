@@ -232,7 +232,7 @@ function limitOf(files: readonly ListedBackup[], at: BackupTime): (file: ListedB
 }
 
 async function readClusterIdentity(daemon: DaemonSession): Promise<Known> {
-  const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { clusterId, epoch } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const { vms } = await listWorkloads(daemon, "vm", true);
   // With --from, the daemon may be of a release without schedules.
   const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } }).catch((error: unknown) => {

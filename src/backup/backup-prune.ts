@@ -118,7 +118,7 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
     throw new UserError("NOT_IMPLEMENTED", `the daemon at ${daemon.address} has a version without \`backup prune\``, {
       next: either("Update it", withFlags`name another one with ${flag("addr")}`),
     });
-  const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { clusterId, epoch } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const store = await storeOf(daemon, schedule, key);
   const path = `${schedule.to}/${name}`;
   const folder: ScheduleFolder = { store, path, scheduleId: `${schedule.id}/${epoch}`, progress };

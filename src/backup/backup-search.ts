@@ -140,7 +140,7 @@ export async function storeOf(
   const { name, to, endpoint, region, encrypt, encryptedSinceMs: sinceMs } = schedule;
   const stored = (next: string | Phrase) =>
     daemon
-      .read((asked, options) => asked.cluster.readScheduleKey({ name }, options))
+      .read((client, options) => client.cluster.readScheduleKey({ name }, options))
       .catch((thrown: unknown) => {
         if (userErrorOf(thrown)?.code !== "FORBIDDEN") throw thrown;
         throw new UserError("FORBIDDEN", `only administrators may read the key of schedule ${name}`, { next });

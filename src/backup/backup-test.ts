@@ -112,7 +112,7 @@ export async function testBackup(
 
 export async function deleteCopy(daemon: DaemonSession, name: string): Promise<void> {
   try {
-    const deleted = await daemon.write((asked, request, options) => asked.vm.delete({ request, name }, options));
+    const deleted = await daemon.write((client, request, options) => client.vm.delete({ request, name }, options));
     await waitForVm(daemon, name, "gone", deleted);
   } catch (thrown) {
     const error = userErrorOf(thrown);

@@ -39,7 +39,7 @@ const missingMs = 60_000;
  */
 export async function usesCluster(daemon: DaemonSession, flags: SearchFlags): Promise<boolean> {
   if ((flags.from ?? flags.endpoint ?? flags["key-file"]) !== undefined) return false;
-  const { caller, program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { caller, program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   return caller !== null && caller.projects.length > 0 && (program?.level ?? 1) >= projectIdLevel;
 }
 
@@ -71,7 +71,7 @@ async function filesOf(daemon: DaemonSession, { name: schedule, to, zone }: Sche
   const found: ClusterBackup[] = [];
   for (let after: string | undefined = ""; after !== undefined;) {
     const request: Init<ListBackupFilesRequest> = { schedule, vm, after, withOrder: vm !== "" };
-    const page = await daemon.once((asked, options) => asked.cluster.listBackupFiles(request, options), targetMs);
+    const page = await daemon.once((client, options) => client.cluster.listBackupFiles(request, options), targetMs);
     for (const failure of page.failures) notify(failure);
     for (const { key: _, source: tag, file, base, epoch, logIndex: index, ...rest } of page.files) {
       // All files that the workers list for a user of projects are of this cluster.
@@ -91,7 +91,7 @@ export async function restoreByCluster(
 ): Promise<RestoreView> {
   const fields = { ...wanted, schedule, worker, file: basename(file) };
   const begun = await daemon.write(
-    (asked, request, options) => asked.cluster.restoreBackup({ ...fields, request }, options),
+    (client, request, options) => client.cluster.restoreBackup({ ...fields, request }, options),
     { defaultMs: targetMs },
   );
   const progress = daemon.newProgress();
@@ -107,7 +107,7 @@ async function endOf(daemon: DaemonSession, begun: RestoreView, show: (text: str
   const next = `It may go on without this command. See \`blixard vm status ${name}\`.`;
   for (let seenMs = performance.now(); performance.now() - seenMs < missingMs; await delay(pauseMs)) {
     const { restores } = await daemon
-      .read((asked, options) => asked.cluster.listRestores({}, options))
+      .read((client, options) => client.cluster.listRestores({}, options))
       .catch((thrown: unknown) => {
         const error = userErrorOf(thrown);
         throw error === null

@@ -32,7 +32,7 @@ export async function guestOf(daemon: DaemonSession, spec: VmSpec, archived?: Im
 
 async function manifestOf(daemon: DaemonSession, { imageDigest }: VmSpec): Promise<ImageManifest | undefined> {
   if (imageDigest === undefined) return undefined;
-  const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
+  const { images } = await daemon.read((client, options) => client.image.list({ read: { consistent: true } }, options));
   const found = images.find(({ digest }) => digest === imageDigest);
   return found && (JSON.parse(found.manifest) as ImageManifest);
 }

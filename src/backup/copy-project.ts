@@ -42,13 +42,13 @@ export async function copyInProject(
   wishes: ProjectWishes,
   source?: Source,
 ): Promise<Copy> {
-  const { clusterId, caller } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { clusterId, caller } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const team = wishes.team ?? caller?.projects ?? [];
   const hasNetworks = interfacesOf(spec).some(({ network }) => network !== undefined);
   if (team.length === 0 && !hasNetworks && (wishes.project ?? spec.project) === undefined) return { spec, leftOut: [] };
   const [listed, joinable] = await Promise.all([
-    daemon.read((asked, options) => nullIfUnavailable(asked.cluster.listProjects(consistent, options))),
-    daemon.read((asked, options) => nullIfUnavailable(asked.cluster.listNetworks(consistent, options))),
+    daemon.read((client, options) => nullIfUnavailable(client.cluster.listProjects(consistent, options))),
+    daemon.read((client, options) => nullIfUnavailable(client.cluster.listNetworks(consistent, options))),
   ]);
   const networks = new Map(joinable?.networks.map(({ name, settings }) => [name, settings?.project ?? ""]));
   return fitToProject(spec, wishes, { clusterId, team, projects: listed?.projects ?? [], networks }, source);

@@ -16,10 +16,10 @@ export async function requireScheduleLevel(daemon: DaemonSession, settings: Late
   if (project) return requireClusterLevel(daemon, projectIdLevel, "a schedule can back up a project");
   if (![encrypt, parallel, bandwidthMib, test].some(Boolean)) return;
   // Throws if there is no cluster, and lets the daemon catch up with the leader.
-  await daemon.read((asked, options) =>
-    asked.cluster.listBackups({ read: { consistent: true }, onlyProblems: true }, options),
+  await daemon.read((client, options) =>
+    client.cluster.listBackups({ read: { consistent: true }, onlyProblems: true }, options),
   );
-  const { program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const level = program?.level ?? 1;
   const what = "schedules of backups can have encryption, limits and tests";
   if (level < largeBackupLevel) throw levelTooLow(level, largeBackupLevel, what);

@@ -73,7 +73,10 @@ export async function runJob(
   const confirm = (): Promise<void> => confirmSlot(daemon, job);
   await confirm();
   if (s3 === undefined) await prepareFolder(job).catch((error: unknown) => throwNamed(error, job));
-  const { clusterId, nodeId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options), confirmMs);
+  const { clusterId, nodeId } = await daemon.read(
+    (client, options) => client.cluster.nodeStatus({}, options),
+    confirmMs,
+  );
   const onWait = (line: string): void => progress.done("target", line);
   const storeOptions = { beforeChange: confirm, isUnattended: true, onWait };
   const store = await openTarget(job, storeOptions, (target) =>
@@ -121,7 +124,7 @@ function isFullTarget(error: unknown): boolean {
 
 async function confirmSlot(daemon: DaemonSession, { key, turn }: BackupJob): Promise<void> {
   const { backups } = await daemon.read(
-    (asked, options) => asked.cluster.listBackups({ read: { consistent: true }, prefix: key }, options),
+    (client, options) => client.cluster.listBackups({ read: { consistent: true }, prefix: key }, options),
     confirmMs,
   );
   if (backups.some((backup) => backup.key === key && backup.turn === turn)) return;
@@ -319,7 +322,7 @@ class BackupSlot {
     const takenMs = Date.now();
     const file = this.#files.pathOf(newFileName({ vm: "", takenMs, tag: this.#tag }));
     const request = { read: { consistent: true }, withKeys: job.encryption !== undefined };
-    const chunks = daemon.stream((asked, options) => asked.cluster.backup(request, options));
+    const chunks = daemon.stream((client, options) => client.cluster.backup(request, options));
     const label = { takenMs, schedule: this.#mark() };
     const draft = await store.create(file, false, 0, label);
     await writeBackupFile(draft, chunks, label, (at) => this.#files.verify(at));

@@ -95,7 +95,7 @@ async function replaceDisks(archive: VmArchive, order: RestoreOrder, parts: Rest
   const all = [...notes, formerContentNote(former)];
   if (!start) return { notes: all, former };
   return daemon
-    .write((asked, request, options) => asked.vm.start({ request, name }, options))
+    .write((client, request, options) => client.vm.start({ request, name }, options))
     .then(
       () => ({ notes: all, former }),
       (error: unknown) => ({ notes: [...all, `it was not started: ${failureText(error)}`], former }),

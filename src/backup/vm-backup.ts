@@ -102,7 +102,7 @@ export async function backUpVm(
 }
 
 async function uuidOf(daemon: DaemonSession, name: string): Promise<string> {
-  const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+  const { vm } = await daemon.read((client, options) => client.vm.get({ name, read: { consistent: true } }, options));
   return vm?.uuid ?? "";
 }
 
@@ -116,7 +116,7 @@ export async function writeArchive(
   const { vm, base, series } = source;
   const request = { name: vm, series, since: base?.head.id ?? "" };
   try {
-    for await (const view of daemon.stream((asked, options) => asked.vm.holdDisk(request, options))) {
+    for await (const view of daemon.stream((client, options) => client.vm.holdDisk(request, options))) {
       const takenMs = Date.now();
       const destination = destinationOf(view, takenMs);
       // Another VM may have got the name since the base was chosen, or the clock may have gone back.
@@ -202,7 +202,9 @@ class VmReader {
 
   async *#ask(section: SectionRequest): AsyncGenerator<VolumePiece> {
     const { id, nodeId } = this.#view;
-    const pieces = this.#daemon.stream((asked, options) => asked.vm.readHeldDisk({ id, nodeId, ...section }, options));
+    const pieces = this.#daemon.stream((client, options) =>
+      client.vm.readHeldDisk({ id, nodeId, ...section }, options),
+    );
     for await (const piece of pieces) yield pieceOf(piece);
   }
 
@@ -241,8 +243,8 @@ class VmReader {
       else writer.keep(file.part, chunkIndex, hash);
       chunkIndex += 1;
     };
-    const fetched = this.#daemon.stream((asked, options) =>
-      asked.image.fetch({ sha256, offset: 0, anywhere: true }, options),
+    const fetched = this.#daemon.stream((client, options) =>
+      client.image.fetch({ sha256, offset: 0, anywhere: true }, options),
     );
     for await (const { data } of fetched) {
       rest = Buffer.concat([rest, data]);
@@ -256,8 +258,8 @@ class VmReader {
   /** The built-in image is not archived, because every worker creates it itself. */
   async #imageOf({ image: name, imageDigest, driver }: VmSpec): Promise<ArchivedImage | null> {
     if (driver !== "qemu" || name === "default") return null;
-    const { images } = await this.#daemon.read((asked, options) =>
-      asked.image.list({ read: { consistent: true } }, options),
+    const { images } = await this.#daemon.read((client, options) =>
+      client.image.list({ read: { consistent: true } }, options),
     );
     // The image has another name if there is a newer version.
     const found = images.find((image) =>

@@ -46,7 +46,7 @@ export async function cloneVm(
 ): Promise<Clone> {
   const { vm, name, from, snapshot = "", node, storage, publish, runsUserData, start } = options;
   const source = { name: vm, node: from, snapshot };
-  for await (const view of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
+  for await (const view of daemon.stream((client, options) => client.vm.holdDisk(source, options))) {
     // An older daemon ignores `snapshot`, and returns a point-in-time view of the current disk.
     if (snapshot !== "" && view.snapshot === "")
       throw new UserError("NOT_IMPLEMENTED", "a daemon is too old to clone a snapshot", {
@@ -98,8 +98,8 @@ async function copyDisk(
     // These are the hashes of zeros, so the worker sends only pieces that contain data.
     const hashes = Buffer.alloc(Math.min(sectionPieces, pieces - first) * hashBytes);
     let isWhole = false;
-    for await (const piece of daemon.stream((asked, options) =>
-      asked.vm.readHeldDisk({ id, nodeId, first, hashes }, options),
+    for await (const piece of daemon.stream((client, options) =>
+      client.vm.readHeldDisk({ id, nodeId, first, hashes }, options),
     )) {
       if (piece.kind === "chunk") await send(piece.place, piece.sha256, piece.data);
       isWhole ||= piece.kind === "end";

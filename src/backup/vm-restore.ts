@@ -121,7 +121,7 @@ async function provideImage(
   { name, digest, manifest }: ArchivedImage,
   progress: ProgressReport,
 ): Promise<Pick<VmSpec, "image" | "imageDigest">> {
-  const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
+  const { images } = await daemon.read((client, options) => client.image.list({ read: { consistent: true } }, options));
   // Release 0.2.0 gave different ISO images one digest, so their manifests decide.
   const same = images.find((image) =>
     manifest.iso === undefined ? image.digest === digest : image.manifest === JSON.stringify(manifest),
@@ -144,8 +144,8 @@ async function provideImage(
   progress.end();
   const bytes = archive.head.files.reduce((sum, file) => sum + (file.part === "disk" ? 0 : file.bytes), 0);
   const added = await daemon.write(
-    (asked, request, options) =>
-      asked.image.add({ request, name: chosen, manifest: JSON.stringify(manifest) }, options),
+    (client, request, options) =>
+      client.image.add({ request, name: chosen, manifest: JSON.stringify(manifest) }, options),
     { defaultMs: checkMs(bytes) },
   );
   return { image: chosen as VmSpec["image"], imageDigest: added.digest };

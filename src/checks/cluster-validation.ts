@@ -70,7 +70,7 @@ async function validateAndReport(
 ): Promise<number> {
   const { daemon } = run;
   const startMs = performance.now();
-  const { timeMs: fromMs } = await daemon.read((asked, call) => asked.cluster.probeNode({}, call));
+  const { timeMs: fromMs } = await daemon.read((client, call) => client.cluster.probeNode({}, call));
   const checkTraces = () => checkRecentTraces({ ...options, fromMs, signal: run.signal });
   const backup = backupIn(daemon, join(scratch, "backup"));
   const error = await attempt(validate(run, { ...options, backup, checkTraces })).finally(eraseProgress);

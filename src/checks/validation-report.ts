@@ -79,7 +79,7 @@ function jsonOf(value: unknown): string {
 }
 
 async function healthOf(daemon: DaemonSession): Promise<unknown> {
-  const survey = await daemon.read((asked, options) => surveyCluster(asked, options, { withCopies: true }));
+  const survey = await daemon.read((client, options) => surveyCluster(client, options, { withCopies: true }));
   const warnings = await healthWarnings(daemon, survey, null);
   // Hide the warnings of these topics: they can quote the output of a command, or the answer of another server.
   const quoting = ["maintenance", "notifications"];
@@ -93,8 +93,8 @@ async function filesOf(
 ): Promise<Record<string, string>> {
   if (status === null) throw new UserError("UNREACHABLE", failure ?? "it does not answer");
   const { version, commit, program, drivers } = status;
-  const { log, settings } = await daemon.read((asked, options) =>
-    asked.cluster.probeNode({ nodeId, withLog: true }, options),
+  const { log, settings } = await daemon.read((client, options) =>
+    client.cluster.probeNode({ nodeId, withLog: true }, options),
   );
   return {
     "versions.json": jsonOf({ nodeId, version, commit, program, drivers }),

@@ -25,7 +25,7 @@ export default class Top extends ListCommand {
     // The timeout starts short, so that a dead member does not delay each refresh. It doubles if a member is busy.
     let mostMs = watch ? quickSurveyMs : Infinity;
     const sample = async (): Promise<Sample> => {
-      const nodes = await daemon.read((asked, options) => surveyNodes(asked, options, { withUse: true, mostMs }));
+      const nodes = await daemon.read((client, options) => surveyNodes(client, options, { withUse: true, mostMs }));
       if (nodes.some(({ id }) => isBusy(nodes, id))) mostMs *= 2;
       return { timeMs: performance.now(), nodes };
     };
@@ -33,7 +33,7 @@ export default class Top extends ListCommand {
     await delay(sampledForMs);
     await this.show({ ...flags, watch }, async () => {
       const after = await sample();
-      const { workers } = await daemon.read((asked, options) => asked.worker.list({}, options));
+      const { workers } = await daemon.read((client, options) => client.worker.list({}, options));
       const answer = top(before, after, workers, flags.sort);
       before = after;
       return answer;

@@ -90,7 +90,7 @@ async function flagsFor(words: Words, kept: readonly string[]): Promise<SettingF
 }
 
 async function settingsOfVm(daemon: Requests, name: string): Promise<ViewedSettings> {
-  const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+  const { vm } = await daemon.read((client, options) => client.vm.get({ name, read: { consistent: true } }, options));
   if (vm === null) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
   return settingsIn(vm);
 }

@@ -73,7 +73,7 @@ function diskMibOf({ diskMib }: Request, row: CatalogueRow, manifest: ImageManif
 
 async function manifestOf(daemon: DaemonSession, { image }: CatalogueRow): Promise<ImageManifest | undefined> {
   const request = { onlyImported: true, read: { consistent: true } };
-  const { images } = await daemon.read((asked, options) => asked.image.list(request, options));
+  const { images } = await daemon.read((client, options) => client.image.list(request, options));
   const found = images.find(({ name }) => name === image);
   return found && (JSON.parse(found.manifest) as ImageManifest);
 }

@@ -64,7 +64,7 @@ export async function importSource(
   await requireImageRights(daemon);
   if (url !== undefined) {
     // An unreachable daemon is reported before the download.
-    await daemon.read((asked, options) => asked.image.list({ onlyImported: true }, options));
+    await daemon.read((client, options) => client.image.list({ onlyImported: true }, options));
     return importUrl(daemon, { url, sha256, checksums, isUnchecked: flags["no-checksum"] ?? false }, settings, {
       notify,
     });

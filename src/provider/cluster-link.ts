@@ -50,7 +50,7 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
   // This renews the certificate of a user who runs no commands.
   const daemon = link();
   await destination.context
-    ?.update(() => daemon.once((asked, options) => asked.cluster.contacts({}, options), updateMs))
+    ?.update(() => daemon.once((client, options) => client.cluster.contacts({}, options), updateMs))
     .catch(ignore("UserError", "denied", "EROFS"));
   daemon.close();
   return link;

@@ -94,7 +94,7 @@ export const dataSources: Readonly<Record<string, DataSource>> = {
       ),
     ],
     async read(operation, config) {
-      const { workers } = await operation.read((asked, options) => asked.worker.list(consistent, options));
+      const { workers } = await operation.read((client, options) => client.worker.list(consistent, options));
       const wanted = workers.filter(({ labels }) => hasAll(labels, config)).sort((a, b) => (a.name < b.name ? -1 : 1));
       const valuesOf = (worker: WorkerView): Values =>
         Object.fromEntries(workerFields.map(([name, , read]) => [name, read(worker)]));

@@ -69,7 +69,7 @@ export const imageResource: Resource = {
   remove(operation, state) {
     const name = textIn(state, "name");
     return operation
-      .write((asked, request, options) => asked.image.remove({ request, name }, options))
+      .write((client, request, options) => client.image.remove({ request, name }, options))
       .catch(nullIfAbsent);
   },
 };
@@ -166,7 +166,7 @@ async function obstacle(operation: Operation, state: Values): Promise<Obstacle |
 
 async function listImages(operation: Operation): Promise<readonly ImageView[]> {
   const request = { onlyImported: true, ...consistent };
-  return (await operation.read((asked, options) => asked.image.list(request, options))).images;
+  return (await operation.read((client, options) => client.image.list(request, options))).images;
 }
 
 async function findImage(operation: Operation, name: string): Promise<ImageView | undefined> {

@@ -18,7 +18,7 @@ export const keyResource: Resource = {
     const key = textIn(planned, "key");
     const value = textIn(planned, "value");
     const { version } = await operation
-      .write((asked, request, options) => asked.kv.putIfAbsent({ request, key, value }, options), { keys: [key] })
+      .write((client, request, options) => client.kv.putIfAbsent({ request, key, value }, options), { keys: [key] })
       .catch((error: unknown) => {
         throw userErrorOf(error)?.code === "ALREADY_EXISTS" ? existsAlready("blixard_key", "key", key) : error;
       });
@@ -27,7 +27,7 @@ export const keyResource: Resource = {
   async read(operation, state) {
     const key = textIn(state, "key");
     const found = await operation
-      .read((asked, options) => asked.kv.get({ key, ...consistent }, options))
+      .read((client, options) => client.kv.get({ key, ...consistent }, options))
       .catch(nullIfAbsent);
     return found?.item ? { key, value: found.item.value, version: found.item.version } : null;
   },
@@ -35,7 +35,7 @@ export const keyResource: Resource = {
   async update(operation, planned, prior) {
     const swap = { key: textIn(planned, "key"), value: textIn(planned, "value"), ifValue: textIn(prior, "value") };
     const { version } = await operation.write(
-      (asked, request, options) => asked.kv.compareAndSwap({ request, ...swap }, options),
+      (client, request, options) => client.kv.compareAndSwap({ request, ...swap }, options),
       { keys: [swap.key] },
     );
     return { version };
@@ -43,7 +43,7 @@ export const keyResource: Resource = {
   remove(operation, state) {
     const key = textIn(state, "key");
     return operation
-      .write((asked, request, options) => asked.kv.delete({ request, key }, options), { keys: [key] })
+      .write((client, request, options) => client.kv.delete({ request, key }, options), { keys: [key] })
       .catch(nullIfAbsent);
   },
 };

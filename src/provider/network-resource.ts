@@ -33,7 +33,7 @@ export const networkResource: Resource = {
     const name = textIn(planned, "name");
     const settings = networkSettingsOf(await flagsIn<NetworkFlags>(attributes, planned));
     const { network } = await operation
-      .write((asked, request, options) => asked.cluster.createNetwork({ request, name, settings }, options))
+      .write((client, request, options) => client.cluster.createNetwork({ request, name, settings }, options))
       .catch((error: unknown) => {
         throw userErrorOf(error)?.code === "ALREADY_EXISTS" ? existsAlready("blixard_network", "network", name) : error;
       });
@@ -48,12 +48,12 @@ export const networkResource: Resource = {
   remove(operation, state) {
     const name = textIn(state, "name");
     return operation
-      .write((asked, request, options) => asked.cluster.deleteNetwork({ request, name }, options))
+      .write((client, request, options) => client.cluster.deleteNetwork({ request, name }, options))
       .catch(nullIfAbsent);
   },
 };
 
 async function findNetwork(operation: Operation, state: Values): Promise<NetworkView | undefined> {
-  const { networks } = await operation.read((asked, options) => asked.cluster.listNetworks(consistent, options));
+  const { networks } = await operation.read((client, options) => client.cluster.listNetworks(consistent, options));
   return networks.find(({ name }) => name === state["name"]);
 }

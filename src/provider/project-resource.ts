@@ -42,13 +42,13 @@ export const projectResource: Resource = {
   remove(operation, state) {
     const name = textIn(state, "name");
     return operation
-      .write((asked, request, options) => asked.cluster.deleteProject({ request, name }, options))
+      .write((client, request, options) => client.cluster.deleteProject({ request, name }, options))
       .catch(nullIfAbsent);
   },
 };
 
 async function findProject(operation: Operation, state: Values): Promise<ProjectView | undefined> {
-  const { projects } = await operation.read((asked, options) => asked.cluster.listProjects(consistent, options));
+  const { projects } = await operation.read((client, options) => client.cluster.listProjects(consistent, options));
   return projects.find(({ name }) => name === state["name"]);
 }
 
@@ -59,7 +59,7 @@ async function obstacle(operation: Operation, state: Values): Promise<Obstacle |
     (await findProject(operation, state))?.resources.find(({ resource }) => resource === "vms") ?? {};
   if (used > 0) return { why: `${title} is in use by ${counted(used, "workload")}`, next, prevents: "replacement" };
   // Networks cause only a warning: a plan that manages them replaces them together with their project.
-  const { networks } = await operation.read((asked, options) => asked.cluster.listNetworks(consistent, options));
+  const { networks } = await operation.read((client, options) => client.cluster.listNetworks(consistent, options));
   const own = networks.filter(({ settings }) => settings?.project === state["name"]);
   return own.length === 0 ? null : { why: `${title} is in use by ${counted(own.length, "network")}`, next };
 }

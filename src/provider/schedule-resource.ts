@@ -90,7 +90,7 @@ export const scheduleResource: Resource = {
   remove(operation, state) {
     const name = textIn(state, "name");
     return operation
-      .write((asked, request, options) => asked.cluster.removeSchedule({ request, name }, options))
+      .write((client, request, options) => client.cluster.removeSchedule({ request, name }, options))
       .catch(nullIfAbsent);
   },
 };
@@ -98,7 +98,7 @@ export const scheduleResource: Resource = {
 async function findSchedule(operation: Operation, name: string): Promise<ScheduleView | undefined> {
   // No backup matches this prefix, so the answer contains only the schedules.
   const request = { ...consistent, prefix: "/" };
-  const { schedules } = await operation.read((asked, options) => asked.cluster.listBackups(request, options));
+  const { schedules } = await operation.read((client, options) => client.cluster.listBackups(request, options));
   return schedules.find((schedule) => schedule.name === name);
 }
 
@@ -158,8 +158,8 @@ async function send(operation: Operation, planned: Values, prior: Values | null)
   const name = textIn(planned, "name");
   const fields = await requestOf(planned, accessOf(planned, prior));
   await requireScheduleLevel(operation.daemon, fields.schedule);
-  const { recoveryKey, schedule, notes } = await operation.write((asked, request, options) =>
-    asked.cluster.setSchedule({ request, name, ...fields }, options),
+  const { recoveryKey, schedule, notes } = await operation.write((client, request, options) =>
+    client.cluster.setSchedule({ request, name, ...fields }, options),
   );
   for (const note of notes) operation.warn(note);
   return { recovery_key: recoveryKey || null, if_destroyed: schedule?.encrypt === true ? keyLoss : null };

@@ -15,7 +15,7 @@ import { derivedUuid } from "../system/derived-uuid.ts";
 
 export async function vmNamed(operation: Operation, name: string): Promise<VmView | null> {
   const found = await operation
-    .read((asked, options) => asked.vm.get({ name, ...consistent }, options))
+    .read((client, options) => client.vm.get({ name, ...consistent }, options))
     .catch(nullIfAbsent);
   return found?.vm ?? null;
 }
@@ -38,7 +38,7 @@ export async function requireVm(operation: Operation, state: Values): Promise<Vm
 
 export async function askPlan(operation: Operation, request: Init<VmCreateRequest>): Promise<PlannedCreate> {
   await requireSettingLevels(operation.daemon, [request]);
-  const { plan } = await operation.read((asked, options) => asked.vm.plan(request, options));
+  const { plan } = await operation.read((client, options) => client.vm.plan(request, options));
   return JSON.parse(plan) as PlannedCreate;
 }
 

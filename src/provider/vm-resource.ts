@@ -54,7 +54,7 @@ async function create(operation: Operation, planned: Values): Promise<Values> {
   // The request id becomes the VM's uuid, so the state can identify the VM even if the response is lost.
   const client = randomUUID();
   const created = await operation
-    .write((asked, request, options) => asked.vm.create({ ...spec, request, ...newVmDefaults }, options), { client })
+    .write((client, request, options) => client.vm.create({ ...spec, request, ...newVmDefaults }, options), { client })
     .catch((thrown: unknown) => {
       const error = userErrorOf(thrown);
       if (error?.exit === exitStatus.outcomeUnknown) operation.partialState = { id: client };
@@ -123,21 +123,21 @@ async function update(operation: Operation, planned: Values, prior: Values): Pro
     return operation.unlessStopped(waitForVm(daemon, vm, goal, change), `VM ${vm} to be ${goal}`);
   };
   if (name !== newName || (changed.includes("start") && !flags.start)) {
-    const stopped = await operation.write((asked, id, options) => asked.vm.stop({ request: id, name }, options));
+    const stopped = await operation.write((client, id, options) => client.vm.stop({ request: id, name }, options));
     if (view.desired !== "stopped" || view.observed === "stopping") {
       const warnings = stopWarnings(stopped, await waitFor(name, "stopped", stopped));
       for (const warning of warnings) operation.warn(`The guest of VM ${name} was killed; raise stop_timeout`, warning);
     }
   }
   if (name !== newName) {
-    const renamed = await operation.write((asked, request, options) =>
-      asked.vm.rename({ request, name, newName }, options),
+    const renamed = await operation.write((client, request, options) =>
+      client.vm.rename({ request, name, newName }, options),
     );
     for (const warning of renamed.warnings) operation.warn(warning);
   }
   if (flags.start && (name !== newName || changed.includes("start"))) {
-    const started = await operation.write((asked, id, options) =>
-      asked.vm.start({ request: id, name: newName }, options),
+    const started = await operation.write((client, id, options) =>
+      client.vm.start({ request: id, name: newName }, options),
     );
     if (planned["wait"] !== false) await waitFor(newName, "running", started);
   }
@@ -150,7 +150,7 @@ async function remove(operation: Operation, state: Values): Promise<void> {
   if (view === null) return;
   const { name } = view;
   const send = (uuid: string): Promise<VmResponse> =>
-    operation.write((asked, request, options) => asked.vm.delete({ request, name, uuid }, options));
+    operation.write((client, request, options) => client.vm.delete({ request, name, uuid }, options));
   const deleted = await send(view.uuid)
     // A cluster below level 6 refuses a uuid. Retry by name alone, which was looked up a moment ago.
     .catch((error: unknown) => (userErrorOf(error)?.code === "WRONG_STATE" ? send("") : Promise.reject(error)))

@@ -135,8 +135,8 @@ async function isBoundToImage(operation: Operation, view: VmView, prior: Values,
   // The new image may be a disk image. A VM with a disk is replaced only if that is sure to be needed.
   if (lossOf(view) === null) return true;
   const { wanted } = settingsIn(view);
-  const { images } = await operation.read((asked, options) =>
-    asked.image.list({ onlyImported: true, ...consistent }, options),
+  const { images } = await operation.read((client, options) =>
+    client.image.list({ onlyImported: true, ...consistent }, options),
   );
   const manifest = images.find(({ digest }) => digest === wanted.imageDigest)?.manifest ?? "{}";
   return (JSON.parse(manifest) as ImageManifest).disk !== undefined;

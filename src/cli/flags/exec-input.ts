@@ -23,8 +23,8 @@ export async function feedInput(daemon: DaemonSession, session: string, input: R
     for (let taken = false; !taken;) {
       const from = offset;
       const rest = data.subarray(data.length - (end - offset));
-      const { received, closed, complete } = await daemon.read((asked, options) =>
-        asked.vm.feed({ session, offset: from, data: rest, last }, options),
+      const { received, closed, complete } = await daemon.read((client, options) =>
+        client.vm.feed({ session, offset: from, data: rest, last }, options),
       );
       if (closed) return false;
       offset = Math.max(offset, received);

@@ -207,7 +207,7 @@ export abstract class DaemonCommand extends Command {
     // The command has done its work, so a failure does not matter.
     if (daemon !== undefined)
       await this.#context
-        ?.update(() => daemon.once((asked, options) => asked.cluster.contacts({}, options), updateMs))
+        ?.update(() => daemon.once((client, options) => client.cluster.contacts({}, options), updateMs))
         .catch(ignore("UserError", "denied", "EROFS"));
     this.#opened?.close();
     this.#waiting?.close();

@@ -12,7 +12,7 @@ export async function listBackups(
   request: Init<ListBackupsRequest>,
 ): Promise<ListBackupsResponse> {
   const ask = (after: string): Promise<ListBackupsResponse> =>
-    daemon.read((asked, options) => asked.cluster.listBackups({ ...request, after }, options));
+    daemon.read((client, options) => client.cluster.listBackups({ ...request, after }, options));
   const first = await ask("");
   const backups: BackupView[] = [...first.backups];
   for (let page = first; page.truncated; backups.push(...page.backups)) page = await ask(backups.at(-1)?.key ?? "");
@@ -20,6 +20,6 @@ export async function listBackups(
 }
 
 /** Returns the first backups with a problem. A daemon of a former release, or without a cluster, has none. */
-export async function backupProblems(asked: Connection, options: CallOptions): Promise<readonly BackupView[]> {
-  return (await nullIfUnavailable(asked.cluster.listBackups({ onlyProblems: true }, options)))?.backups ?? [];
+export async function backupProblems(client: Connection, options: CallOptions): Promise<readonly BackupView[]> {
+  return (await nullIfUnavailable(client.cluster.listBackups({ onlyProblems: true }, options)))?.backups ?? [];
 }

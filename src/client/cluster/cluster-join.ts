@@ -17,12 +17,12 @@ export async function joinCluster(
   daemon: DaemonSession,
   request: Init<JoinClusterRequest>,
 ): Promise<JoinClusterResponse> {
-  const join = () => daemon.once((asked, options) => asked.cluster.joinCluster(request, options), defaultWaitMs);
+  const join = () => daemon.once((client, options) => client.cluster.joinCluster(request, options), defaultWaitMs);
   const first = await join();
   if (!first.restarts) return first;
   await daemon.wait(
-    async (asked, options) => {
-      const status = await asked.cluster.nodeStatus({ evenIfRetired: true }, options).catch(whileRestarting);
+    async (client, options) => {
+      const status = await client.cluster.nodeStatus({ evenIfRetired: true }, options).catch(whileRestarting);
       if (status !== null && status.nodeId !== first.nodeId) return { done: true, value: null };
       return { done: false, state: "the former node shuts down its VMs" };
     },

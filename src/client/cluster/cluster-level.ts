@@ -10,7 +10,7 @@ import type { Init } from "../../transport/wire.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 export async function clusterLevel(daemon: Pick<DaemonSession, "read">): Promise<number> {
-  return (await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options))).level || 1;
+  return (await daemon.read((client, options) => client.cluster.clusterStatus({}, options))).level || 1;
 }
 
 const laterSettings = [
@@ -43,8 +43,8 @@ export async function requireClusterLevel(
   needed: number,
   what: string,
 ): Promise<void> {
-  const { level } = await daemon.read((asked, options) =>
-    asked.cluster.clusterStatus({ read: { consistent: true } }, options),
+  const { level } = await daemon.read((client, options) =>
+    client.cluster.clusterStatus({ read: { consistent: true } }, options),
   );
   if (level < needed) throw levelTooLow(level || 1, needed, what);
 }

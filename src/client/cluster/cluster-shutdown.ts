@@ -11,8 +11,8 @@ import { nullIfUnavailable } from "../session/user-error.ts";
 export const shutdownWaitMs = 300_000;
 
 /** Returns null if the daemon knows no shutdown. */
-export function presentShutdown(asked: Connection, options: CallOptions): Promise<ShutdownStatus | null> {
-  return nullIfUnavailable(asked.cluster.getShutdown({}, options));
+export function presentShutdown(client: Connection, options: CallOptions): Promise<ShutdownStatus | null> {
+  return nullIfUnavailable(client.cluster.getShutdown({}, options));
 }
 
 export function shutdownText({ phase, waits, count }: ShutdownStatus): string {
@@ -37,9 +37,9 @@ export async function followShutdown(
   const phase = goal === "stopped" ? "stopping" : "starting";
   const what = goal === "stopped" ? "shutdown" : "startup";
   const ended = await daemon.wait<ShutdownStatus>(
-    async (asked, options) => {
+    async (client, options) => {
       // The read needs no quorum, because other machines may be switched off as soon as the guests have ended.
-      const status = await asked.cluster.getShutdown({}, options);
+      const status = await client.cluster.getShutdown({}, options);
       // Another daemon than the one that has answered the request may lag behind.
       const isOutdated = (status.freshness?.appliedIndex ?? Infinity) < begun.sinceIndex;
       if (status.phase !== phase && !isOutdated) return { done: true, value: status };

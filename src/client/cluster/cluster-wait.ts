@@ -52,14 +52,14 @@ export interface FormedCluster {
 }
 
 export async function surveyCluster(
-  asked: Connection,
+  client: Connection,
   options: CallOptions,
   { withCopies = false, ...how }: SurveyOptions & { readonly withCopies?: boolean } = {},
 ): Promise<ClusterSurvey> {
-  const nodes = await surveyNodes(asked, options, how);
+  const nodes = await surveyNodes(client, options, how);
   // A daemon without a cluster would refuse the call.
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
-  const status = await asked.cluster.clusterStatus({ withCopies }, options);
+  const status = await client.cluster.clusterStatus({ withCopies }, options);
   const { wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets } = status;
   return { nodes, wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets };
 }
@@ -70,8 +70,8 @@ export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): P
   let targets: ReadonlyMap<string, number> | undefined;
   // A member that hangs must not delay the first checks, and a slow one must get its time in the later ones.
   let mostMs = quickSurveyMs;
-  return daemon.wait(async (asked, options) => {
-    const survey = await surveyCluster(asked, options, { mostMs });
+  return daemon.wait(async (client, options) => {
+    const survey = await surveyCluster(client, options, { mostMs });
     const nodes = mostMs < machineSilenceMs ? survey.nodes.map(withoutVerdict) : survey.nodes;
     if (nodes.some(({ isLate }) => isLate)) mostMs *= 2;
     targets ??= commitIndices(nodes);

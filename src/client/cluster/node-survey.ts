@@ -44,12 +44,12 @@ const headStartMs = 300;
  * Returns the status of all members that the daemon knows. Without a cluster, returns only that of the daemon itself.
  */
 export async function surveyNodes(
-  asked: Connection,
+  client: Connection,
   options: CallOptions,
   { withUse = false, isWanted = () => true, mostMs = Infinity }: SurveyOptions = {},
 ): Promise<readonly ReachedNode[]> {
   const timeoutMs = Math.ceil(Math.min(mostMs, surveyTimeOf(options.timeoutMs ?? 0)));
-  const own = await asked.cluster.nodeStatus({ withUse }, options);
+  const own = await client.cluster.nodeStatus({ withUse }, options);
   const { nodeId: id, name, address } = own;
   const members = membersOf(own.groups[0]);
   if (members.length === 0) return [{ id, name, address, memberRole: "none", status: own, failure: null }];
@@ -57,7 +57,7 @@ export async function surveyNodes(
     members
       .filter((member) => isWanted(member.id))
       .map((member) =>
-        member.id === id ? { ...member, status: own, failure: null } : reach(asked, member, withUse, timeoutMs),
+        member.id === id ? { ...member, status: own, failure: null } : reach(client, member, withUse, timeoutMs),
       ),
   );
 }
@@ -79,10 +79,10 @@ function membersOf(group: GroupStatus | undefined): readonly Member[] {
   }));
 }
 
-async function reach(asked: Connection, member: Member, withUse: boolean, timeoutMs: number): Promise<ReachedNode> {
+async function reach(client: Connection, member: Member, withUse: boolean, timeoutMs: number): Promise<ReachedNode> {
   let connection: Connection | undefined;
   const askDirectly = async (): Promise<NodeStatusResponse> => {
-    connection = asked.connectTo(member.address, timeoutMs);
+    connection = client.connectTo(member.address, timeoutMs);
     const status = await connection.cluster.nodeStatus({ withUse });
     if (status.nodeId === member.id) return status;
     throw new UserError("CONFLICT", `another node answers there: ${status.name} (${status.nodeId})`);
@@ -90,7 +90,7 @@ async function reach(asked: Connection, member: Member, withUse: boolean, timeou
   const direct = askDirectly();
   const askDaemon = async (): Promise<NodeStatusResponse> => {
     const answered = await within(headStartMs, direct.catch(reportedElsewhere), null);
-    const status = answered ?? (await asked.cluster.nodeStatus({ nodeId: member.id, withUse }, { timeoutMs }));
+    const status = answered ?? (await client.cluster.nodeStatus({ nodeId: member.id, withUse }, { timeoutMs }));
     // A daemon of the first release answers with its own status.
     return status.nodeId === member.id ? status : direct;
   };

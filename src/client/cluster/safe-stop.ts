@@ -40,7 +40,7 @@ export async function prepareStop(daemon: DaemonSession, nodeId: string): Promis
  */
 async function announce(daemon: DaemonSession, withdraw: boolean): Promise<void> {
   await daemon
-    .once((asked, options) => asked.cluster.announceStop({ withdraw }, options))
+    .once((client, options) => client.cluster.announceStop({ withdraw }, options))
     .catch(recover(undefined, "NOT_IMPLEMENTED"));
 }
 
@@ -60,12 +60,12 @@ async function awaitPermission(daemon: DaemonSession, nodeId: string): Promise<v
 }
 
 async function transferLeadership(daemon: DaemonSession): Promise<void> {
-  const { groups } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { groups } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const led = groups.filter(({ role, members }) => role === "leader" && members.length > 1);
   const transfers = led.map(async (own) => {
     const scope = isShard(own) ? { group: own.group } : {};
     const request = { node: "", ...scope };
-    const { leaderId } = await daemon.once((asked, options) => asked.cluster.transferLeadership(request, options));
+    const { leaderId } = await daemon.once((client, options) => client.cluster.transferLeadership(request, options));
     if (leaderId === "")
       throw new UserError("NO_LEADER", "leadership was given up, but no new leader is known yet; the node still runs", {
         ...scope,

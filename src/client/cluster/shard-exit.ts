@@ -18,7 +18,7 @@ const pauseMs = 200;
  */
 export async function prepareExit(daemon: DaemonSession, leaving: readonly string[]): Promise<number> {
   for (const endMs = realClock.now() + retryForMs; ; await realClock.sleep(pauseMs)) {
-    const { sharding, group } = await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
+    const { sharding, group } = await daemon.read((client, options) => client.cluster.clusterStatus({}, options));
     const members = (group?.members ?? []).filter(({ id, name }) => leaving.includes(id) || leaving.includes(name));
     const ids = members.map(({ id }) => id);
     const hosted = sharding?.shards.filter((shard) => holdersOf(shard).some((id) => ids.includes(id))) ?? [];

@@ -10,17 +10,17 @@ export interface LostShard {
 
 /** Changes nothing. Throws what the recovery would throw. */
 export function planShardRecovery(daemon: DaemonSession, lost: LostShard): Promise<RecoverShardResponse> {
-  return daemon.read((asked, options) => asked.cluster.recoverShard({ ...lost, dryRun: true }, options));
+  return daemon.read((client, options) => client.cluster.recoverShard({ ...lost, dryRun: true }, options));
 }
 
 export function beginShardRecovery(daemon: DaemonSession, lost: LostShard): Promise<RecoverShardResponse> {
-  return daemon.write((asked, request, options) => asked.cluster.recoverShard({ ...lost, request }, options));
+  return daemon.write((client, request, options) => client.cluster.recoverShard({ ...lost, request }, options));
 }
 
 export function waitForShard(daemon: DaemonSession, group: string, founderId: string): Promise<OpenedShard> {
   return daemon.wait<OpenedShard>(
-    async (asked, options) => {
-      const status = await asked.cluster.clusterStatus({ read: { consistent: true } }, options);
+    async (client, options) => {
+      const status = await client.cluster.clusterStatus({ read: { consistent: true } }, options);
       const nameOf = (id: string): string => status.group?.members.find((member) => member.id === id)?.name ?? id;
       const shard = status.sharding?.shards.find((one) => one.group === group);
       const founder = nameOf(founderId);

@@ -14,23 +14,23 @@ export interface ShardSurvey {
 }
 
 /** In a cluster without shards, it asks nobody but the daemon. */
-export async function surveyShards(asked: Connection, options: CallOptions, consistent = false): Promise<ShardSurvey> {
-  const cluster = await asked.cluster.clusterStatus({ read: { consistent } }, options);
+export async function surveyShards(client: Connection, options: CallOptions, consistent = false): Promise<ShardSurvey> {
+  const cluster = await client.cluster.clusterStatus({ read: { consistent } }, options);
   const { shards = [] } = cluster.sharding ?? {};
   const holders = new Set(shards.flatMap(holdersOf));
   const isWanted = (id: string): boolean => holders.has(id) || id === cluster.group?.leaderId;
-  const nodes = holders.size === 0 ? [] : await surveyNodes(asked, options, { isWanted });
+  const nodes = holders.size === 0 ? [] : await surveyNodes(client, options, { isWanted });
   return { cluster, nodes, shards: shards.map((shard) => shardHealth(shard, nodes)) };
 }
 
 /** Waits until all shards that are wanted are open. */
 export function waitForShards(daemon: DaemonSession): Promise<ShardSurvey> {
   return daemon.wait(
-    async (asked, options) => {
-      const { sharding, group } = await asked.cluster.clusterStatus({ read: { consistent: true } }, options);
+    async (client, options) => {
+      const { sharding, group } = await client.cluster.clusterStatus({ read: { consistent: true } }, options);
       const { count = 0, shards = [] } = sharding ?? {};
       const open = shards.filter(({ state }) => state === "open").length;
-      if (open >= count) return { done: true, value: await surveyShards(asked, options) };
+      if (open >= count) return { done: true, value: await surveyShards(client, options) };
       const next = shards.find(({ state }) => state !== "open");
       const founder = group?.members.find(({ id }) => id === next?.founderId)?.name;
       const doing = next === undefined ? "" : `; ${founder ?? "a member"} founds ${next.group}`;

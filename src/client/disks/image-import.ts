@@ -54,8 +54,8 @@ export async function importImage(
   const manifest = { ...blobs, cmdline, memoryMib, ready, boot };
   const bytes = Object.values(blobs).reduce((sum, blob) => sum + blob.bytes, 0);
   return daemon.write(
-    (asked, request, options) =>
-      asked.image.add({ request, name, manifest: JSON.stringify(manifest), newVersion, origin }, options),
+    (client, request, options) =>
+      client.image.add({ request, name, manifest: JSON.stringify(manifest), newVersion, origin }, options),
     { defaultMs: checkMs(bytes) },
   );
 }
@@ -87,7 +87,7 @@ export async function uploadFile(
   const upload = (offset: number, data: Uint8Array, zeros = 0): Promise<number> => {
     const isLast = offset + data.length + zeros >= bytes;
     return daemon.read(
-      async (asked, options) => (await asked.image.upload({ sha256, bytes, offset, data, zeros }, options)).received,
+      async (client, options) => (await client.image.upload({ sha256, bytes, offset, data, zeros }, options)).received,
       isLast ? checkMs(bytes) : defaultRequestMs,
     );
   };

@@ -12,7 +12,7 @@ export async function pullImage(
   node: string,
   progress = daemon.newProgress(),
 ): Promise<ImageProgress> {
-  for await (const progressed of daemon.stream((asked, options) => asked.image.pull({ name, node }, options))) {
+  for await (const progressed of daemon.stream((client, options) => client.image.pull({ name, node }, options))) {
     if (progressed.done) {
       progress.end();
       return progressed;

@@ -4,9 +4,9 @@ import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { ImageView } from "../../transport/messages.generated.ts";
 import { userErrorOf } from "../session/user-error.ts";
 
-export async function importedImages(asked: Connection, options: CallOptions): Promise<readonly ImageView[]> {
+export async function importedImages(client: Connection, options: CallOptions): Promise<readonly ImageView[]> {
   try {
-    return (await asked.image.list({ onlyImported: true }, options)).images;
+    return (await client.image.list({ onlyImported: true }, options)).images;
   } catch (error) {
     if (userErrorOf(error)?.code === "NOT_INITIALIZED") return [];
     throw error;

@@ -18,7 +18,7 @@ export async function withDefaultSpace(daemon: DaemonSession, pools: readonly Po
   await inParallel(lacking, workersAtOnce, async ([index, pool]) => {
     const { nodeId } = pool;
     const status = await daemon
-      .once((asked, options) => asked.cluster.nodeStatus({ nodeId, withUse: true }, options), answerMs)
+      .once((client, options) => client.cluster.nodeStatus({ nodeId, withUse: true }, options), answerMs)
       .catch(fallBack(null, "UserError"));
     if (status?.nodeId !== nodeId || status.use === null) return;
     const { diskBytes, freeDiskBytes, usedDiskBytes } = status.use;

@@ -6,9 +6,9 @@ import { userErrorOf } from "../session/user-error.ts";
 import { formatMebibytes } from "../values/size.ts";
 
 /** A daemon of an earlier release has no pools. Null: the user may not see them. */
-export async function listedPools(asked: Connection, options: CallOptions): Promise<readonly PoolView[] | null> {
+export async function listedPools(client: Connection, options: CallOptions): Promise<readonly PoolView[] | null> {
   try {
-    return (await asked.worker.listPools({ read: { consistent: false } }, options)).pools;
+    return (await client.worker.listPools({ read: { consistent: false } }, options)).pools;
   } catch (error) {
     const code = userErrorOf(error)?.code;
     if (code === "NOT_IMPLEMENTED" || code === "NOT_INITIALIZED") return [];

@@ -11,13 +11,14 @@ import { userErrorOf } from "../session/user-error.ts";
 export async function requireImageRights(daemon: DaemonSession): Promise<void> {
   const caller = await callerOf(daemon);
   if (caller === null || (caller.role !== "viewer" && caller.projects.length === 0)) return;
-  await daemon.read((asked, options) => asked.image.upload({}, options)).catch(throwIfForbidden);
+  await daemon.read((client, options) => client.image.upload({}, options)).catch(throwIfForbidden);
 }
 
 /** For a VM that is created with its disks. Returns the projects to which the user is limited, if any. */
 export async function requireVmRights(daemon: DaemonSession): Promise<readonly string[]> {
   const { role, projects = [] } = (await callerOf(daemon)) ?? {};
-  if (role === "viewer") await daemon.read((asked, options) => asked.vm.writeDisk({}, options)).catch(throwIfForbidden);
+  if (role === "viewer")
+    await daemon.read((client, options) => client.vm.writeDisk({}, options)).catch(throwIfForbidden);
   return projects;
 }
 

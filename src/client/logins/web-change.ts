@@ -10,7 +10,7 @@ export async function changeWeb(daemon: DaemonSession, change: Init<SetWebReques
     daemon,
     change.oidc?.roles?.flatMap(({ projects = [] }) => projects),
   );
-  await daemon.write((asked, request, options) => asked.cluster.setWeb({ ...change, request }, options), {
+  await daemon.write((client, request, options) => client.cluster.setWeb({ ...change, request }, options), {
     defaultMs: defaultWaitMs,
   });
   return settledWeb(daemon);
@@ -18,8 +18,8 @@ export async function changeWeb(daemon: DaemonSession, change: Init<SetWebReques
 
 /** Waits until each voter that answers serves the console, or has failed. */
 export function settledWeb(daemon: DaemonSession): Promise<WebStatus> {
-  return daemon.wait(async (asked, options) => {
-    const value = await asked.cluster.getWeb({}, options);
+  return daemon.wait(async (client, options) => {
+    const value = await client.cluster.getWeb({}, options);
     const names = value.servers.flatMap(({ name, state }) => (state === "starting" ? [name] : []));
     return names.length === 0 ? { done: true, value } : { done: false, state: `waiting for ${names.join(", ")}` };
   }, "the voters to serve the web console");

@@ -19,8 +19,8 @@ export async function setNotifyTarget(
       next: "Give a file with a line -----BEGIN CERTIFICATE-----.",
     });
   if (authorities !== "" || (settings.format || "json") !== "json") await requireOptions(daemon);
-  return daemon.write((asked, request, options) =>
-    asked.cluster.setNotifyTarget({ ...settings, authorities, request }, options),
+  return daemon.write((client, request, options) =>
+    client.cluster.setNotifyTarget({ ...settings, authorities, request }, options),
   );
 }
 

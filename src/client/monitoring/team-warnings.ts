@@ -9,7 +9,7 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 
 /** `survey` must be one `withCopies`. */
 export async function teamWarnings(daemon: DaemonSession, survey: ClusterSurvey, own: OwnCertificate | null) {
-  const listed = await daemon.read((asked, options) => asked.cluster.listBackups({ onlyProblems: true }, options));
+  const listed = await daemon.read((client, options) => client.cluster.listBackups({ onlyProblems: true }, options));
   return {
     certificates: expiryWarnings([], own, Date.now()),
     redundancy: redundancyWarnings(survey),

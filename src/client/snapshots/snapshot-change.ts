@@ -18,7 +18,7 @@ export async function effectsOfRollback(
   name: string,
   label: string,
 ): Promise<readonly string[]> {
-  const { snapshots } = await daemon.read((asked, options) => asked.vm.listSnapshots({ name }, options));
+  const { snapshots } = await daemon.read((client, options) => client.vm.listSnapshots({ name }, options));
   const found = snapshots.find(({ snapshot, nodeName }) => [snapshot, `${snapshot}@${nodeName}`].includes(label));
   return found === undefined ? [] : rollbackNotes(found);
 }
@@ -32,7 +32,7 @@ export async function changeSnapshot(
   const moreTime = daemon.limitAdvice((limit) => `, and give more time with ${limit}`);
   const next = `An incomplete copy is not kept. See \`blixard snapshot list ${change.name}\`${moreTime}.`;
   try {
-    for await (const seen of daemon.stream((asked, options) => asked.vm.changeSnapshot(change, options), { next })) {
+    for await (const seen of daemon.stream((client, options) => client.vm.changeSnapshot(change, options), { next })) {
       if (seen.done) return seen;
       if (seen.total > 0) progress.show(`copying the disk of VM ${change.name}`, shareDone(seen.bytes, seen.total));
     }

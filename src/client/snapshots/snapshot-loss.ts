@@ -6,7 +6,7 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 
 /** Returns sentences about the snapshots and the last copies that are lost with these nodes, by name or id. */
 export async function lossByRemoval(daemon: DaemonSession, nodes: readonly string[]): Promise<readonly string[]> {
-  const { workers } = await daemon.read((asked, options) => asked.worker.list({}, options));
+  const { workers } = await daemon.read((client, options) => client.worker.list({}, options));
   return workers
     .filter(({ nodeId, name }) => nodes.some((one) => one === nodeId || one === name))
     .flatMap((worker) => [...lostSnapshots(worker), ...lostCopies(worker)]);
@@ -30,7 +30,7 @@ function lostCopies({ name, lastCopies }: WorkerView): readonly string[] {
 /** Returns a sentence if `volume forget` deletes snapshots with the copy. */
 export async function lossByForgetting(daemon: DaemonSession, vm: string, worker: string): Promise<readonly string[]> {
   const listed = await daemon
-    .once((asked, options) => asked.vm.listSnapshots({ name: vm }, options))
+    .once((client, options) => client.vm.listSnapshots({ name: vm }, options))
     // The copy may be that of a deleted VM. Any other problem is reported by the command itself.
     .catch((error: unknown) => (error instanceof UserError ? null : Promise.reject(error)));
   if (listed === null) return [];

@@ -46,7 +46,7 @@ async function readClock(daemon: DaemonSession, nodeId: string): Promise<ClockRe
   while (readings.length < readingsOfNode) {
     const askedMs = performance.now();
     const probe = await attempt(
-      daemon.once((asked, options) => asked.cluster.probeNode({ nodeId }, options), answerMs),
+      daemon.once((client, options) => client.cluster.probeNode({ nodeId }, options), answerMs),
     );
     if (probe instanceof UserError) break;
     readings.push({ ...probe, askedMs, answeredMs: performance.now() });

@@ -148,8 +148,8 @@ async function checkPair(run: ValidationRun, source: Worker, target: Worker, che
 }
 
 async function networkObstacle({ daemon, network }: ValidationRun, nodes: readonly string[]): Promise<string | null> {
-  const { networks } = await daemon.read((asked, options) =>
-    asked.cluster.listNetworks({ read: { consistent: true } }, options),
+  const { networks } = await daemon.read((client, options) =>
+    client.cluster.listNetworks({ read: { consistent: true } }, options),
   );
   const own = networks.find(({ name }) => name === network);
   if (own === undefined) return "the cluster could not create a private network";

@@ -15,14 +15,16 @@ export async function checkFence(
   worker: Worker,
   guest: ObservedGuest,
 ): Promise<Finding> {
-  const { workers } = await daemon.read((asked, options) => asked.cluster.getFailover({}, options));
+  const { workers } = await daemon.read((client, options) => client.cluster.getFailover({}, options));
   const { leaseMs = 0, killBudgetMs = 0 } = workers.find(({ name }) => name === worker.name) ?? {};
   // Nothing can shorten a deadline, so the check lasts as long as a lease.
   if (leaseMs > stepMs) return skipped(`it would take a whole lease of ${formatDuration(leaseMs)}`);
   const hadWatchdog = await guest.until("its worker to describe the guest", async (vm) =>
     isRunning(vm) ? (await guest.inspect()).hasWatchdog : undefined,
   );
-  await daemon.read((asked, options) => asked.cluster.continueValidation({ run: id, fencedUuid: guest.uuid }, options));
+  await daemon.read((client, options) =>
+    client.cluster.continueValidation({ run: id, fencedUuid: guest.uuid }, options),
+  );
   const measured = async () => (await guest.inspect()).trial.fence;
   const fence = await guest.until("the deadline of the guest", measured, leaseMs + killBudgetMs + stepMs);
   return fenceFinding(fence, hadWatchdog && fence.outcome === "killed" && !(await watchdogHangs(guest)));

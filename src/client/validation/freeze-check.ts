@@ -12,12 +12,12 @@ export async function checkFreeze(
   worker: Worker,
   guest: ObservedGuest,
 ): Promise<Finding> {
-  const { workers, onLeaseLoss } = await daemon.read((asked, options) => asked.cluster.getFailover({}, options));
+  const { workers, onLeaseLoss } = await daemon.read((client, options) => client.cluster.getFailover({}, options));
   if (onLeaseLoss === "") return skipped("the cluster is below level 9");
   const { leaseMs = 0 } = workers.find(({ name }) => name === worker.name) ?? {};
   if (leaseMs > stepMs) return skipped(`it would take a whole lease of ${formatDuration(leaseMs)}`);
-  await daemon.read((asked, options) =>
-    asked.cluster.continueValidation({ run: id, fencedUuid: guest.uuid, freezes: true }, options),
+  await daemon.read((client, options) =>
+    client.cluster.continueValidation({ run: id, fencedUuid: guest.uuid, freezes: true }, options),
   );
   const measured = async () => (await guest.inspect()).trial.freeze;
   const outcome = await guest.until("the deadline of the guest", measured, leaseMs + stepMs);

@@ -43,13 +43,15 @@ export class ObservedGuest {
   /** Throws if another VM has taken the name. Call it before each change, because requests identify VMs by name. */
   async view(): Promise<VmView> {
     const request = { name: this.name, read: { consistent: true } };
-    const { vm } = await this.#daemon.read((asked, options) => asked.vm.get(request, options));
+    const { vm } = await this.#daemon.read((client, options) => client.vm.get(request, options));
     if (vm?.uuid === this.uuid) return vm;
     throw new UserError("NOT_FOUND", `VM ${this.name} was deleted, and another VM has its name`);
   }
 
   async inspect(): Promise<Inspection> {
-    const { record, run } = await this.#daemon.read((asked, options) => asked.vm.inspect({ name: this.name }, options));
+    const { record, run } = await this.#daemon.read((client, options) =>
+      client.vm.inspect({ name: this.name }, options),
+    );
     const { watchdog } = JSON.parse(run || "{}") as { watchdog?: { alive: boolean } | null };
     return {
       trial: (JSON.parse(record) as VmRecord).trial ?? {},
@@ -62,7 +64,7 @@ export class ObservedGuest {
     await this.view();
     const request = { name: this.name, argv: ["sh", "-c", script], timeoutMs };
     let errors = "";
-    for await (const chunk of this.#daemon.stream((asked) => asked.vm.exec(request, signal ? { signal } : {}))) {
+    for await (const chunk of this.#daemon.stream((client) => client.vm.exec(request, signal ? { signal } : {}))) {
       errors += chunk.stderr.toString();
       yield chunk.stdout.toString();
       if (chunk.ended && chunk.code === 0) return;
@@ -165,13 +167,13 @@ export class ObservedGuest {
 
   async start(): Promise<void> {
     const { name } = await this.view();
-    await this.#daemon.write((asked, request, options) => asked.vm.start({ request, name }, options));
+    await this.#daemon.write((client, request, options) => client.vm.start({ request, name }, options));
     await this.awaitRunning();
   }
 
   async stop(): Promise<void> {
     const { name } = await this.view();
-    await this.#daemon.write((asked, request, options) => asked.vm.stop({ request, name, force: true }, options));
+    await this.#daemon.write((client, request, options) => client.vm.stop({ request, name, force: true }, options));
     await this.until("the guest to stop", (vm) => hasEnded(vm) || undefined);
   }
 }

@@ -34,8 +34,8 @@ export async function checkNetwork(
     return { mtu: Number(mtu), answered: answered as Pings["answered"] };
   };
   const first = await ping(3);
-  const { findings } = await run.daemon.read((asked, options) =>
-    asked.cluster.networkStatus({ name: run.network }, options),
+  const { findings } = await run.daemon.read((client, options) =>
+    client.cluster.networkStatus({ name: run.network }, options),
   );
   // Ping again after a failure, because a busy worker may only now have learned of its peer.
   const pings = first.answered === "full" ? first : await ping(15);
@@ -116,7 +116,7 @@ async function migrate(
   { nodeId: to }: Worker,
 ): Promise<string | null> {
   const { name } = await guest.view();
-  await daemon.write((asked, request, options) => asked.vm.migrate({ request, name, to, live: true }, options));
+  await daemon.write((client, request, options) => client.vm.migrate({ request, name, to, live: true }, options));
   const vm = await guest.until("the live migration", (now) =>
     isRunning(now) && now.movingTo === "" ? now : undefined,
   );

@@ -52,11 +52,11 @@ export async function requireExpendable(
   own: readonly string[] = [],
 ): Promise<void> {
   const { nodeId } = worker;
-  const probe = await daemon.read((asked, options) => asked.cluster.probeNode({ nodeId, withCeph: true }, options));
-  const { groups } = await daemon.read((asked, options) => asked.cluster.nodeStatus({ nodeId }, options));
-  const here = await daemon.read((asked, options) => asked.cluster.probeNode({}, options));
+  const probe = await daemon.read((client, options) => client.cluster.probeNode({ nodeId, withCeph: true }, options));
+  const { groups } = await daemon.read((client, options) => client.cluster.nodeStatus({ nodeId }, options));
+  const here = await daemon.read((client, options) => client.cluster.probeNode({}, options));
   const read = { consistent: true };
-  const { workers } = await daemon.read((asked, options) => asked.worker.list({ read }, options));
+  const { workers } = await daemon.read((client, options) => client.worker.list({ read }, options));
   const { vms = 0, snapshotCount = 0 } = workers.find((one) => one.nodeId === nodeId) ?? {};
   const volumes = (await listVolumes(daemon, true)).volumes.filter((volume) => volume.nodeId === nodeId);
   const known = groups.filter(({ members }) =>
@@ -76,8 +76,8 @@ export async function requireExpendable(
 
 /** Returns the groups in which the cluster has given the machine a vote. The machine need not answer. */
 export async function decidedVotes(daemon: DaemonSession, { nodeId }: Worker): Promise<readonly string[]> {
-  const { group, sharding } = await daemon.read((asked, options) =>
-    asked.cluster.clusterStatus({ read: { consistent: true } }, options),
+  const { group, sharding } = await daemon.read((client, options) =>
+    client.cluster.clusterStatus({ read: { consistent: true } }, options),
   );
   const shards = (sharding?.shards ?? []).filter(({ voterIds, leavingIds }) =>
     [...voterIds, ...leavingIds].includes(nodeId),

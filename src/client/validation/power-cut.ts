@@ -76,14 +76,16 @@ async function prepare(run: ValidationRun, machine: Worker, partner: Worker, sig
     return Math.min(local.count, replicated.count) >= leastBlocks || undefined;
   });
   await requireExpendable(daemon, machine, [plain.uuid, withReplica.uuid]);
-  const { boot } = await daemon.read((asked, options) => asked.cluster.probeNode({ nodeId: machine.nodeId }, options));
+  const { boot } = await daemon.read((client, options) =>
+    client.cluster.probeNode({ nodeId: machine.nodeId }, options),
+  );
   return { run, machine, boot, local, replicated };
 }
 
 /** Returns null if the machine does not answer. */
 async function presentBoot({ run, machine: { nodeId } }: Drill): Promise<string | null> {
   const probe = await attempt(
-    run.daemon.once((asked, options) => asked.cluster.probeNode({ nodeId }, options), briefMs),
+    run.daemon.once((client, options) => client.cluster.probeNode({ nodeId }, options), briefMs),
   );
   return probe instanceof UserError ? null : probe.boot;
 }
@@ -93,7 +95,7 @@ function awaitCut(drill: Drill): Promise<VmView> {
   const { run, machine, local, replicated } = drill;
   const check = async (vm: VmView): Promise<VmView | undefined> => {
     if (vm.ownerId !== machine.nodeId || hasEnded(vm)) return vm;
-    const { workers } = await run.daemon.read((asked, options) => asked.cluster.getFailover({}, options));
+    const { workers } = await run.daemon.read((client, options) => client.cluster.getFailover({}, options));
     if (!workers.some(({ name }) => name === machine.name)) return vm;
     // Check again, because the machine may have been promoted to replace a failed voter.
     if ((await decidedVotes(run.daemon, machine)).length > 0)

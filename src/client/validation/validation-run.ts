@@ -86,7 +86,7 @@ export class ValidationRun {
     const begin = { run: this.id, worker: worker?.nodeId ?? "", cutsPower, network: cutsPower ? "" : this.#prefix };
     this.signal.throwIfAborted();
     const begun = await this.unlessHalted(
-      this.daemon.write((asked, request, options) => asked.cluster.beginValidation({ ...begin, request }, options)),
+      this.daemon.write((client, request, options) => client.cluster.beginValidation({ ...begin, request }, options)),
     );
     this.network = begun.network;
     this.#renewals = setInterval(() => void this.#renew(), renewEveryMs);
@@ -126,7 +126,7 @@ export class ValidationRun {
     const guest = this.adopt({ name, uuid: randomUUID() });
     const wanted = { spec: JSON.stringify(this.#specOf(name, wish)), uuid: guest.uuid, nodeId, start: true };
     try {
-      await this.daemon.write((asked, request, options) => asked.vm.createWithDisk({ ...wanted, request }, options));
+      await this.daemon.write((client, request, options) => client.vm.createWithDisk({ ...wanted, request }, options));
       await guest.awaitRunning();
       return guest;
     } catch (error) {
@@ -148,7 +148,7 @@ export class ValidationRun {
   async remove(guest: ObservedGuest | UserError): Promise<void> {
     if (guest instanceof UserError) return;
     const { name, uuid } = guest;
-    const deleted = this.daemon.write((asked, request, options) => asked.vm.delete({ request, name, uuid }, options));
+    const deleted = this.daemon.write((client, request, options) => client.vm.delete({ request, name, uuid }, options));
     // The wait ends with NOT_FOUND.
     await attempt(deleted.then(() => guest.until("the deletion", () => undefined, stepMs / 5)));
   }
@@ -184,7 +184,7 @@ export class ValidationRun {
 
   async #renew(): Promise<void> {
     const answer = await attempt(
-      this.daemon.read((asked, options) => asked.cluster.continueValidation({ run: this.id }, options)),
+      this.daemon.read((client, options) => client.cluster.continueValidation({ run: this.id }, options)),
     );
     if (!(answer instanceof UserError) || answer.code !== "WRONG_STATE" || this.#renewals === undefined) return;
     const message = "the cluster has ended the validation, because it had no contact with this command for a minute";
@@ -201,8 +201,8 @@ export class ValidationRun {
     const isIncomplete = outcome === "incomplete";
     const summary = title + summaryOf(this.results);
     const end = { run: this.id, outcome: isIncomplete ? "warning" : outcome, isIncomplete, summary };
-    const ended = this.daemon.write((asked, request, options) =>
-      asked.cluster.endValidation({ ...end, request }, options),
+    const ended = this.daemon.write((client, request, options) =>
+      client.cluster.endValidation({ ...end, request }, options),
     );
     const cleaned = attempt(ended.then(() => this.#awaitCleanup()));
     // A silent member cannot delete its guests, and the cluster may have lost its quorum with it.
@@ -216,8 +216,8 @@ export class ValidationRun {
   }
 
   #awaitCleanup(): Promise<null> {
-    return this.daemon.wait(async (asked, options) => {
-      const { run, leftGuests } = await asked.cluster.getValidation({}, options);
+    return this.daemon.wait(async (client, options) => {
+      const { run, leftGuests } = await client.cluster.getValidation({}, options);
       if (run === this.id) return { done: false, state: `${leftGuests.join(", ") || "the network"} is left` };
       const left = (await listVolumes(this.daemon, true)).volumes.find(({ uuid }) => this.#uuids.has(uuid));
       if (left === undefined) return { done: true, value: null };

@@ -26,7 +26,7 @@ export async function validate(run: ValidationRun, options: ValidationOptions): 
   const { daemon } = run;
   const { cutsPower, worker = "" } = options;
   // This needs no quorum, which the cluster may have lost with the silent members.
-  const own = await daemon.read((asked, call) => asked.cluster.nodeStatus({}, call));
+  const own = await daemon.read((client, call) => client.cluster.nodeStatus({}, call));
   const members = (own.groups[0]?.members ?? []).map(({ id, name }) => ({ nodeId: id, name })).sort(byName);
   const watched = members.filter(({ nodeId, name }) => !cutsPower || ![nodeId, name].includes(worker));
   const watch = new MemberWatch(daemon.connection, watched, own.nodeId, (silent) => run.halt(silent));
@@ -49,7 +49,7 @@ async function performChecks(
   const { daemon } = run;
   const { cutsPower, backup, checkTraces } = options;
   const listWorkers = async (): Promise<readonly WorkerView[]> => {
-    const { workers } = await daemon.read((asked, call) => asked.worker.list({ read: { consistent: true } }, call));
+    const { workers } = await daemon.read((client, call) => client.worker.list({ read: { consistent: true } }, call));
     return workers.toSorted(byName);
   };
   const listed = await run.unlessHalted(listWorkers());

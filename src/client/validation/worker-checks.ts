@@ -49,7 +49,7 @@ export function booted(guest: ObservedGuest | UserError): ObservedGuest {
 async function checkKvm({ daemon }: ValidationRun, { nodeId }: Worker, guest: ObservedGuest): Promise<Finding> {
   const machine = await guest.until("its worker to describe the guest", (vm) => vm.status?.guest ?? undefined);
   if (machine.accelerator === "kvm") return passed(`QEMU ${machine.version} runs the guest with KVM`);
-  const { drivers } = await daemon.read((asked, options) => asked.cluster.nodeStatus({ nodeId }, options));
+  const { drivers } = await daemon.read((client, options) => client.cluster.nodeStatus({ nodeId }, options));
   const { reason = "QEMU does not use KVM", next = "See `blixard node status` there." } =
     drivers.find(({ name }) => name === "qemu")?.withoutKvm ?? {};
   return warning(`guests are emulated, and therefore slow: ${reason}`, next);

@@ -16,7 +16,7 @@ export async function installerWarnings(
     ({ diskMib = 0, image = "default" }) => diskMib > 0 && diskMib < smallestUsualMib && image !== "default",
   );
   if (small.length === 0) return [];
-  const { images } = await daemon.read((asked, options) => asked.image.list({}, options));
+  const { images } = await daemon.read((client, options) => client.image.list({}, options));
   return small.flatMap(({ name, diskMib, image, imageDigest }) => {
     const found = images.find((one) => (imageDigest ? one.digest === imageDigest : one.name === image));
     if ((JSON.parse(found?.manifest || "{}") as Partial<ImageManifest>).iso === undefined) return [];

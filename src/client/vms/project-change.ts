@@ -15,5 +15,5 @@ export async function changeProject(
   await requireProjectLevel(daemon, project.ports);
   if (project.snapshots?.isLimited === true || Boolean(project.pools))
     await requireClusterLevel(daemon, projectIdLevel, "projects can have limits for snapshots and pools");
-  return daemon.write((asked, request, options) => asked.cluster[call]({ ...project, request }, options));
+  return daemon.write((client, request, options) => client.cluster[call]({ ...project, request }, options));
 }

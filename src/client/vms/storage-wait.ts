@@ -15,7 +15,7 @@ interface StorageDetails {
 export async function requirePools(daemon: DaemonSession): Promise<void> {
   // A daemon that has users of projects has pools, too.
   if (await isUserOfProjects(daemon)) return;
-  await daemon.read((asked, options) => asked.worker.listPools({}, options));
+  await daemon.read((client, options) => client.worker.listPools({}, options));
 }
 
 /** Also waits until the VM runs, if it should. Throws if its disks remain in the old pool. */

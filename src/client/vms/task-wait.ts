@@ -9,8 +9,8 @@ import { detailsIn } from "./vm-details.ts";
 export function awaitTask(daemon: DaemonSession, name: string): Promise<VmResponse> {
   const waitLonger = daemon.limitAdvice((limit) => `, and wait longer with ${limit}`);
   return daemon.wait(
-    async (asked, options) => {
-      const seen = await asked.task.get({ name, read: { consistent: true } }, options);
+    async (client, options) => {
+      const seen = await client.task.get({ name, read: { consistent: true } }, options);
       if (seen.vm === null) return { done: false, state: `task ${name} is unknown` };
       return isEnded(seen.vm)
         ? { done: true, value: seen }

@@ -21,7 +21,7 @@ export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCre
 
 /** Throws if the daemon has ignored settings, because it does not know the field. */
 export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
-  const set = await daemon.write((asked, request, options) => asked.vm.set({ ...fields, request }, options));
+  const set = await daemon.write((client, request, options) => client.vm.set({ ...fields, request }, options));
   const { settings = [] } = fields;
   if (set.settings.length < settings.length) throw tooOld(`a change of ${settings.join(", ")}`);
   return set;

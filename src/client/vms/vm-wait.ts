@@ -33,7 +33,7 @@ export async function changeVm(
   daemon: DaemonSession,
   name: string,
   goal: VmGoal | null,
-  ask: (asked: Connection, request: RequestId, options: CallOptions) => Promise<VmResponse>,
+  ask: (client: Connection, request: RequestId, options: CallOptions) => Promise<VmResponse>,
   waitingDaemon = (): DaemonSession => daemon,
 ): Promise<VmResponse> {
   const changed = await daemon.write(ask);
@@ -184,7 +184,7 @@ async function requireMoved(
  */
 async function failureSince(daemon: DaemonSession, name: string, since: number): Promise<string> {
   if (kindOf(name) !== "vm") return "";
-  const { history } = await daemon.read((asked, options) => asked.vm.inspect({ name }, options));
+  const { history } = await daemon.read((client, options) => client.vm.inspect({ name }, options));
   const events = JSON.parse(history) as readonly ShownEvent[];
   const names = ["disk-not-moved", "moved-without-place", "moved-without-return"] as const;
   const failures = events
@@ -209,12 +209,12 @@ export function watchVm(
 ): Promise<VmResponse> {
   let polls = 0;
   return daemon.wait(
-    async (asked, options) => {
+    async (client, options) => {
       try {
-        const seen = await getWorkload(asked, name, options);
+        const seen = await getWorkload(client, name, options);
         const result = check(seen);
         if (!result.done && seen.vm !== null && ++polls % pollsForOwner === 0)
-          await requireOwner(asked, seen.vm, name, options);
+          await requireOwner(client, seen.vm, name, options);
         // A restart is `pending` while its former guest shuts down.
         const mayShutDown = seen.vm?.observed === "stopping" || seen.vm?.observed === "pending";
         return result.done || seen.vm === null || !mayShutDown ? result : { ...result, extraMs: stopWaitMs(seen.vm) };
@@ -229,12 +229,12 @@ export function watchVm(
 }
 
 /** Throws if a VM waits for a worker that has left the cluster. One that is only silent may come back by itself. */
-async function requireOwner(asked: Connection, vm: VmView, name: string, options: CallOptions): Promise<void> {
+async function requireOwner(client: Connection, vm: VmView, name: string, options: CallOptions): Promise<void> {
   const { observed, ownerId, ownerName, diskMib, status } = vm;
   const needsOwner = diskMib > 0 && !status?.sharedPool && status?.secondCopy?.state !== "in-sync";
   if (!needsOwner || ownerId === "" || !["waiting", "stopping"].includes(observed)) return;
   // A user of projects sees no members.
-  const { members = [] } = (await asked.cluster.nodeStatus({}, options)).groups[0] ?? {};
+  const { members = [] } = (await client.cluster.nodeStatus({}, options)).groups[0] ?? {};
   if (members.length === 0 || members.some(({ id }) => id === ownerId)) return;
   const why = `worker ${ownerName || ownerId}, which has its disk, was removed from the cluster`;
   throw new UserError("WRONG_STATE", `${titleOf(name)} stays ${observed}: ${why}`, {
@@ -242,9 +242,9 @@ async function requireOwner(asked: Connection, vm: VmView, name: string, options
   });
 }
 
-function getWorkload(asked: Connection, name: string, options: CallOptions): Promise<VmResponse> {
+function getWorkload(client: Connection, name: string, options: CallOptions): Promise<VmResponse> {
   const request = { name: shortName(name), read: { consistent: true } };
-  return asked[kindOf(name)].get(request, options);
+  return client[kindOf(name)].get(request, options);
 }
 
 /** Returns the command line that applies `verb` to the workload. */

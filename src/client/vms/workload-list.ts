@@ -12,7 +12,7 @@ export async function listWorkloads(
   { onlyTroubled = false } = {},
 ): Promise<VmListResponse> {
   const ask = (after: string): Promise<VmListResponse> =>
-    daemon.read((asked, options) => asked[kind].list({ read: { consistent }, after, onlyTroubled }, options));
+    daemon.read((client, options) => client[kind].list({ read: { consistent }, after, onlyTroubled }, options));
   const first = await ask("");
   const vms = [...first.vms];
   for (let page = first; page.truncated && page.vms.length > 0; vms.push(...page.vms))
@@ -23,7 +23,7 @@ export async function listWorkloads(
 /** Does the same for the disks of VMs and their copies. */
 export async function listVolumes(daemon: DaemonSession, consistent: boolean): Promise<VolumeListResponse> {
   const ask = (after: string): Promise<VolumeListResponse> =>
-    daemon.read((asked, options) => asked.vm.listVolumes({ read: { consistent }, after }, options));
+    daemon.read((client, options) => client.vm.listVolumes({ read: { consistent }, after }, options));
   const first = await ask("");
   const volumes = [...first.volumes];
   for (let page = first; page.truncated && page.volumes.length > 0; volumes.push(...page.volumes))

@@ -7,8 +7,8 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 import { nullIfUnavailable, requireUserError } from "../session/user-error.ts";
 
 /** Returns null if the daemon knows no rounds. */
-export function lastRound(asked: Connection, options: CallOptions): Promise<MaintenanceStatus | null> {
-  return nullIfUnavailable(asked.cluster.getMaintenance({}, options));
+export function lastRound(client: Connection, options: CallOptions): Promise<MaintenanceStatus | null> {
+  return nullIfUnavailable(client.cluster.getMaintenance({}, options));
 }
 
 /** The round also restarts the daemon that this command asks. Errors keep their codes, which decide about a retry. */
@@ -22,8 +22,8 @@ function rethrowWithRound(thrown: unknown): never {
 
 export function endOfRound(daemon: DaemonSession, round: number): Promise<MaintenanceStatus> {
   return daemon.wait<MaintenanceStatus>(
-    async (asked, options) => {
-      const status = await asked.cluster
+    async (client, options) => {
+      const status = await client.cluster
         .getMaintenance({ read: { consistent: true }, withWait: true }, options)
         .catch(rethrowWithRound);
       if (status.round !== round || status.state !== "running") return { done: true, value: status };

@@ -33,8 +33,8 @@ export async function monitorDrain(daemon: DaemonSession, node: string, begun: W
 function awaitDrained(daemon: DaemonSession, node: string, extraMs: number): Promise<WorkerResponse> {
   let stuckSinceMs: number | undefined;
   return daemon.wait(
-    async (asked, options) => {
-      const worker = await presentWorker(asked, node, options);
+    async (client, options) => {
+      const worker = await presentWorker(client, node, options);
       if (worker.admin === "drained") return { done: true, value: { index: 0, worker, withoutKvm: null } };
       if (worker.admin === "active") throw overruled(`ended the drain of worker ${worker.name}`);
       const reasons = worker.staying.map(({ reason }) => `; ${reason}`).join("");
@@ -63,8 +63,8 @@ export function restartNotes({ worker }: WorkerResponse): readonly string[] {
 /** Resolves to the state of the worker when each of its VMs has returned, or cannot. */
 export function awaitReturned(daemon: DaemonSession, node: string): Promise<WorkerResponse> {
   return daemon.wait(
-    async (asked, options) => {
-      const worker = await presentWorker(asked, node, options);
+    async (client, options) => {
+      const worker = await presentWorker(client, node, options);
       if (worker.admin !== "active") throw overruled(`drained worker ${worker.name} again`);
       const left = worker.drain?.returning ?? 0;
       if (left === 0) return { done: true, value: { index: 0, worker, withoutKvm: null } };
@@ -75,8 +75,8 @@ export function awaitReturned(daemon: DaemonSession, node: string): Promise<Work
   );
 }
 
-async function presentWorker(asked: Connection, node: string, options: CallOptions): Promise<WorkerView> {
-  const { workers } = await asked.worker.list({ read: { consistent: true } }, options);
+async function presentWorker(client: Connection, node: string, options: CallOptions): Promise<WorkerView> {
+  const { workers } = await client.worker.list({ read: { consistent: true } }, options);
   const worker = workers.find((one) => one.nodeId === node || one.name === node);
   if (worker === undefined) throw overruled(`removed worker ${node}`);
   return worker;

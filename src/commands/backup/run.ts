@@ -37,12 +37,12 @@ export default class BackupRun extends DaemonCommand {
       await this.print(flags, { json: await runJobOfDaemon(daemon), text: () => null });
       return exitStatus.ok;
     }
-    const { index, runMs } = await daemon.write((asked, request, options) =>
-      asked.cluster.runSchedule({ request, name, vm: flags.vm ?? "" }, options),
+    const { index, runMs } = await daemon.write((client, request, options) =>
+      client.cluster.runSchedule({ request, name, vm: flags.vm ?? "" }, options),
     );
     if (!flags.wait) {
       const request = { read: { consistent: true }, prefix: `${name}/` };
-      const { backups } = await daemon.read((asked, options) => asked.cluster.listBackups(request, options));
+      const { backups } = await daemon.read((client, options) => client.cluster.listBackups(request, options));
       const notes = backups.length === 0 ? [emptyRunWarning(name)] : [];
       await this.print(flags, {
         json: { name, index, runMs },

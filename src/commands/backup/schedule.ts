@@ -29,8 +29,8 @@ export default class BackupSchedule extends DaemonCommand {
     await requireScheduleLevel(daemon, wanted.schedule);
     if (flags.lock && wanted.schedule.endpoint !== "")
       await confirmAtTerminal(flags, name, `${lockWarning(flags.lock)}.`);
-    const answer = await daemon.write((asked, request, options) =>
-      asked.cluster.setSchedule({ request, name, ...wanted }, options),
+    const answer = await daemon.write((client, request, options) =>
+      client.cluster.setSchedule({ request, name, ...wanted }, options),
     );
     await this.print(flags, scheduled(name, answer, wanted.recoveryKey !== ""));
   }
@@ -39,6 +39,6 @@ export default class BackupSchedule extends DaemonCommand {
 /** If an earlier release derived a different key from the same key file, picks the key that the schedule uses. */
 async function keyFor(daemon: DaemonSession, name: string, key: BackupKey | undefined): Promise<BackupKey | undefined> {
   if (key?.isAmbiguous !== true) return key;
-  const { schedules } = await daemon.read((asked, options) => asked.cluster.listBackups({}, options));
+  const { schedules } = await daemon.read((client, options) => client.cluster.listBackups({}, options));
   return key.matching(schedules.find((one) => one.name === name)?.keyId);
 }

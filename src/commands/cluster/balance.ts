@@ -29,11 +29,11 @@ export default class ClusterBalance extends DaemonCommand {
     const { flags } = await this.parse(ClusterBalance);
     const daemon = this.daemon(flags);
     const mostMoves = flags["max-moves"];
-    const plan = await daemon.read((asked, options) => asked.worker.planBalance({ mostMoves }, options), planMs);
+    const plan = await daemon.read((client, options) => client.worker.planBalance({ mostMoves }, options), planMs);
     for (const [at, { name, from, to }] of flags["dry-run"] ? [] : plan.moves.entries()) {
       this.notify(`move ${at + 1} of ${plan.moves.length}: VM ${name} from ${from} to ${to}`);
-      const begun = await daemon.write((asked, request, options) =>
-        asked.vm.migrate({ request, name, to, live: true }, options),
+      const begun = await daemon.write((client, request, options) =>
+        client.vm.migrate({ request, name, to, live: true }, options),
       );
       await awaitMoved(this.waitingDaemon(flags, movesMs), name, begun, failedMigrationAdvice);
     }

@@ -41,7 +41,7 @@ export default class ClusterFailover extends DaemonCommand {
     const daemon = this.daemon(flags);
     const node = flags["what-if"];
     if (node !== undefined) {
-      const plan = await daemon.read((asked, options) => asked.worker.planFailover({ node }, options));
+      const plan = await daemon.read((client, options) => client.worker.planFailover({ node }, options));
       return this.print(flags, failoverPlanAnswer(plan));
     }
     if (flags.after !== undefined && (flags.after < 5_000 || flags.after > 3_600_000))
@@ -51,11 +51,11 @@ export default class ClusterFailover extends DaemonCommand {
     if (onLeaseLoss !== undefined) await setLeaseLoss(daemon, onLeaseLoss);
     const times =
       afterMs === undefined
-        ? await daemon.read((asked, options) => asked.cluster.getFailover({}, options))
-        : await daemon.write((asked, request, options) => asked.cluster.setFailover({ request, afterMs }, options));
+        ? await daemon.read((client, options) => client.cluster.getFailover({}, options))
+        : await daemon.write((client, request, options) => client.cluster.setFailover({ request, afterMs }, options));
     if (!flags.wait) return this.print(flags, failoverAnswer(times));
-    const settled = await this.waitingDaemon(flags, waitMs).wait(async (asked, options) => {
-      const value = await asked.cluster.getFailover({}, options);
+    const settled = await this.waitingDaemon(flags, waitMs).wait(async (client, options) => {
+      const value = await client.cluster.getFailover({}, options);
       const open = value.workers.filter(({ isSettled }) => !isSettled);
       if (open.length === 0) return { done: true, value };
       // A shorter timeout applies only when the former lease has expired.

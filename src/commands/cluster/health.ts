@@ -11,8 +11,8 @@ export default class ClusterHealth extends DaemonCommand {
 
   override async run(): Promise<number> {
     const { flags } = await this.parse(ClusterHealth);
-    const survey = await this.daemon(flags).read((asked, options) =>
-      surveyCluster(asked, options, { withCopies: true }),
+    const survey = await this.daemon(flags).read((client, options) =>
+      surveyCluster(client, options, { withCopies: true }),
     );
     const warnings = await healthWarnings(this.daemon(flags), survey, this.ownCertificate);
     const { answer, exit } = clusterHealth(

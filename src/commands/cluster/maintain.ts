@@ -54,8 +54,8 @@ export default class ClusterMaintain extends DaemonCommand {
     const daemon = this.daemon(flags);
     if (flags.status || flags.stop) {
       const status = flags.stop
-        ? await daemon.write((asked, request, options) => asked.cluster.stopMaintenance({ request }, options))
-        : await daemon.read((asked, options) => asked.cluster.getMaintenance({ withWait: true }, options));
+        ? await daemon.write((client, request, options) => client.cluster.stopMaintenance({ request }, options))
+        : await daemon.read((client, options) => client.cluster.getMaintenance({ withWait: true }, options));
       await this.print(flags, statusAnswer(status));
       return exitStatus.ok;
     }
@@ -67,7 +67,7 @@ export default class ClusterMaintain extends DaemonCommand {
     if (stepMs !== undefined && (stepMs < 1_000 || stepMs > weekMs))
       throw new UserError("INVALID_ARGUMENT", "--step-timeout is out of range", { next: "Give 1s to 7d." });
     const round = { run: run ?? "", reboot, only: [only].flat(), ifNotLive, stepTimeoutMs: Math.round(stepMs ?? 0) };
-    const plan = await daemon.read((asked, options) => asked.cluster.planMaintenance(round, options), planMs);
+    const plan = await daemon.read((client, options) => client.cluster.planMaintenance(round, options), planMs);
     if (flags["dry-run"]) {
       await this.print(flags, planAnswer(plan));
       return plan.problems.length === 0 ? exitStatus.ok : exitStatus.conflict;
@@ -75,7 +75,7 @@ export default class ClusterMaintain extends DaemonCommand {
     for (const line of renderPlan({ ...plan, problems: [] }, (_, text) => text).split("\n")) this.notify(line);
     if (plan.problems.length === 0) await confirmAtTerminal(flags, "maintain", "The round begins with this plan.");
     const begun = await daemon.write(
-      (asked, request, options) => asked.cluster.startMaintenance({ ...round, request }, options),
+      (client, request, options) => client.cluster.startMaintenance({ ...round, request }, options),
       { defaultMs: planMs },
     );
     // The reboot of this machine may end the connection of the operator before the command can say anything.

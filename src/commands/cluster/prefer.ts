@@ -32,8 +32,9 @@ export default class ClusterPrefer extends DaemonCommand {
     const daemon = this.daemon(flags);
     if (flags.group !== "meta") return this.print(flags, await preferInShard(daemon, flags.group, node));
     // An older daemon would ignore the region, and treat the request as `--none`.
-    if (region !== "") requireRegions(await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options)));
-    const answer = await daemon.once((asked, options) => asked.cluster.preferLeader({ node, region }, options));
+    if (region !== "")
+      requireRegions(await daemon.read((client, options) => client.cluster.clusterStatus({}, options)));
+    const answer = await daemon.once((client, options) => client.cluster.preferLeader({ node, region }, options));
     await this.print(flags, preferred(answer));
   }
 }

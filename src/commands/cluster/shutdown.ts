@@ -22,7 +22,7 @@ export default class ClusterShutdown extends DaemonCommand {
     const { flags } = await this.parse(ClusterShutdown);
     await confirmAtTerminal(flags, "shutdown", "All VMs and services shut down.");
     const begun = await this.daemon(flags).write(
-      (asked, request, options) => asked.cluster.beginShutdown({ request }, options),
+      (client, request, options) => client.cluster.beginShutdown({ request }, options),
       { defaultMs: defaultWaitMs },
     );
     if (flags.detach) return this.print(flags, shutdownAnswer(begun));

@@ -17,7 +17,7 @@ export default class ClusterStartup extends DaemonCommand {
     const { flags } = await this.parse(ClusterStartup);
     const daemon = this.daemon(flags);
     const marked = flags.detach ? [] : await markedGuests(daemon);
-    const begun = await daemon.write((asked, request, options) => asked.cluster.beginStartup({ request }, options));
+    const begun = await daemon.write((client, request, options) => client.cluster.beginStartup({ request }, options));
     if (flags.detach || begun.phase === "running") {
       await this.print(flags, shutdownAnswer(begun));
       return exitStatus.ok;

@@ -34,7 +34,7 @@ export default class ClusterUpgrade extends DaemonCommand {
     const { finish, hold, without = [] } = flags;
     const daemon = this.daemon(flags);
     const isCheckOn = () =>
-      daemon.read(async (asked, options) => (await asked.cluster.clusterStatus({}, options)).checkOn);
+      daemon.read(async (client, options) => (await client.cluster.clusterStatus({}, options)).checkOn);
     // The advice needs the list of VMs. If that cannot be read, show the members without it.
     const withAdvice = async (answer: Answer): Promise<Answer> => ({
       ...answer,
@@ -44,7 +44,7 @@ export default class ClusterUpgrade extends DaemonCommand {
       const status = upgradeStatus(await daemon.read(surveyNodes));
       return this.print(flags, await withAdvice(withCheckNote(status, await isCheckOn())));
     }
-    const { level } = await daemon.once((asked, options) => asked.cluster.raiseLevel({ without, hold }, options));
+    const { level } = await daemon.once((client, options) => client.cluster.raiseLevel({ without, hold }, options));
     if (hold) return this.print(flags, levelHeld(level));
     // The level is raised, so the command must not fail for the sake of a note.
     const checkOn = await isCheckOn().catch(fallBack(true, "UserError"));

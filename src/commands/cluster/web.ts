@@ -74,7 +74,7 @@ export default class ClusterWeb extends DaemonCommand {
     const isChange = Object.keys(change).length > 0;
     const status = isChange
       ? await changeWeb(this.daemon(flags), change)
-      : await this.daemon(flags).read((asked, options) => asked.cluster.getWeb({}, options));
+      : await this.daemon(flags).read((client, options) => client.cluster.getWeb({}, options));
     const { authority } = status;
     if (flags.authority && authority === "")
       throw new UserError(

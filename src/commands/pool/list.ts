@@ -14,7 +14,7 @@ export default class PoolList extends ListCommand {
     const { consistent } = flags;
     await this.show(flags, async () => {
       const daemon = this.daemon(flags);
-      const listed = await daemon.read((asked, options) => asked.worker.listPools({ read: { consistent } }, options));
+      const listed = await daemon.read((client, options) => client.worker.listPools({ read: { consistent } }, options));
       return poolList({ ...listed, pools: await withDefaultSpace(daemon, listed.pools) }, flags);
     });
   }

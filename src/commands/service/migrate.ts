@@ -22,8 +22,8 @@ export default class ServiceMigrate extends DaemonCommand {
     const { name } = args;
     const { wait, to = "" } = flags;
     const daemon = this.daemon(flags);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.service.migrate({ request, name, to }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.service.migrate({ request, name, to }, options),
     );
     if (staysInPlace(changed, to))
       return this.print(flags, serviceChanged(name, "was not moved, because it is", changed));

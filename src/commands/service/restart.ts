@@ -21,7 +21,7 @@ export default class ServiceRestart extends DaemonCommand {
       this.daemon(flags),
       `service/${name}`,
       wait ? "running" : null,
-      (asked, request, options) => asked.service.restart({ request, name, force, graceMs }, options),
+      (client, request, options) => client.service.restart({ request, name, force, graceMs }, options),
     );
     await this.print(flags, serviceChanged(name, wait ? "restarted" : "will be restarted", seen));
   }

@@ -51,7 +51,7 @@ export default class ServiceStart extends DaemonCommand {
       this.daemon(flags),
       `service/${name}`,
       wait ? "running" : null,
-      (asked, request, options) => asked.service.start({ ...spec, request }, options),
+      (client, request, options) => client.service.start({ ...spec, request }, options),
     );
     await this.print(flags, serviceChanged(name, wait ? "started" : "will start", seen));
   }

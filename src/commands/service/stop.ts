@@ -21,7 +21,7 @@ export default class ServiceStop extends DaemonCommand {
       this.daemon(flags),
       `service/${name}`,
       wait ? "stopped" : null,
-      (asked, request, options) => asked.service.stop({ request, name, force, graceMs }, options),
+      (client, request, options) => client.service.stop({ request, name, force, graceMs }, options),
     );
     await this.print(flags, serviceChanged(name, wait ? "stopped" : "will stop", seen));
   }

@@ -26,8 +26,8 @@ export default class TaskCancel extends DaemonCommand {
     const { name } = args;
     const { force, grace: graceMs = 0, wait } = flags;
     const daemon = this.daemon(flags);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.task.cancel({ request, name, force, graceMs }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.task.cancel({ request, name, force, graceMs }, options),
     );
     await this.print(
       flags,

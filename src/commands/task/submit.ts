@@ -84,7 +84,7 @@ export default class TaskSubmit extends DaemonCommand {
     };
     const daemon = this.daemon(flags);
     const submitted = await daemon.write(
-      (asked, request, options) => asked.task.submit({ ...spec, request }, options),
+      (client, request, options) => client.task.submit({ ...spec, request }, options),
       { client: id },
     );
     if (!flags.wait) return this.print(flags, taskChanged(name, "submitted", submitted));

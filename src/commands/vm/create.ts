@@ -45,12 +45,12 @@ export default class VmCreate extends DaemonCommand {
     const row = catalogueRowOf(flags);
     // This call fails on a daemon without networks, which would otherwise silently put the VM on the user network.
     if (flags.network.some(({ network }) => network !== undefined))
-      await daemon.read((asked, options) => asked.cluster.listNetworks({}, options));
+      await daemon.read((client, options) => client.cluster.listNetworks({}, options));
     await requireSettingLevels(daemon, [given]);
     const spec = row === undefined ? given : await prepareVm(daemon, row, given, (line) => this.notify(line));
     for (const warning of await installerWarnings(daemon, [spec])) this.notify(warning);
-    const created = await daemon.write((asked, request, options) =>
-      asked.vm.create({ ...spec, request, ...newVmDefaults }, options),
+    const created = await daemon.write((client, request, options) =>
+      client.vm.create({ ...spec, request, ...newVmDefaults }, options),
     );
     const waits = flags.wait && flags.start;
     const shown = waits

@@ -44,7 +44,7 @@ export default class VmExec extends DaemonCommand {
     const request = { name: args.name, argv: command, timeoutMs: flags.timeout ?? 0, session };
     const daemon = this.daemon(flags);
     return relayExec(
-      daemon.stream((asked, options) => asked.vm.exec(request, options), { graceMs: endMs }),
+      daemon.stream((client, options) => client.vm.exec(request, options), { graceMs: endMs }),
       flags.json,
       () => feedInput(daemon, session, process.stdin),
     );

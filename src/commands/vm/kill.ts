@@ -15,8 +15,8 @@ export default class VmKill extends DaemonCommand {
     const { args, flags } = await this.parse(VmKill);
     const { name } = args;
     const { wait } = flags;
-    const seen = await changeVm(this.daemon(flags), name, wait ? "stopped" : null, (asked, request, options) =>
-      asked.vm.stop({ request, name, force: true }, options),
+    const seen = await changeVm(this.daemon(flags), name, wait ? "stopped" : null, (client, request, options) =>
+      client.vm.stop({ request, name, force: true }, options),
     );
     await this.print(flags, vmChanged(name, wait ? "killed" : "will be killed", seen));
   }

@@ -34,8 +34,8 @@ export default class VmMigrate extends DaemonCommand {
     const { wait, live, to = "", storage = "" } = flags;
     const daemon = this.daemon(flags);
     if (storage !== "") await requirePools(daemon);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.vm.migrate({ request, name, to, live, storage }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.vm.migrate({ request, name, to, live, storage }, options),
     );
     if (storage !== "" && !isMoving(changed)) {
       const seen = wait ? await awaitStored(this.waitingDaemon(flags, startWaitMs()), name, storage) : changed;

@@ -13,8 +13,8 @@ export default class VmPause extends DaemonCommand {
     const { args, flags } = await this.parse(VmPause);
     const { name } = args;
     const { wait } = flags;
-    const seen = await changeVm(this.daemon(flags), name, wait ? "paused" : null, (asked, request, options) =>
-      asked.vm.pause({ request, name }, options),
+    const seen = await changeVm(this.daemon(flags), name, wait ? "paused" : null, (client, request, options) =>
+      client.vm.pause({ request, name }, options),
     );
     await this.print(flags, vmChanged(name, wait ? "paused" : "will be paused", seen));
   }

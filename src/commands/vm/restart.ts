@@ -23,8 +23,8 @@ export default class VmRestart extends DaemonCommand {
     const daemon = this.daemon(flags);
     // The shutdown gets half of `--timeout`, and the boot the other half.
     const graceMs = await graceFor(daemon, name, flags, 0.5);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.vm.restart({ request, name, force, graceMs }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.vm.restart({ request, name, force, graceMs }, options),
     );
     if (!wait) return this.print(flags, vmChanged(name, "will be restarted", changed));
     const seen = await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed);

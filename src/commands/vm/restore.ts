@@ -79,7 +79,9 @@ export default class VmRestore extends DaemonCommand {
     }
     const wanted = { name, node, storage, project, publish, address, start };
     const { notes, leftOut } = await restoreByCluster(daemon, found, wanted);
-    const created = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+    const created = await daemon.read((client, options) =>
+      client.vm.get({ name, read: { consistent: true } }, options),
+    );
     const seen =
       start && flags.wait
         ? await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", created)
@@ -106,10 +108,10 @@ export default class VmRestore extends DaemonCommand {
           daemon,
           name,
           flags.wait ? "running" : null,
-          (asked, request, options) => asked.vm.start({ request, name }, options),
+          (client, request, options) => client.vm.start({ request, name }, options),
           () => this.waitingDaemon(flags, startWaitMs()),
         )
-      : await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+      : await daemon.read((client, options) => client.vm.get({ name, read: { consistent: true } }, options));
     const answer = vmChanged(name, "restored", seen);
     await this.print(flags, { ...answer, json: { ...(answer.json as object), former } });
   }

@@ -13,8 +13,8 @@ export default class VmResume extends DaemonCommand {
     const { args, flags } = await this.parse(VmResume);
     const { name } = args;
     const { wait } = flags;
-    const seen = await changeVm(this.daemon(flags), name, wait ? "running" : null, (asked, request, options) =>
-      asked.vm.resume({ request, name }, options),
+    const seen = await changeVm(this.daemon(flags), name, wait ? "running" : null, (client, request, options) =>
+      client.vm.resume({ request, name }, options),
     );
     await this.print(flags, vmChanged(name, wait ? "resumed" : "will be resumed", seen));
   }

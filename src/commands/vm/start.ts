@@ -36,8 +36,8 @@ export default class VmStart extends DaemonCommand {
     const daemon = this.daemon(flags);
     const { from = "" } = flags;
     if (from !== "") await requireChoice(daemon);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
     );
     notifyIfUnchanged(daemon, name, changed);
     // Print which copy the VM starts from before waiting, because the wait may fail.
@@ -54,7 +54,7 @@ export default class VmStart extends DaemonCommand {
 
 /** An older daemon would ignore the choice, and start from another copy. */
 async function requireChoice(daemon: DaemonSession): Promise<void> {
-  const { name, program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { name, program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   if ((program?.most ?? 1) < firstLevelWithChoice)
     throw new UserError("NOT_IMPLEMENTED", `the daemon of ${name} is too old to start a VM from a chosen copy`, {
       next: "Ask a daemon that is upgraded, with --addr.",

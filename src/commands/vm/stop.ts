@@ -21,8 +21,8 @@ export default class VmStop extends DaemonCommand {
     const { force, wait } = flags;
     const daemon = this.daemon(flags);
     const graceMs = await graceFor(daemon, name, flags);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.vm.stop({ request, name, force, graceMs }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.vm.stop({ request, name, force, graceMs }, options),
     );
     notifyIfUnchanged(daemon, name, changed);
     if (!wait) return this.print(flags, vmChanged(name, "will stop", changed));

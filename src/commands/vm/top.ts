@@ -15,7 +15,7 @@ export default class VmTop extends ListCommand {
     const daemon = this.daemon(flags);
     const request = { name: args.name, range: flags.range };
     await this.show({ ...flags, watch: !flags.once && !flags.json && process.stdout.isTTY }, async () =>
-      usageView(await daemon.read((asked, options) => asked.vm.usage(request, options)), false),
+      usageView(await daemon.read((client, options) => client.vm.usage(request, options)), false),
     );
   }
 }

@@ -52,13 +52,13 @@ export default class WorkerDrain extends DaemonCommand {
     const { node } = args;
     const live = !flags.restart && !flags.dead;
     if (flags["dry-run"]) {
-      const plan = await daemon.read((asked, options) => asked.worker.planDrain({ node, live }, options), planMs);
+      const plan = await daemon.read((client, options) => client.worker.planDrain({ node, live }, options), planMs);
       return this.print(flags, drainPlan(node, plan));
     }
     const { releasesBound, notes } = flags.dead ? await confirmOff(daemon, args.node, flags) : { notes: [] };
     const asserted = flags.assert === undefined ? "" : assertedBy(flags.assert);
-    const changed = await daemon.write((asked, request, options) =>
-      asked.worker.setAdmin({ request, node, admin: "draining", asserted, releasesBound, live }, options),
+    const changed = await daemon.write((client, request, options) =>
+      client.worker.setAdmin({ request, node, admin: "draining", asserted, releasesBound, live }, options),
     );
     const { seen, warnings } = flags.monitor
       ? await monitorDrain(daemon, node, changed)

@@ -13,8 +13,8 @@ export default class WorkerRemove extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(WorkerRemove);
     const notes = await lossByRemoval(this.daemon(flags), [args.node]);
-    const changed = await this.daemon(flags).write((asked, request, options) =>
-      asked.worker.remove({ request, node: args.node }, options),
+    const changed = await this.daemon(flags).write((client, request, options) =>
+      client.worker.remove({ request, node: args.node }, options),
     );
     await this.print(flags, { ...workerChanged(args.node, "is not a worker any more", changed), notes });
   }

@@ -15,7 +15,7 @@ export default class WorkerTop extends ListCommand {
     const daemon = this.daemon(flags);
     const request = { name: args.node, range: flags.range };
     await this.show({ ...flags, watch: !flags.once && !flags.json && process.stdout.isTTY }, async () =>
-      usageView(await daemon.read((asked, options) => asked.worker.usage(request, options)), true),
+      usageView(await daemon.read((client, options) => client.worker.usage(request, options)), true),
     );
   }
 }

@@ -22,8 +22,8 @@ export default class WorkerUndrain extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(WorkerUndrain);
     const { node } = args;
-    const changed = await this.daemon(flags).write((asked, request, options) =>
-      asked.worker.setAdmin({ request, node, admin: "active", returnVms: flags.return }, options),
+    const changed = await this.daemon(flags).write((client, request, options) =>
+      client.worker.setAdmin({ request, node, admin: "active", returnVms: flags.return }, options),
     );
     const seen = flags.monitor ? await awaitReturned(this.waitingDaemon(flags, startWaitMs()), node) : changed;
     const answer = workerChanged(node, "takes VMs again", seen);

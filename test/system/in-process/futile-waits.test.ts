@@ -25,7 +25,7 @@ async function start(name: string): Promise<Daemon> {
 
 const give = (line: string) => blixard(...line.split(" "), "--timeout", "2m", "--addr", daemons[0]!.address);
 const json = (line: string, daemon = daemons[0]!) => answerOf([...line.split(" "), "--timeout", "2m"], daemon.address);
-const viewOf = (name: string) => session.read((asked) => asked.vm.get({ name, read: { consistent: true } }));
+const viewOf = (name: string) => session.read((client) => client.vm.get({ name, read: { consistent: true } }));
 
 async function expectSaid(line: string, exit: number, text: string): Promise<void> {
   const { stdout, stderr, ...result } = await give(line);

@@ -59,7 +59,7 @@ describe.skipIf(reason !== null)("before an apply", () => {
     await stage.cli(`vm create dialog --driver process --wait --ssh-key ${file("first.pub", firstKey)}`);
     const session = new DaemonSession({ address: stage.address, timeoutMs: null, notify: () => {} });
     onTestFinished(() => session.close());
-    const { vm: view } = await session.read((asked) => asked.vm.get({ name: "dialog" }));
+    const { vm: view } = await session.read((client) => client.vm.get({ name: "dialog" }));
     const workloads = { vm: new Map([["dialog", { view }]]) };
     const plan = vmCalls["Vm.Plan"] as { readonly run: (parts: never) => Promise<unknown> };
     // The page sends an empty text in place of a password.

@@ -59,7 +59,7 @@ beforeAll(async () => {
   await admin("backup", "schedule", "held", "--vms", "db", "--at", "02:00", "--to", root);
   await admin("backup", "run", "held");
   const running = async () =>
-    (await session.read((asked) => asked.cluster.listBackups({}))).backups.find(({ state }) => state === "running");
+    (await session.read((client) => client.cluster.listBackups({}))).backups.find(({ state }) => state === "running");
   const { key, turn: index, uuid } = await eventually(running, 60_000, "the worker has the turn");
   slot = { key, turn: index, vm: { name: "db", uuid } };
   if (withoutS3 === null) server = await startS3Server(root);
@@ -76,7 +76,7 @@ async function nextTurn(): Promise<Pick<BackupJob, "key" | "turn">> {
   await admin("backup", "schedule", "turns", "--cluster", "--at", "02:00", "--to", root);
   await admin("backup", "run", "turns");
   const running = async () =>
-    (await session.read((asked) => asked.cluster.listBackups({ prefix: "turns/" }))).backups.find(
+    (await session.read((client) => client.cluster.listBackups({ prefix: "turns/" }))).backups.find(
       ({ turn }) => turn > 0,
     );
   const { key, turn } = await eventually(running, 60_000, "the worker has the turn");
@@ -185,8 +185,8 @@ describe.for(["a directory", "S3"])("in %s", (kind) => {
     const schedule = `gone-${kind === "S3" ? "s3" : "here"}`;
     await admin("backup", "schedule", schedule, "--vms", "db", "--at", "02:00", "--to", to, ...s3Flags);
     vi.unstubAllEnvs();
-    const { schedules } = await session.read((asked) => asked.cluster.listBackups({}));
-    const { epoch } = await session.read((asked) => asked.cluster.nodeStatus({}));
+    const { schedules } = await session.read((client) => client.cluster.listBackups({}));
+    const { epoch } = await session.read((client) => client.cluster.nodeStatus({}));
     const job = { schedule, scheduleId: `${schedules.find(({ name }) => name === schedule)!.id}/${epoch}` };
     await target.backUp(job);
     const store = await target.store();

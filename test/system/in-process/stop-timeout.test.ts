@@ -65,7 +65,9 @@ test("new VMs that boot from a disk or a CD get 3 minutes, and others keep what 
 
   await cli("vm create micro --no-start");
   await cli("vm create chosen --image base --no-start --stop-timeout 20s");
-  await session.write((asked, request) => asked.vm.create({ request, name: "former", driver: "qemu", image: "base" }));
+  await session.write((client, request) =>
+    client.vm.create({ request, name: "former", driver: "qemu", image: "base" }),
+  );
   await cli("vm set imported --unset stop-timeout");
   await cli("vm clone imported copy");
   const stopped = { image: "base", start: false };

@@ -7,7 +7,7 @@ import { removed } from "../../views/cluster/membership-view.ts";
 import { prepareExit } from "../../../client/cluster/shard-exit.ts";
 
 export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {
-  const { nodeId, name, clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  const { nodeId, name, clusterId } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   if (clusterId === "") {
     throw new UserError("NOT_INITIALIZED", `node ${name} is in no cluster`, {
       node: nodeId,
@@ -17,6 +17,6 @@ export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {
   const withinMs = await prepareExit(daemon, [nodeId]);
   return removed(
     name,
-    await daemon.once((asked, options) => asked.cluster.removeMember({ node: nodeId }, options), withinMs),
+    await daemon.once((client, options) => client.cluster.removeMember({ node: nodeId }, options), withinMs),
   );
 }

@@ -16,8 +16,8 @@ export const groupFlag = Flags.custom<string>({ parse: async (text) => parseName
 
 export async function transferShard(daemon: DaemonSession, group: string, node: string): Promise<Answer> {
   const cluster = await statusWith(daemon, group);
-  const { leaderId } = await daemon.once((asked, options) =>
-    asked.cluster.transferLeadership({ node, group }, options),
+  const { leaderId } = await daemon.once((client, options) =>
+    client.cluster.transferLeadership({ node, group }, options),
   );
   const name = (id: string): string => nameIn(cluster.group?.members ?? [], id);
   const preferredId = cluster.sharding?.shards.find((shard) => shard.group === group)?.preferredId ?? "";
@@ -33,7 +33,7 @@ export async function transferShard(daemon: DaemonSession, group: string, node: 
 /** An empty `node` removes the choice. */
 export async function preferInShard(daemon: DaemonSession, group: string, node: string): Promise<Answer> {
   const cluster = await statusWith(daemon, group);
-  const { nodeId } = await daemon.once((asked, options) => asked.cluster.preferLeader({ node, group }, options));
+  const { nodeId } = await daemon.once((client, options) => client.cluster.preferLeader({ node, group }, options));
   const name = nameIn(cluster.group?.members ?? [], nodeId);
   return {
     json: { nodeId: nodeId || null, group },
@@ -44,7 +44,7 @@ export async function preferInShard(daemon: DaemonSession, group: string, node: 
 
 /** Returns the cluster status. Throws if `group` is unknown: a daemon without shards would use `meta` instead. */
 async function statusWith(daemon: DaemonSession, group: string): Promise<ClusterStatusResponse> {
-  const cluster = await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
+  const cluster = await daemon.read((client, options) => client.cluster.clusterStatus({}, options));
   const groups = ["meta", ...(cluster.sharding?.shards ?? []).map((shard) => shard.group)];
   if (groups.includes(group)) return cluster;
   throw new UserError("NOT_FOUND", `there is no group ${group}`, { next: `Give one of ${groups.join(", ")}.` });

@@ -40,8 +40,8 @@ export async function attachConsole(
 ): Promise<void> {
   let lastOutputMs = performance.now();
   const session = { isOver: false };
-  const chunks = daemon.stream((asked, options) =>
-    asked.vm.logs({ name, tail, follow: true, interactive: true }, options),
+  const chunks = daemon.stream((client, options) =>
+    client.vm.logs({ name, tail, follow: true, interactive: true }, options),
   );
   const output = chunks[Symbol.asyncIterator]();
   const showOutput = async (): Promise<void> => {
@@ -55,7 +55,7 @@ export async function attachConsole(
       const typed = Buffer.from(chunk as Uint8Array);
       const left = piped ? -1 : typed.indexOf(escape);
       const data = left < 0 ? typed : typed.subarray(0, left);
-      if (data.length > 0) await daemon.once((asked, options) => asked.vm.type({ name, data }, options));
+      if (data.length > 0) await daemon.once((client, options) => client.vm.type({ name, data }, options));
       lastOutputMs = performance.now();
       if (left >= 0) return;
     }

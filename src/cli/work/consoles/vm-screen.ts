@@ -21,7 +21,7 @@ export async function serveScreen(
   failed: (error: unknown) => void,
 ): Promise<Server> {
   // A VM without a screen is refused at once, not when a viewer connects.
-  for await (const _ of daemon.stream((asked, options) => asked.vm.vnc({ name, session: randomUUID() }, options)))
+  for await (const _ of daemon.stream((client, options) => client.vm.vnc({ name, session: randomUUID() }, options)))
     break;
   const server = createServer({ noDelay: true }, (viewer) => void connectScreen(daemon, name, viewer).catch(failed));
   server.listen("path" in address ? address : { ...address, host: "127.0.0.1" });
@@ -42,8 +42,8 @@ async function connectScreen(daemon: DaemonSession, name: string, viewer: Socket
   viewer.on("error", () => undefined); // its end is enough
   const session = randomUUID();
   try {
-    for await (const { stdout, feedable } of daemon.stream((asked, options) =>
-      asked.vm.vnc({ name, session }, options),
+    for await (const { stdout, feedable } of daemon.stream((client, options) =>
+      client.vm.vnc({ name, session }, options),
     )) {
       if (feedable)
         void succeeds(feedInput(daemon, session, viewer), "UserError").then((isFed) => isFed || viewer.destroy());

@@ -23,7 +23,7 @@ export type Tunnel = (input: Readable, output: Writable) => Promise<void>;
 /** Resolves when the SSH server of the guest has answered. */
 export async function openTunnel(daemon: DaemonSession, request: Omit<VmSshRequest, "session">): Promise<Tunnel> {
   const session = randomUUID();
-  const stream = daemon.stream((asked, options) => asked.vm.ssh({ ...request, session }, options));
+  const stream = daemon.stream((client, options) => client.vm.ssh({ ...request, session }, options));
   const chunks = stream[Symbol.asyncIterator]();
   if ((await chunks.next()).done === true) throw new UserError("FAILED", "the daemon has closed the tunnel at once");
   async function* fromGuest(): AsyncIterable<Buffer> {

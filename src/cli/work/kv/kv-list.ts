@@ -34,8 +34,8 @@ export async function listKeys(
   let position: string | null = null;
   for (;;) {
     const after = items.at(-1)?.key ?? "";
-    const page = await daemon.read((asked, options) =>
-      asked.kv.list({ prefix, limit: limit - items.length, after, read: { consistent, maxAgeMs } }, options),
+    const page = await daemon.read((client, options) =>
+      client.kv.list({ prefix, limit: limit - items.length, after, read: { consistent, maxAgeMs } }, options),
     );
     requireAge(page.freshness, maxAgeMs);
     const first = page.items[0];

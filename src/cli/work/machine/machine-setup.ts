@@ -32,7 +32,7 @@ export async function initMachine(options: SetupOptions, wantsWeb: boolean): Pro
     const isFounded =
       members.length <= 1 &&
       (await daemon
-        .once((asked, call) => asked.cluster.initialize({}, call), defaultWaitMs)
+        .once((client, call) => client.cluster.initialize({}, call), defaultWaitMs)
         .then(() => true, unlessDone));
     // Register a worker only in a cluster of one. In a larger one, a member that is not a worker is a witness.
     const worker = await ensureWorker(daemon, before, members.length <= 1);
@@ -153,7 +153,7 @@ async function withDaemon(
   const started: MachineDaemon = await ensureDaemon({ ...options, timeoutMs: timeoutMs ?? defaultWaitMs });
   for (const warning of started.warnings) notify(`warning: ${warning}`);
   const daemon = commandSession({ address: started.at, timeoutMs: timeoutMs ?? null, notify: () => {} });
-  const status = () => daemon.read((asked, call) => asked.cluster.nodeStatus({ evenIfRetired: true }, call));
+  const status = () => daemon.read((client, call) => client.cluster.nodeStatus({ evenIfRetired: true }, call));
   try {
     const steps = await work(daemon, await status());
     // The setup has succeeded, so an error of the web console must not fail the command.
@@ -178,12 +178,12 @@ async function ensureWorker(
   isWanted: boolean,
 ): Promise<{ readonly worker: WorkerView | null; readonly isRegistered: boolean }> {
   const { workers } = await daemon.read(
-    (asked, call) => asked.worker.list({ read: { consistent: true } }, call),
+    (client, call) => client.worker.list({ read: { consistent: true } }, call),
     defaultWaitMs,
   );
   const known = workers.find((worker) => worker.nodeId === nodeId) ?? null;
   if (known !== null || !isWanted) return { worker: known, isRegistered: false };
-  const { worker } = await daemon.write((asked, request, call) => asked.worker.register({ request }, call), {
+  const { worker } = await daemon.write((client, request, call) => client.worker.register({ request }, call), {
     defaultMs: defaultWaitMs,
   });
   return { worker, isRegistered: true };

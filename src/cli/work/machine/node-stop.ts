@@ -13,15 +13,15 @@ const ofAnyDaemon = { evenIfRetired: true };
 
 /** Resolves when the process has ended. On another machine, resolves when the daemon no longer answers. */
 export async function stopNode(daemon: DaemonSession, safely = false, forRestart = false): Promise<Answer> {
-  const { pid, name, nodeId } = await daemon.read((asked, options) => asked.cluster.nodeStatus(ofAnyDaemon, options));
+  const { pid, name, nodeId } = await daemon.read((client, options) => client.cluster.nodeStatus(ofAnyDaemon, options));
   if (safely) await prepareStop(daemon, nodeId);
   const stopping = await daemon
-    .once((asked, options) => asked.cluster.stopNode({ announced: safely, forRestart }, options))
+    .once((client, options) => client.cluster.stopNode({ announced: safely, forRestart }, options))
     .catch(ignoreStopping);
   const answeredMs = realClock.now();
   const isLocal = isOwnAddress(parseAddress(daemon.address).host);
-  await daemon.wait(async (asked, options) => {
-    const answers = await asked.cluster
+  await daemon.wait(async (client, options) => {
+    const answers = await client.cluster
       .nodeStatus(ofAnyDaemon, options)
       .then((status) => status.pid === pid, ignoreStopping);
     if (answers === true || (isLocal && isAlive(pid))) return { done: false, state: `process ${pid} is ending` };

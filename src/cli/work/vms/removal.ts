@@ -31,8 +31,8 @@ export function confirmRemoval(names: readonly string[], flags: ConfirmFlags, lo
 export async function removeWorkloads(daemon: DaemonSession, { kind, names, wait, answer }: Removal): Promise<Answer> {
   if (names.length > 1) {
     for (const name of names) {
-      const { vm } = await daemon.read((asked, options) =>
-        asked[kind].get({ name, read: { consistent: true } }, options),
+      const { vm } = await daemon.read((client, options) =>
+        client[kind].get({ name, read: { consistent: true } }, options),
       );
       if (vm?.settings?.protect === true)
         throw new UserError("WRONG_STATE", `VM ${name} is protected, so none of the VMs was deleted`, {
@@ -42,8 +42,8 @@ export async function removeWorkloads(daemon: DaemonSession, { kind, names, wait
   }
   const changes: { readonly name: string; readonly changed: VmResponse }[] = [];
   for (const name of names) {
-    const changed = await daemon.write((asked, request, options) =>
-      kind === "vm" ? asked.vm.delete({ request, name }, options) : asked[kind].remove({ request, name }, options),
+    const changed = await daemon.write((client, request, options) =>
+      kind === "vm" ? client.vm.delete({ request, name }, options) : client[kind].remove({ request, name }, options),
     );
     changes.push({ name, changed });
   }

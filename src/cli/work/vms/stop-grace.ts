@@ -37,7 +37,7 @@ interface StopFlags {
 export async function graceFor(daemon: DaemonSession, name: string, flags: StopFlags, share = 1): Promise<number> {
   const { force, grace, wait, timeout } = flags;
   if (grace !== undefined || force || !wait || timeout === undefined) return grace ?? 0;
-  const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+  const { vm } = await daemon.read((client, options) => client.vm.get({ name, read: { consistent: true } }, options));
   return vm === null ? 0 : graceWithin(timeout * share, detailsOf(vm).stopTimeoutMs);
 }
 

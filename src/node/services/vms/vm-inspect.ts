@@ -52,8 +52,8 @@ async function runOf(
   context: CallContext,
 ): Promise<Pick<VmInspectResponse, "run" | "missing">> {
   if (owner === parts.self) return { run: JSON.stringify(await inspectRun(parts.runDirectory(uuid))), missing: "" };
-  const asked = parts.dialNode(owner, timeoutOf(context) / 2, context.caller);
-  if (asked === null) throw new UserError("UNREACHABLE", `the address of its owner ${owner} is not known`);
-  const { run, missing } = await callAndClose(asked, ({ vm }) => vm.inspect({ name: spec.name }));
+  const client = parts.dialNode(owner, timeoutOf(context) / 2, context.caller);
+  if (client === null) throw new UserError("UNREACHABLE", `the address of its owner ${owner} is not known`);
+  const { run, missing } = await callAndClose(client, ({ vm }) => vm.inspect({ name: spec.name }));
   return { run, missing };
 }

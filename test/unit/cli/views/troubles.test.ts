@@ -22,8 +22,8 @@ const answerOf = (vm: VmView) => ({ vm, freshness: null }) as VmResponse;
 const listOf = (vms: readonly VmView[]) => ({ vms: [...vms], freshness: null, truncated: false });
 
 function warningsAbout(vms: readonly VmView[]): Promise<readonly string[]> {
-  const asked = { vm: { list: async () => listOf(vms) }, service: { list: async () => listOf([]) } };
-  return workloadWarnings({ read: (call: (asked: object) => unknown) => call(asked) } as unknown as DaemonSession);
+  const client = { vm: { list: async () => listOf(vms) }, service: { list: async () => listOf([]) } };
+  return workloadWarnings({ read: (call: (asked: object) => unknown) => call(client) } as unknown as DaemonSession);
 }
 
 function casesOf(table: Readonly<Record<string, { label: string; severity: string; hasOwnWarning?: true }>>) {

@@ -51,15 +51,15 @@ const session = (timeoutMs: number | null): DaemonSession =>
   commandSession({ address: "127.0.0.1:1", timeoutMs, notify: () => {}, clock, connect: () => connection });
 
 const put = (daemon: DaemonSession) =>
-  daemon.write((asked, request, options) => asked.kv.put({ request, key: "/a", value: "1" }, options));
+  daemon.write((client, request, options) => client.kv.put({ request, key: "/a", value: "1" }, options));
 
 describe("without --timeout", () => {
   test("each request has its own time limit, however long the command has run", async () => {
     const daemon = session(null);
     clock.timeMs = 3_600_000;
-    await daemon.read((asked, options) => asked.kv.get({ key: "/a" }, options));
+    await daemon.read((client, options) => client.kv.get({ key: "/a" }, options));
     await put(daemon);
-    await daemon.once((asked, options) => asked.vm.type({ name: "web", data: Buffer.from("x") }, options));
+    await daemon.once((client, options) => client.vm.type({ name: "web", data: Buffer.from("x") }, options));
     expect(given).toEqual([
       ["get", 10_000],
       ["status", 5_000],

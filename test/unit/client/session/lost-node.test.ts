@@ -36,10 +36,10 @@ async function twoNodes(during: (step: Step, relay: Relay) => unknown, timeoutMs
   return {
     puts,
     probes: () => probes,
-    get: async () => (await daemon.read((asked, options) => asked.kv.get({ key: "/a" }, options))).item?.value,
+    get: async () => (await daemon.read((client, options) => client.kv.get({ key: "/a" }, options))).item?.value,
     put: () =>
-      daemon.write((asked, request, options) => asked.kv.put({ request, key: "/a" }, options), { client: "c" }),
-    putOnce: () => daemon.once((asked, options) => asked.kv.put({ key: "/a" }, options)),
+      daemon.write((client, request, options) => client.kv.put({ request, key: "/a" }, options), { client: "c" }),
+    putOnce: () => daemon.once((client, options) => client.kv.put({ key: "/a" }, options)),
   };
 }
 
