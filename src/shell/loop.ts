@@ -28,8 +28,8 @@ export interface LoopOptions extends StallBound {
   readonly output: (group: GroupId, output: Output) => void;
   /**
    * Called once in each turn of the event loop, before the effects are carried out, so that collected requests can be
-   * passed to the group members. While a write is in progress (`busy`), commands may wait: they could not be written sooner,
-   * and form one batch.
+   * passed to the group members. While a write is in progress (`busy`), commands may wait: they could not be written
+   * sooner, and form one batch.
    */
   readonly gather: (busy: boolean) => void;
   /** Called with an error after which the node cannot continue: a failed disk or trace, or a violated invariant. */

@@ -1,4 +1,4 @@
-/** A simulated node with several groups. It runs the loop, the group members and the shard duties of the daemon, no VMs. */
+/** A simulated node with several groups and no VMs. It runs the loop and the shard duties of the daemon. */
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
