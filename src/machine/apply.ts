@@ -1,97 +1,56 @@
 /**
- * Applies committed entries to the replicated state. This is the only way to change the state (row P1). `apply` is a
- * pure function of the state and the entry: it uses no clock, no random numbers and no configuration of the node. It
- * refuses invalid commands with a reply, which is the same on all nodes. It throws only if an internal invariant is
+ * Applies committed entries to the replicated state. This is the only way to change the state (row P1).
+ *
+ * Every node applies the same entries, and must reach the same state. So `apply` is a pure function of the state and
+ * the entry: it uses no clock, no random numbers and no configuration of the node. For each entry it
+ *
+ * 1. decodes the envelope, and checks the shape of the command against the level of the cluster;
+ * 2. returns the stored reply if the session has had this request, so that a repeated request is applied once;
+ * 3. checks the rights of the sender, and decides the command (`decide.ts`), which changes nothing;
+ * 4. carries out the writes of the decision, and derives events and reservations from them;
+ * 5. stores the reply in the session, and returns the changed rows.
+ *
+ * An invalid command gets a refusal, which is the same on all nodes. `apply` throws only if an internal invariant is
  * violated, or if an entry raises the cluster to a level that this program does not support.
+ *
+ * The state is in memory, and the caller stores the changed rows later. After a crash, the node loads the stored rows,
+ * and applies the entries after them again.
  */
 
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { commandProblem } from "./check-command.ts";
-import { advance, momentOf } from "./state/clock.ts";
-import { decideCluster, decideVoters } from "./decisions/cluster/cluster.ts";
-import type { AccessCommand, AddressReport, Command, Envelope, Refusal, Reply } from "./model/commands.ts";
-import type { RefusedAccess, TraceCommand, VolumeCommand } from "./model/commands.ts";
-import type { ViolationCommand } from "./model/cluster/violation-record.ts";
-import type { UserCommand } from "./model/access/credential-record.ts";
-import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
+import { decide } from "./decide.ts";
+import { rightsRefusal } from "./decisions/access/project-rights.ts";
+import { reasonToWait } from "./decisions/kv/batch.ts";
 import { openEnvelope } from "./envelope.ts";
-import { authorOf, eventsOfRequest } from "./state/author.ts";
-import { eventsOf, keepEvents, recordEvent } from "./state/events.ts";
-import type { Passage } from "./tables/packed-bytes.ts";
-import type { Happening } from "./model/records.ts";
-import type { RowChange } from "./tables/row-change.ts";
-import { decideImage } from "./decisions/vms/image.ts";
-import { decideOff, decideSurvivor } from "./decisions/failover/pinning.ts";
-import { decideLeaseTimes } from "./decisions/failover/lease-terms.ts";
-import { decideAcquire, decideExpire } from "./decisions/failover/lease.ts";
+import type { Command, Envelope, Refusal, Reply } from "./model/commands.ts";
+import { type Decision, refuse, type Write } from "./model/decision.ts";
 import { levelOf, newestLevel } from "./model/level.ts";
+import type { Moment } from "./model/moment.ts";
+import { reservationOf } from "./model/placement/reservation.ts";
+import type { Happening } from "./model/records.ts";
+import { vmInWords } from "./model/vms/vm-text.ts";
+import { authorOf, eventsOfRequest } from "./state/author.ts";
+import { advance, momentOf } from "./state/clock.ts";
+import { eventsOf, keepEvents } from "./state/events.ts";
 import { findReply, refusalOf, storeReply } from "./state/session.ts";
 import { shareOf } from "./state/shards.ts";
 import type { MachineState, Store } from "./state/state.ts";
-import { decideBatch, decideOperation } from "./decisions/kv/tree.ts";
-import { decideUser } from "./decisions/access/user.ts";
-import { decideWeb } from "./decisions/access/web.ts";
-import { isWebCommand } from "./model/access/web-record.ts";
-import { decideAddresses } from "./decisions/vms/vm-addresses.ts";
-import { decideVm } from "./decisions/vms/vm-decision.ts";
-import { withVolume } from "./decisions/disks/volume-rules.ts";
-import { withCopyOrder } from "./decisions/disks/copy-order.ts";
-import { withReplicaEvents } from "./decisions/disks/replica-events.ts";
-import { decideDamage } from "./decisions/disks/damage.ts";
-import { decideFormer } from "./decisions/disks/former-worker.ts";
-import { type FormerCommand, isFormerCommand } from "./model/disks/former-record.ts";
-import type { DamageCommand } from "./model/disks/damage-record.ts";
-import { decideVolume } from "./decisions/disks/volume.ts";
-import { decideTrace } from "./decisions/cluster/trace.ts";
-import { decideAcknowledge, decideViolation } from "./decisions/cluster/violation.ts";
-import { vmInWords } from "./model/vms/vm-text.ts";
-import { decideWorker } from "./decisions/cluster/worker.ts";
-import { reservationOf } from "./model/placement/reservation.ts";
+import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
 import {
   carryOut,
   leaseChange,
-  offerChange,
-  vmChange,
-  writeLeaf,
   type LeaseChange,
+  offerChange,
   type OfferChange,
   type ReservationChange,
+  vmChange,
   type VmChange,
+  writeLeaf,
 } from "./state/write.ts";
-import type { Moment } from "./model/moment.ts";
-import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
-import { decideBackup } from "./decisions/backups/backup.ts";
-import { isBackupCommand } from "./model/disks/schedule-record.ts";
-import { decideProject, withinLimits } from "./decisions/access/project.ts";
-import type { ProjectCommand } from "./model/access/project-record.ts";
-import { decideNotify, withIncident } from "./decisions/cluster/incidents.ts";
-import { isNotifyCommand } from "./model/cluster/incident-record.ts";
-import { decideNetwork } from "./decisions/networks/network.ts";
-import type { NetworkCommand } from "./model/networks/network-record.ts";
-import { decideMaintenance } from "./decisions/cluster/maintenance.ts";
-import { withOrigins } from "./decisions/migrations/origin.ts";
-import { isMaintenanceCommand } from "./model/cluster/round-record.ts";
-import { decideRefusedAccess } from "./decisions/access/refused-access.ts";
-import { decideRegion } from "./decisions/cluster/region.ts";
-import { decideTreeLimit } from "./decisions/kv/tree-limit.ts";
-import type { SettingCommand } from "./model/cluster/cluster-settings.ts";
-import { decideSpanning, reasonToWait, isSpanningCommand } from "./decisions/kv/batch.ts";
-import { decideShard, isShardCommand } from "./decisions/kv/shard.ts";
-import { decideStopReport } from "./decisions/vms/stop-report.ts";
-import type { StopReport } from "./model/vms/stop-timeout.ts";
-import { shutdownRefusal } from "./decisions/cluster/cluster-shutdown.ts";
-import { withPools } from "./decisions/disks/pool-rules.ts";
-import { rightsRefusal } from "./decisions/access/project-rights.ts";
-import { withProjectIds } from "./decisions/access/project-ids.ts";
-import { withScheduledVms } from "./decisions/backups/scheduled-vms.ts";
-import { decideCephPool } from "./decisions/ceph/ceph-pool.ts";
-import { decideCephVolume } from "./decisions/ceph/ceph-volume.ts";
-import { decideWriter } from "./decisions/ceph/writers.ts";
-import { isCephPoolCommand } from "./model/disks/ceph-pool-record.ts";
-import { isCephVolumeCommand, isWriterCommand } from "./model/disks/ceph-volume-record.ts";
-import { isValidationCommand } from "./model/cluster/validation-record.ts";
-import { decideValidation, testGuestRefusal } from "./decisions/cluster/validation.ts";
+import type { Passage } from "./tables/packed-bytes.ts";
+import type { RowChange } from "./tables/row-change.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -314,161 +273,6 @@ export function validateCommand(state: MachineState, command: Command, timeMs: n
       : refuse("INVALID_ARGUMENT", "command-malformed", problem);
   const reply = replyOf(state, decision, 0);
   return reply.ok ? undefined : reply;
-}
-
-function decide(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
-  if (state.cluster.size === 0 && command.kind !== "cluster-init")
-    return refuse("NOT_INITIALIZED", "cluster-uninitialized");
-  const untimely = shutdownRefusal(state, command) ?? testGuestRefusal(state, command);
-  if (untimely !== null) return untimely;
-  const decided = withProjectIds(state, command, decideByKind(state, command, moment, newest), moment);
-  const decision = withScheduledVms(state, command, withinLimits(state, command, decided));
-  const stored = withPools(state, command, withCopyOrder(state, decision, moment.index));
-  return withIncident(state, command, withReplicaEvents(state, stored), moment);
-}
-
-function decideByKind(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
-  const { index } = moment;
-  switch (command.kind) {
-    case "kv-put":
-    case "kv-put-if-absent":
-    case "kv-cas":
-    case "kv-delete":
-      return decideOperation(state, command, index);
-    case "kv-batch":
-      return decideBatch(state, command, index);
-    case "vm-create":
-    case "vm-start":
-    case "vm-stop":
-    case "vm-pause":
-    case "vm-resume":
-    case "vm-restart":
-    case "vm-delete":
-    case "vm-report":
-    case "health-report":
-    case "steady-report":
-    case "vm-migrate":
-    case "vm-switch":
-    case "vm-retry":
-    case "vm-carry":
-    case "vm-hand-over":
-    case "vm-keep":
-    case "vm-rollback":
-    case "vm-preempt":
-    case "vm-admit":
-    case "vm-reassign":
-      return withOrigins(state, withVolume(state, command, decideVm(state, command, index), index));
-    case "lease-acquire":
-      return decideAcquire(state, command, index);
-    case "lease-expire":
-      return decideExpire(state, command);
-    case "worker-admin":
-    case "worker-register":
-    case "worker-remove":
-      return decideWorker(state, command, index);
-    case "image-add":
-    case "image-hold":
-    case "image-remove":
-      return decideImage(state, command, index);
-    case "authority-add":
-    case "authority-remove":
-    case "credential-set":
-    case "cluster-init":
-    case "cluster-level":
-    case "token-create":
-    case "token-use":
-      return decideCluster(state, command, moment, newest);
-    default:
-      if (isShardCommand(command)) return decideShard(state, command, index);
-      if (isWebCommand(command)) return decideWeb(state, command, moment);
-      if (isSpanningCommand(command)) return decideSpanning(state, command, index);
-      if (isNotifyCommand(command)) return decideNotify(state, command, moment);
-      if (isMaintenanceCommand(command)) return decideMaintenance(state, command, index);
-      if (isCephPoolCommand(command)) return decideCephPool(state, command);
-      if (isCephVolumeCommand(command)) return decideCephVolume(state, command, moment);
-      if (isValidationCommand(command)) return decideValidation(state, command, index);
-      if (isWriterCommand(command)) return decideWriter(state, command, index);
-      return isBackupCommand(command) ? decideBackup(state, command, moment) : decideOther(state, command, moment);
-  }
-}
-
-type OtherCommand =
-  | AccessCommand
-  | RefusedAccess
-  | AddressReport
-  | StopReport
-  | ProjectCommand
-  | NetworkCommand
-  | SettingCommand
-  | TraceCommand
-  | ViolationCommand
-  | UserCommand
-  | VolumeCommand
-  | DamageCommand
-  | FormerCommand
-  | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-report" | "worker-leave" }>
-  | Extract<Command, { kind: "lease-off" | "survivor-report" }>;
-
-function decideOther(state: MachineState, command: OtherCommand, moment: Moment): Decision {
-  if (isFormerCommand(command)) return decideFormer(state, command, moment);
-  switch (command.kind) {
-    case "volume-damage":
-    case "volume-acknowledge":
-      return decideDamage(state, command, moment);
-    case "lease-off":
-      return decideOff(state, command);
-    case "survivor-report":
-      return decideSurvivor(state, command);
-    case "stop-report":
-      return decideStopReport(state, command, moment.index);
-    case "address-report":
-      return decideAddresses(state, command, moment.index);
-    case "vm-set":
-    case "vm-rename":
-      return withVolume(state, command, decideVm(state, command, moment.index), moment.index);
-    case "check-set":
-    case "trace-use":
-    case "trace-checkpoint":
-      return decideTrace(state, command, moment.index);
-    case "trace-violation":
-      return decideViolation(state, command);
-    case "trace-acknowledge":
-      return decideAcknowledge(state, command, moment);
-    case "worker-report":
-    case "worker-leave":
-      return decideWorker(state, command, moment.index);
-    case "voters-set":
-      return decideVoters(command);
-    case "failover-set":
-    case "freeze-set":
-    case "terms-set":
-      return decideLeaseTimes(state, command, moment.index);
-    case "tree-limit":
-      return decideTreeLimit(state, command);
-    case "region-prefer":
-      return decideRegion(state, command);
-    case "access":
-      return accept({}, recordEvent({ ...command, kind: "access", text: "" }));
-    case "access-refused":
-      return decideRefusedAccess(state, command);
-    case "project-create":
-    case "project-set":
-    case "project-delete":
-      return decideProject(state, command, moment);
-    case "network-create":
-    case "network-delete":
-      return decideNetwork(state, command);
-    case "user-add":
-    case "user-token":
-    case "user-login":
-    case "user-role":
-    case "api-token-create":
-    case "api-token-revoke":
-    case "user-remove":
-      return decideUser(state, command, moment);
-    default:
-      return decideVolume(state, command, moment.index);
-  }
 }
 
 function replyOf(state: MachineState, decision: Decision, index: number): Reply {

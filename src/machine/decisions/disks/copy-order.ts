@@ -3,6 +3,8 @@
  * all data of its VM. A resync or a move may overwrite only a copy that is known to be older than its source.
  */
 
+import type { Command } from "../../model/commands.ts";
+import type { Moment } from "../../model/moment.ts";
 import type { Decision, Write } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
@@ -17,7 +19,7 @@ interface Volume {
 }
 
 /** Sets `syncedIndex` of the affected copies, and protects those that may be newer than the copy a VM starts from. */
-export function withCopyOrder(state: MachineState, decision: Decision, index: number): Decision {
+export function withCopyOrder(state: MachineState, _command: Command, decision: Decision, { index }: Moment): Decision {
   if (!decision.accepted || !decision.writes.some(isAboutVolume) || levelOf(state) < copyOrderLevel) return decision;
   const uuids = new Set(decision.writes.filter(isAboutVolume).flatMap(({ record }) => record?.uuid ?? []));
   const rows = [...uuids].flatMap((uuid) => orderedRows(state, decision.writes, uuid, index));

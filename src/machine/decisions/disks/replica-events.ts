@@ -3,13 +3,14 @@
  * An export needs an event for each such end, or it could not say for how long the VM had only one copy.
  */
 
+import type { Command } from "../../model/commands.ts";
 import type { Decision, Write } from "../../model/decision.ts";
 import { levelOf, replicaEventLevel } from "../../model/level.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { copyInSync, getVmByUuid } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 
-export function withReplicaEvents(state: MachineState, decision: Decision): Decision {
+export function withReplicaEvents(state: MachineState, _command: Command, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < replicaEventLevel) return decision;
   const { writes } = decision;
   if (!writes.some(({ table }) => table === "copy")) return decision;

@@ -25,10 +25,6 @@ const mostKeptBytes = 16 * mebibyte;
 /** The limit applies per set of shards, so that batches that wait for a lost shard do not block the others. */
 const mostPendingOfShards = 64;
 
-export function isSpanningCommand(command: { readonly kind: string }): command is SpanningCommand {
-  return command.kind.startsWith("batch-");
-}
-
 /**
  * Returns why a client's request must wait, or null. Such a refusal is not stored in the session: the daemon sends the
  * request again with the same id, perhaps to another group.

@@ -11,10 +11,6 @@ import { decideDrop, decidePart } from "./share.ts";
 
 type Command<K extends ShardCommand["kind"]> = Extract<ShardCommand, { kind: K }>;
 
-export function isShardCommand(command: { readonly kind: string }): command is ShardCommand {
-  return command.kind.startsWith("shard");
-}
-
 export function decideShard(state: MachineState, command: ShardCommand, index: number): Decision {
   if (command.kind === "shard-part") return decidePart(state, command, index);
   if (command.kind === "shard-drop") return decideDrop(state, command);

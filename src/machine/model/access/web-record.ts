@@ -98,10 +98,6 @@ export interface LoginOpened {
   readonly expiresAtMs: number;
 }
 
-export function isWebCommand(command: { readonly kind: string }): command is WebCommand {
-  return command.kind.startsWith("web-");
-}
-
 const kind = isMessage;
 const isRole = isOneOf(...roles);
 const isCertificate: Check = (value) =>

@@ -132,10 +132,6 @@ export function reportOf(begun: readonly Problem[], over: readonly string[]): No
   };
 }
 
-export function isNotifyCommand(command: { readonly kind: string }): command is NotifyCommand {
-  return command.kind.startsWith("notify-");
-}
-
 const kind = isMessage;
 const isLogin = isShape(shape({ user: isMessage, password: isMessage }));
 const isMail = isShape(shape({ to: isListOf(isMessage, 20), from: isMessage, server: isMessage }, { login: isLogin }));

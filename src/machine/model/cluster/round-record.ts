@@ -13,7 +13,7 @@ import { isBoolean, isCount, isIdentifier, isListOf, isMessage, isName, isOneOf,
 import { isTrue, type Shape, shape } from "../check-value.ts";
 import type { Fallback, ReturnRefusal } from "../placement/drain-record.ts";
 import type { Name, NodeId } from "../names.ts";
-import { type ClusterShutdownCommand, shutdownShapes } from "./shutdown-record.ts";
+import { type ClusterShutdownCommand } from "./shutdown-record.ts";
 
 const steps = ["drain", "drained", "run", "running", "ran", "reboot", "rebooting", "resync", "return"] as const;
 export type RoundStep = (typeof steps)[number];
@@ -77,12 +77,6 @@ export interface ShutdownCommand {
 }
 
 export type MaintenanceCommand = RoundCommand | ShutdownCommand | ReturnRefusal | ClusterShutdownCommand;
-
-export function isMaintenanceCommand(command: { readonly kind: string }): command is MaintenanceCommand {
-  const { kind } = command;
-  if (shutdownShapes.has(kind)) return true;
-  return kind.startsWith("maintenance-") || kind === "worker-shutdown" || kind === "return-give-up";
-}
 
 function isScript(value: unknown): string | null {
   return isMessage(value) ?? (/^\s*$|\0/.test(value as string) ? "must be a command without a NUL character" : null);

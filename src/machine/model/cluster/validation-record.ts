@@ -105,10 +105,6 @@ export const validationShapes: ReadonlyMap<string, Shape> = new Map([
   ["validation-clear", shape(common)],
 ]);
 
-export function isValidationCommand(command: { readonly kind: string }): command is ValidationCommand {
-  return validationShapes.has(command.kind);
-}
-
 export function isTestGuest({ spec }: { readonly spec: { readonly validation?: TestGuestMarker } }): boolean {
   return spec.validation !== undefined;
 }

@@ -73,7 +73,3 @@ export const cephPoolShapes: readonly (readonly [CephPoolCommand["kind"], Shape]
   ["pool-remove", shape({ kind: isMessage, name: isName }, { leavesImages: isTrue })],
   ["pool-confirm", shape({ kind: isMessage, name: isName })],
 ];
-
-export function isCephPoolCommand(command: { readonly kind: string }): command is CephPoolCommand {
-  return cephPoolShapes.some(([kind]) => kind === command.kind);
-}

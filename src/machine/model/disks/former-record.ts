@@ -96,10 +96,6 @@ export type FormerCommand =
    */
   | { readonly kind: "former-settle"; readonly name: Name; readonly uuid: string; readonly isAccepted?: true };
 
-export function isFormerCommand(command: { readonly kind: string }): command is FormerCommand {
-  return command.kind.startsWith("former-");
-}
-
 const kind = isMessage;
 const isWorker = isShape(shape({ node: isIdentifier, name: isName }));
 const isCopy = isShape(shape({ node: isIdentifier, sinceIndex: isCount(0) }));

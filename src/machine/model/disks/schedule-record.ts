@@ -176,10 +176,6 @@ export type BackupCommand =
       readonly effort?: BackupEffort;
     };
 
-export function isBackupCommand(command: { readonly kind: string }): command is BackupCommand {
-  return backupShapes.has(command.kind);
-}
-
 const isTarget = matches(
   /^(?=.{1,512}$)(?!.*\/\.\.?(?:\/|$))(?:(?:\/[^/\p{C}]+)+|s3:\/\/[a-z0-9][a-z0-9.-]{1,62}(?:\/[\w.-]+)*)$/u,
   "an absolute path, or s3://BUCKET/PREFIX of letters, digits, '.', '_' and '-'",
