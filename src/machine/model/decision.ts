@@ -117,3 +117,8 @@ export function refuse<N extends WordingName>(
 export function written(...writes: readonly Write[]): Accepted {
   return accept({ changed: writes.length > 0 }, ...writes);
 }
+
+/** Tells a refusal from the result of a step of a decision, such as a placement or a changed record. */
+export function isRefusal(result: object): result is Refused {
+  return "accepted" in result && result.accepted === false;
+}

@@ -3,7 +3,7 @@
  * start gives up what cannot be reached, and nothing else.
  */
 
-import { refuse, type Refused } from "../../model/decision.ts";
+import { isRefusal, refuse, type Refused } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
@@ -43,7 +43,7 @@ export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
   if (vm.disk === "shared") return placeAgain(state, vm);
   if (vm.disk !== "given-up" || levelOf(state) < copyOrderLevel) return placeAtCopy(state, vm) ?? placeAgain(state, vm);
   const source = chooseSource(state, vm, vm.source);
-  if ("accepted" in source) return source;
+  if (isRefusal(source)) return source;
   return source.copy === null ? placeAgain(state, vm) : placeBeside(state, vm, source.copy);
 }
 

@@ -1,7 +1,7 @@
 /** Decisions about further disks of VMs; see `vm-disks.ts`. */
 
 import type { VolumeCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import type { VmDisk, VmRecord, VmSpec } from "../../model/records.ts";
 import { disksOnlyIn } from "../../model/disks/snapshot-layout.ts";
 import { type NewDisk, type RevivedDisk, withNewDisk } from "../../model/disks/vm-disks.ts";
@@ -39,7 +39,7 @@ export function decideAddition(
   if (vm.desired === "deleted") return refuse("WRONG_STATE", "vm-in-deletion", name, "changed");
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
   const added = withAddedDisk(state, vm, disk);
-  if ("accepted" in added) return added;
+  if (isRefusal(added)) return added;
   const record: VmRecord = { ...added, changedIndex: index };
   const event = recordVmEvent(state, vm, "disk-added", phrase("disk-added", disk.name, disk.diskMib));
   return accept(answerFor(record, true), { table: "vm", key: name, record }, event);
@@ -47,7 +47,7 @@ export function decideAddition(
 
 function withAddedDisk(state: MachineState, vm: VmRecord, disk: NewDisk): VmRecord | Refused {
   const spec = withNewDisks(vm.spec, [disk]);
-  return "accepted" in spec ? spec : withLargerVolume(state, vm, spec);
+  return isRefusal(spec) ? spec : withLargerVolume(state, vm, spec);
 }
 
 /** Returns the VM with the disks of `spec`, or a refusal if its worker lacks the additional space. */
@@ -67,8 +67,8 @@ export function withDisks(state: MachineState, vm: VmRecord, wanted: readonly Ne
   let record = vm;
   for (const disk of wanted) {
     const spec = specWithDisk(state, record, disk);
-    const larger = "accepted" in spec ? spec : withLargerVolume(state, record, spec);
-    if ("accepted" in larger) return larger;
+    const larger = isRefusal(spec) ? spec : withLargerVolume(state, record, spec);
+    if (isRefusal(larger)) return larger;
     record = larger;
   }
   return record;
@@ -96,12 +96,12 @@ function specWithDisk(state: MachineState, vm: VmRecord, wanted: NewDisk): VmSpe
   const disks = disksOf(spec);
   if (disks.some((disk) => disk.name === name)) {
     const larger = withLargerDisk(state, vm, diskMib, name);
-    return "accepted" in larger ? larger : withChanged(larger, name, attached);
+    return isRefusal(larger) ? larger : withChanged(larger, name, attached);
   }
   if (name !== rootDisk || disks.some(({ port }) => port === 0)) return withNewDisks(spec, [wanted]);
   if (spec.driver !== "qemu") return { ...spec, diskMib };
   const added = withNewDisks(spec, [wanted]);
-  return "accepted" in added ? added : withChanged(added, name, (disk) => ({ ...disk, port: 0 }));
+  return isRefusal(added) ? added : withChanged(added, name, (disk) => ({ ...disk, port: 0 }));
 }
 
 function attached(disk: VmDisk): VmDisk {

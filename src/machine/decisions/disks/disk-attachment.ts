@@ -4,7 +4,7 @@
  */
 
 import type { VolumeCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import type { VmDisk, VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -20,7 +20,7 @@ export function decideAttachment(
   index: number,
 ): Decision {
   const found = diskOf(state, name, disk);
-  if ("accepted" in found) return found;
+  if (isRefusal(found)) return found;
   const { vm, chosen } = found;
   const { isDetached, ...attached } = chosen;
   if ((isDetached !== true) === isAttached) return accept(answerFor(vm, false));
@@ -33,7 +33,7 @@ export function decideAttachment(
 /** Decides that the content of a disk is deleted. Only a disk that the guest does not have can be deleted. */
 export function decideDeletion(state: MachineState, { name, disk }: Of<"volume-delete">, index: number): Decision {
   const found = diskOf(state, name, disk);
-  if ("accepted" in found) return found;
+  if (isRefusal(found)) return found;
   const { vm, chosen } = found;
   if (vm.spec.protect === true) return refuse("WRONG_STATE", "vm-protected", name);
   if (chosen.isDetached !== true) return refuse("WRONG_STATE", "disk-attached", name, disk);

@@ -5,7 +5,7 @@
  */
 
 import type { ReplaceCommand } from "../../model/disks/damage-record.ts";
-import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
+import { accept, type Decision, isRefusal, refuse, type Refused } from "../../model/decision.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { replicaOf } from "../../state/query.ts";
@@ -25,7 +25,7 @@ export function replaceableVm(state: MachineState, { name, uuid, node }: Replace
 
 export function decideReplacement(state: MachineState, command: ReplaceCommand, index: number): Decision {
   const vm = replaceableVm(state, command);
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   if (!isVolumeMade(vm)) return refuse("CONFLICT", "disk-not-replaced", command.name);
   const copy = replicaOf(state, vm.uuid);
   const excluded = copy === undefined ? [] : exclude(state, vm, copy, command.reason, index);

@@ -15,7 +15,7 @@
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { isPinned } from "../../model/vms/pinning.ts";
 import type { ReplicaCommand } from "../../model/commands.ts";
-import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
+import { type Decision, isRefusal, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { levelOf, takeoverLevel } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { copyKey, wantsReplica, type CopyRecord } from "../../model/disks/volume-record.ts";
@@ -50,7 +50,7 @@ export function decideReplica(state: MachineState, command: ReplicaCommand, inde
   if (copy !== undefined && copy.node === vm.migration?.disk?.to && levelOf(state) >= takeoverLevel)
     return refuse("CONFLICT", "copy-in-use", name, copy.node);
   const placed = withNewCopy(state, vm, index);
-  return "accepted" in placed ? placed : written(...release(copy), ...placed);
+  return isRefusal(placed) ? placed : written(...release(copy), ...placed);
 }
 
 /** Marks the replica as out of sync. `sinceIndex` always changes, to invalidate any in-sync report in flight. */

@@ -15,7 +15,7 @@
 
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import type { Command } from "../../model/commands.ts";
-import { refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import { isRefusal, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import { levelOf, volumeLevel } from "../../model/level.ts";
 import { mayHaveData } from "./local-volume.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
@@ -37,16 +37,16 @@ export function withVolume(state: MachineState, command: Command, decision: Deci
   const writes: Write[] = [];
   for (const write of decision.writes) {
     const allowed = write.table === "vm" ? writesFor(state, command, write, index) : [write];
-    if ("accepted" in allowed) return allowed;
+    if (isRefusal(allowed)) return allowed;
     writes.push(...allowed);
     if (write.table !== "vm") continue;
     const before = state.vms.get(write.formerKey ?? write.key);
     const cephWrites = before === undefined ? [] : cephWritesFor(state, command, before, write.record);
-    if ("accepted" in cephWrites) return cephWrites;
+    if (isRefusal(cephWrites)) return cephWrites;
     writes.push(...cephWrites);
     if (write.record === null) continue;
     const copies = copyWritesFor(state, before, write.record, index);
-    if (!("accepted" in copies)) writes.push(...copies);
+    if (!isRefusal(copies)) writes.push(...copies);
     // A restore must succeed even if no worker can take the replica. The owner requests a replica later.
     else if (copies.code !== "NO_CAPACITY" || !isRestoring(command)) return copies;
   }

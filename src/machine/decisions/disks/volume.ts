@@ -2,7 +2,15 @@
 
 import { unreachable } from "../../../base/assert.ts";
 import type { VolumeCommand, WorkerAnswered } from "../../model/commands.ts";
-import { accept, refuse, type Accepted, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import {
+  accept,
+  isRefusal,
+  refuse,
+  type Accepted,
+  type Decision,
+  type Refused,
+  type Write,
+} from "../../model/decision.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { pinningProblem } from "../failover/pinning.ts";
 import { broughtSource, isIdleOnFounder, startedFromWrites } from "./brought-disk.ts";
@@ -87,7 +95,7 @@ function write(vm: VmRecord, index: number): Accepted {
  */
 function decideMade(state: MachineState, command: Of<"volume-made">, index: number): Decision {
   const vm = vmOf(state, command);
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   if (vm.owner !== command.node)
     return refuse("CONFLICT", "report-owner-differs", command.name, vm.owner, command.node);
   if (vm.disk === "shared") return accept(answerFor(vm, false));
@@ -104,7 +112,7 @@ function decideMade(state: MachineState, command: Of<"volume-made">, index: numb
  */
 function decideCopied(state: MachineState, command: Of<"volume-copied">, index: number): Decision {
   const vm = vmOf(state, command);
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const { node, move, failure } = command;
   const { migration } = vm;
   const isStopped = isMigratingLive(vm) || isFree(vm);
@@ -134,7 +142,7 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
   if (vm.migration?.disk?.state === "complete") return refuse("CONFLICT", "vm-moving", name);
   if (isBrought === true) return decideBrought(state, vm, from, index);
   const chosen = levelOf(state) < copyOrderLevel ? { copy: null } : chooseSource(state, vm, from);
-  if ("accepted" in chosen) return chosen;
+  if (isRefusal(chosen)) return chosen;
   const worker = workerName(state, vm.owner);
   const source = chosen.copy?.node;
   const { source: _, ...kept } = vm;
@@ -156,7 +164,7 @@ function decideBrought(state: MachineState, vm: VmRecord, from: NodeId | undefin
   if (brought?.kind !== "found" || brought.node !== from)
     return refuse("CONFLICT", "brought-disk-differs", vm.spec.name, worker);
   const chosen = chooseSource(state, vm, from);
-  if ("accepted" in chosen) return chosen;
+  if (isRefusal(chosen)) return chosen;
   const { value, writes } = write({ ...vm, disk: "given-up", source: from }, index);
   const text = phrase(brought.isCopy ? "copy-brought" : "disk-brought", worker);
   const lost = copyInSync(state, vm);
@@ -179,7 +187,7 @@ function decideGrow(state: MachineState, { name, diskMib, disk }: Of<"volume-gro
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   const spec = withLargerDisk(state, vm, diskMib, disk);
-  if ("accepted" in spec) return spec;
+  if (isRefusal(spec)) return spec;
   if (spec === vm.spec) return accept(answerFor(vm, false));
   const decision = write({ ...vm, spec }, index);
   const event = recordVmEvent(state, vm, "disk-grown", phrase("disk-grown", diskMib));
@@ -189,7 +197,7 @@ function decideGrow(state: MachineState, { name, diskMib, disk }: Of<"volume-gro
 /** Records a copy that was unknown. It may have data that no other copy has, so no move may overwrite it. */
 function decideFound(state: MachineState, command: Of<"volume-found">, index: number): Decision {
   const vm = vmOf(state, command);
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const { node, uuid } = command;
   const key = copyKey(uuid, node);
   if (state.copies.has(key)) return changed(false);

@@ -5,7 +5,7 @@
  */
 
 import { isPinned } from "../../model/vms/pinning.ts";
-import { refuse, type Refused } from "../../model/decision.ts";
+import { isRefusal, refuse, type Refused } from "../../model/decision.ts";
 import { failoverGuardLevel, levelOf } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { wantsReplica } from "../../model/disks/volume-record.ts";
@@ -51,5 +51,5 @@ function lostFailover(state: MachineState, before: VmRecord, after: VmRecord): P
 function placeRefusal(state: MachineState, vm: VmRecord): Refused | null {
   const copy = copyInSync(state, vm);
   const placed = copy === undefined ? placeElsewhere(state, vm) : placeBeside(state, vm, copy);
-  return "accepted" in placed ? placed : null;
+  return isRefusal(placed) ? placed : null;
 }

@@ -15,7 +15,7 @@
  */
 
 import type { LeaseCommand, LeaseGranted, VmCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision } from "../../model/decision.ts";
 import { recordEvent } from "../../state/events.ts";
 import type { LeaseRecord, NodeId, VmExit, VmRecord } from "../../model/records.ts";
 import { isPinned } from "../../model/vms/pinning.ts";
@@ -138,7 +138,7 @@ export function decideReassign(
   if (isTask(vm)) return reassignTask(state, vm, index);
   const copy = copyInSync(state, vm);
   const placed = copy === undefined ? placeWithoutVolume(state, vm) : placeBeside(state, vm, copy);
-  if ("accepted" in placed) return placed;
+  if (isRefusal(placed)) return placed;
   const { placement } = placed;
   // If the VM was stopped for a move, this completes the move.
   const { migration, waiting: _, ...kept } = withNextSettings(vm);

@@ -16,7 +16,7 @@
 
 import { unreachable } from "../../../base/assert.ts";
 import type { VmCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { firstBootLevel, levelOf, liveCopyLevel, networkLevel } from "../../model/level.ts";
 import { withFirstBootSettings } from "../../model/vms/vm-size.ts";
@@ -102,10 +102,10 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
   }
   if (to === vm.owner) return accept(answerFor(vm, false));
   const placed = unconfirmedRefusal(state, vm) ?? placeGuest(state, vm, command);
-  if ("accepted" in placed) return placed;
+  if (isRefusal(placed)) return placed;
   const { placement, writes } = placed;
   const disk = command.disk === true ? volumeTransfer(state, vm, placement.node) : null;
-  if (disk !== null && "accepted" in disk) return disk;
+  if (disk !== null && isRefusal(disk)) return disk;
   const copy = disk === null ? undefined : copyInSync(state, vm);
   const migration: Migration = {
     to: placement.node,
@@ -125,7 +125,7 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
 /** Places a running guest on a worker whose QEMU and processor can continue it. */
 function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Command<"vm-carry">): Placed {
   const placed = placeElsewhere(state, vm, to);
-  if ("accepted" in placed || guest === undefined) return placed;
+  if (isRefusal(placed) || guest === undefined) return placed;
   const source = state.workers.get(vm.owner);
   if (guest?.generation !== vm.generation)
     return refuse("WRONG_STATE", "guest-unknown", name, source?.name ?? vm.owner);
@@ -134,7 +134,7 @@ function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Comm
   const problem = objection(target);
   if (problem === null) return placed;
   const other = to === undefined ? placeUnopposed(state, vm, objection) : null;
-  if (other !== null && !("accepted" in other)) return other;
+  if (other !== null && !isRefusal(other)) return other;
   return refuse("WRONG_STATE", "guest-not-continued", name, target.name, problem);
 }
 
@@ -166,7 +166,7 @@ function migratingVmOf(state: MachineState, command: Command<"vm-hand-over" | "v
  */
 function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, index: number): Decision {
   const vm = migratingVmOf(state, command);
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const { migration, ...rest } = vm;
   if (vm.generation !== command.generation || migration.to !== command.node) {
     return refuse("CONFLICT", "move-differs", command.name, vm.generation, migration.to);
@@ -193,7 +193,7 @@ function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, i
 /** Decides that the VM stays on its worker, because the live migration has failed or was cancelled. */
 function decideKeep(state: MachineState, command: Command<"vm-keep">, index: number): Decision {
   const vm = migratingVmOf(state, command);
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const { migration, ...rest } = vm;
   const target = state.workers.get(migration.to)?.name ?? migration.to;
   const failure = phrase("live-move-failed", target, command.reason);

@@ -1,6 +1,6 @@
 /** Dry run of `vm migrate`: evaluates the command with each worker as the target. */
 
-import type { Decision } from "../../model/decision.ts";
+import { type Decision, isRefusal } from "../../model/decision.ts";
 import { levelOf, volumeLevel } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyInSync } from "../../state/query.ts";
@@ -35,7 +35,7 @@ export function planMigration(state: MachineState, vm: VmRecord, guest: Guest): 
   const others = [...ranked].filter((node) => node !== vm.owner).slice(0, mostTargets - 1);
   const targets = [...others, vm.owner].map((node) => {
     const placed = placeElsewhere(state, vm, node);
-    const freeMemoryMib = "accepted" in placed ? 0 : Math.max(0, placed.placement.score);
+    const freeMemoryMib = isRefusal(placed) ? 0 : Math.max(0, placed.placement.score);
     const name = state.workers.get(node)?.name ?? node;
     return { name, freeMemoryMib, hasCopy: node === copy, ...refusalsOf(state, vm, node, guest) };
   });

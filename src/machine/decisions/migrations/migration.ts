@@ -15,7 +15,7 @@
  */
 
 import type { VmCommand, WorkerCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import { drainOf, isDrainedBriefly } from "../../model/placement/drain-record.ts";
 import { isExpired } from "../failover/lease.ts";
 import { isGivingWay, mayHaveData, staysAtWorker } from "../disks/local-volume.ts";
@@ -55,12 +55,12 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
   if (to === vm.owner) return accept(answerFor(vm, false));
   const placed = placeElsewhere(state, vm, to);
-  if ("accepted" in placed) return placed;
+  if (isRefusal(placed)) return placed;
   const runs = vm.desired === "running";
   const unconfirmed = runs ? unconfirmedRefusal(state, vm) : null;
   if (unconfirmed !== null) return unconfirmed;
   const disk = levelOf(state) < volumeLevel ? null : volumeTransfer(state, vm, placed.placement.node);
-  if (disk !== null && "accepted" in disk) return disk;
+  if (disk !== null && isRefusal(disk)) return disk;
   const migration: Migration = {
     to: to ?? null,
     restart: runs,
@@ -109,8 +109,8 @@ export function withVolumeTransfer(state: MachineState, vm: VmRecord): VmRecord 
   if (!lacksCopy(vm)) return vm;
   const { migration } = vm;
   const placed = placeElsewhere(state, vm, migration.to ?? undefined);
-  const disk = "accepted" in placed ? null : volumeTransfer(state, vm, placed.placement.node);
-  return disk === null || "accepted" in disk ? vm : { ...vm, migration: { ...migration, disk } };
+  const disk = isRefusal(placed) ? null : volumeTransfer(state, vm, placed.placement.node);
+  return disk === null || isRefusal(disk) ? vm : { ...vm, migration: { ...migration, disk } };
 }
 
 /** Returns whether the VM will change its owner although its volume is not being copied. */
@@ -147,7 +147,7 @@ export function decideSwitch(
   if (migration === undefined || !isFree(vm))
     return refuse("WRONG_STATE", "vm-keeps-owner", name, vm.observed, vm.desired);
   const placed = placeToSwitch(state, vm, migration);
-  if ("accepted" in placed && placed.message[0] === "disk-copying") return placed;
+  if (isRefusal(placed) && placed.message[0] === "disk-copying") return placed;
   const record: VmRecord = {
     ...rest,
     desired: migration.restart ? "running" : "stopped",
@@ -157,14 +157,14 @@ export function decideSwitch(
     observedGeneration: migration.restart ? vm.observedGeneration : generation + 1,
     failure: null,
     changedIndex: index,
-    ...("accepted" in placed
+    ...(isRefusal(placed)
       ? withoutPlace(state, vm, migration, placed.message, index)
       : placedBy(vm, migration, placed)),
   };
   return accept(
     answerFor(record, true),
     { table: "vm", key: name, record },
-    ...("accepted" in placed ? [] : placed.writes),
+    ...(isRefusal(placed) ? [] : placed.writes),
   );
 }
 
@@ -176,7 +176,7 @@ function placeToSwitch(state: MachineState, vm: VmRecord, { to, disk }: Migratio
   if (disk !== undefined) return placeAtVolume(state, vm, disk);
   if (lacksCopy(vm)) return refuse("WRONG_STATE", "disk-elsewhere", vm.spec.name, vm.owner);
   const wanted = placeElsewhere(state, vm, to ?? undefined);
-  return "accepted" in wanted && to !== null ? placeElsewhere(state, vm) : wanted;
+  return isRefusal(wanted) && to !== null ? placeElsewhere(state, vm) : wanted;
 }
 
 function placeAtVolume(state: MachineState, vm: VmRecord, disk: VolumeTransfer): Placed {
@@ -295,7 +295,7 @@ function pendingDrainMigrations(state: MachineState, node: NodeId, pass: number)
   const first = (pass % Math.max(1, Math.ceil(vms.length / drainPartLength))) * drainPartLength;
   return vms
     .slice(first, first + drainPartLength)
-    .filter((vm) => movable(vm) && !("accepted" in placeElsewhere(state, vm)))
+    .filter((vm) => movable(vm) && !isRefusal(placeElsewhere(state, vm)))
     .slice(0, drainMigrationsAtOnce)
     .map((vm) => ({ kind: "vm-migrate", name: vm.spec.name }));
 }

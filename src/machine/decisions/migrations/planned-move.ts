@@ -5,7 +5,7 @@
 
 import { titleOf } from "../../../base/workload-name.ts";
 import type { VmCommand } from "../../model/commands.ts";
-import type { Refused } from "../../model/decision.ts";
+import { isRefusal, type Refused } from "../../model/decision.ts";
 import type { Drain } from "../../model/placement/drain-record.ts";
 import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
@@ -184,7 +184,7 @@ function planCold(state: MachineState, vm: VmRecord, reason: string, options: Mo
     const command: MoveCommand = { kind: "vm-migrate", name: vm.spec.name, ...(node !== undefined && { to: node }) };
     const decision = decideMigrate(state, command, state.lastIndex + 1);
     const placed = decision.accepted ? placeElsewhere(state, vm, node) : decision;
-    if ("accepted" in placed) return { action: "blocked", reason: standardText(placed.message, levelOf(state)) };
+    if (isRefusal(placed)) return { action: "blocked", reason: standardText(placed.message, levelOf(state)) };
     return { action: isUp(vm) ? "restart" : "offline", to: placed.placement.node, reason, command };
   };
   // The worker of a copy in sync is the only one to which no disk must be sent.

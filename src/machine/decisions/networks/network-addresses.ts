@@ -5,7 +5,7 @@
 
 import { hostOf, ipv4Number, ipv4Text } from "../../../base/ip-address.ts";
 import { isOverlay } from "../../model/networks/nic.ts";
-import { refuse, type Refused, type Write } from "../../model/decision.ts";
+import { isRefusal, refuse, type Refused, type Write } from "../../model/decision.ts";
 import { levelOf, poolLevel } from "../../model/level.ts";
 import {
   addressesOnBridge,
@@ -29,7 +29,7 @@ export function withAddresses(state: MachineState, spec: VmSpec, vm?: VmRecord):
   const nics: Nic[] = [];
   for (const asked of spec.nics) {
     const nic = asked.network === undefined ? asked : completed(state, spec, asked, vm);
-    if ("accepted" in nic) return nic;
+    if (isRefusal(nic)) return nic;
     nics.push(nic);
   }
   const isOpen = nics.some(({ network = "" }) => state.networks.get(network)?.internal !== true);

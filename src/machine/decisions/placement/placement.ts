@@ -15,7 +15,7 @@
 
 import { firewallMissing } from "../../model/networks/firewall.ts";
 import { Affinity } from "./affinity.ts";
-import { refuse, type Refused, type Write } from "../../model/decision.ts";
+import { isRefusal, refuse, type Refused, type Write } from "../../model/decision.ts";
 import { FailoverRisk } from "../failover/failover-risk.ts";
 import { failoverRiskLevel, levelOf, memberPlacementLevel, takeoverLevel } from "../../model/level.ts";
 import { portsKept, portsTaken } from "../../state/ports.ts";
@@ -164,7 +164,7 @@ export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): 
   const copy = brought ?? copyInSync(state, vm);
   if (copy !== undefined && (to ?? copy.node) === copy.node) {
     const beside = placeBeside(state, vm, copy);
-    if (to !== undefined || !("accepted" in beside)) return beside;
+    if (to !== undefined || !isRefusal(beside)) return beside;
   }
   return to === undefined ? placeBest(state, needOf(vm), vm.owner) : placeManually(state, needOf(vm), to);
 }
@@ -189,7 +189,7 @@ export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
   const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
   for (const copy of [...copies].sort((one, other) => age(other) - age(one))) {
     const placed = placeBeside(state, vm, copy);
-    if (!("accepted" in placed)) return placed;
+    if (!isRefusal(placed)) return placed;
   }
   return null;
 }

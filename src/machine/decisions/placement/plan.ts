@@ -1,7 +1,7 @@
 /** Dry run of `vm create` (row W2): evaluates each worker without changing anything. */
 
 import type { Refusal } from "../../model/commands.ts";
-import { refuse } from "../../model/decision.ts";
+import { isRefusal, refuse } from "../../model/decision.ts";
 import { pinImage } from "../vms/image.ts";
 import { clusterPortTaken, connectionTaken } from "../vms/vm-addresses.ts";
 import { placeByPreemption } from "./preemption.ts";
@@ -46,21 +46,20 @@ export interface Plan {
 export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan {
   const level = levelOf(state);
   const withImage = pinImage(state, asked);
-  const pinned = "accepted" in withImage ? withImage : withPcSettings(state, withImage);
-  const whole = "accepted" in pinned ? asked : pinned;
+  const pinned = isRefusal(withImage) ? withImage : withPcSettings(state, withImage);
+  const whole = isRefusal(pinned) ? asked : pinned;
   const connected = withAddresses(state, whole, state.vms.get(whole.name));
-  const spec = "accepted" in connected ? whole : connected;
+  const spec = isRefusal(connected) ? whole : connected;
   const strategy = node === undefined ? (spec.place?.strategy ?? "most-available") : "manual";
   const taken = state.vms.has(spec.name)
     ? refuse("ALREADY_EXISTS", "vm-exists", spec.name)
-    : "accepted" in connected
+    : isRefusal(connected)
       ? connected
       : (connectionTaken(state, spec, "") ?? clusterPortTaken(state, spec));
-  const placed = taken ?? ("accepted" in pinned ? pinned : placeNew(state, spec, node));
-  const preemption =
-    "accepted" in placed && placed.code === "NO_CAPACITY" ? placeByPreemption(state, spec, node) : null;
+  const placed = taken ?? (isRefusal(pinned) ? pinned : placeNew(state, spec, node));
+  const preemption = isRefusal(placed) && placed.code === "NO_CAPACITY" ? placeByPreemption(state, spec, node) : null;
   const preempts = preemption?.preempts ?? [];
-  const chosen = "accepted" in placed ? (preemption?.node ?? null) : placed.placement.node;
+  const chosen = isRefusal(placed) ? (preemption?.node ?? null) : placed.placement.node;
   const { able, unfit } = evaluateWorkers(state, spec);
   const nameOf = (id: NodeId): string => state.workers.get(id)?.name ?? id;
   const best = able.find((worker) => worker.node === chosen) ?? able[0];
@@ -93,7 +92,7 @@ export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan 
   }
   workers.sort((one, other) => Number(other.node === chosen) - Number(one.node === chosen));
   const refusal =
-    "accepted" in placed && preemption === null
+    isRefusal(placed) && preemption === null
       ? { code: placed.code, message: textOf(placed.message, level), phrase: placed.message }
       : null;
   return { fits: refusal === null && preemption === null, preempts, strategy, node: chosen, refusal, workers };

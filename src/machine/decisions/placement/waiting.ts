@@ -5,7 +5,7 @@
  */
 
 import type { VmCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision } from "../../model/decision.ts";
 import { isPinned } from "../../model/vms/pinning.ts";
 import { hasRun, mayHaveData } from "../disks/local-volume.ts";
 import { priorityOf, victimsLeft } from "./preemption.ts";
@@ -25,7 +25,7 @@ function placeWaiting(state: MachineState, vm: VmRecord): Placed {
   const there = placeNew(state, spec, owner);
   if (placement.strategy === "manual" && placement.preempts !== undefined) return there;
   if (isPinned(vm) && hasRun(vm)) return there;
-  if (!("accepted" in there)) return { ...there, placement: { ...there.placement, strategy: placement.strategy } };
+  if (!isRefusal(there)) return { ...there, placement: { ...there.placement, strategy: placement.strategy } };
   return placeNew(state, spec);
 }
 
@@ -37,7 +37,7 @@ export function decideAdmit(state: MachineState, { name, uuid, generation }: Of<
     return refuse("CONFLICT", "vm-generation-differs", name, vm.uuid, vm.generation);
   if (vm.waiting === undefined) return refuse("WRONG_STATE", "vm-not-waiting", name);
   const placed = placeWaiting(state, vm);
-  if ("accepted" in placed) return placed;
+  if (isRefusal(placed)) return placed;
   const { waiting: _, ...kept } = vm;
   const { preempts } = vm.placement;
   const placement =
@@ -63,7 +63,7 @@ export function pendingAdmissions(state: MachineState): readonly (Of<"vm-preempt
     for (const { spec, uuid, generation } of victimsLeft(state, vm))
       steps.push({ kind: "vm-preempt", name: spec.name, uuid, generation, by });
     const place = mayHaveData(vm) ? placeNew(state, vm.spec, vm.owner) : placeWaiting(state, vm);
-    if (!("accepted" in place)) steps.push({ kind: "vm-admit", name: by, uuid: vm.uuid, generation: vm.generation });
+    if (!isRefusal(place)) steps.push({ kind: "vm-admit", name: by, uuid: vm.uuid, generation: vm.generation });
   }
   return steps;
 }

@@ -5,7 +5,7 @@
  */
 
 import type { VmCommand } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import type { NodeId, Placement, VmRecord, VmSpec } from "../../model/records.ts";
 import { attemptsLeft, restartDelayMs } from "../../model/vms/restart-policy.ts";
 import { type Placed, placeAgain, placeElsewhere, placeNew } from "../placement/placement.ts";
@@ -27,7 +27,7 @@ const lookedAt = 16;
  */
 export function placeTask(state: MachineState, spec: VmSpec, node?: NodeId): Placed {
   const placed = placeNew(state, spec, node);
-  if (!("accepted" in placed) || node !== undefined || placed.code !== "NO_CAPACITY") return placed;
+  if (!isRefusal(placed) || node !== undefined || placed.code !== "NO_CAPACITY") return placed;
   return { placement: noPlacement(spec), writes: [], waits: placed.message };
 }
 
@@ -48,7 +48,7 @@ export function decideRetry(state: MachineState, { name, uuid, generation }: Of<
   if (!waits && restartDelayMs(task) === null)
     return refuse("WRONG_STATE", "task-without-attempt", name, task.observed, task.desired);
   const placed = waits ? placeNew(state, task.spec) : placeNext(state, task);
-  if ("accepted" in placed) return placed;
+  if (isRefusal(placed)) return placed;
   const attempts = waits ? task.attempts : (task.attempts ?? 0) + 1;
   return begin(task, placed, attempts, index);
 }
@@ -59,7 +59,7 @@ export function decideRetry(state: MachineState, { name, uuid, generation }: Of<
  */
 function placeNext(state: MachineState, task: VmRecord): Placed {
   const elsewhere = placeElsewhere(state, task);
-  if (!("accepted" in elsewhere)) return elsewhere;
+  if (!isRefusal(elsewhere)) return elsewhere;
   const worker = state.workers.get(task.owner);
   const stays = worker?.admin === "active" && state.leases.get(task.owner)?.held !== false;
   return { placement: stays ? task.placement : noPlacement(task.spec), writes: [] };
@@ -96,7 +96,7 @@ export function reassignTask(state: MachineState, task: VmRecord, index: number)
     const placed = placeAgain(state, task);
     return begin(
       task,
-      "accepted" in placed ? { placement: noPlacement(task.spec), writes: [] } : placed,
+      isRefusal(placed) ? { placement: noPlacement(task.spec), writes: [] } : placed,
       (task.attempts ?? 0) + 1,
       index,
     );
@@ -122,7 +122,7 @@ export function reassignTask(state: MachineState, task: VmRecord, index: number)
 export function pendingTaskSteps(state: MachineState): readonly Of<"vm-retry" | "vm-delete">[] {
   if ((state.waiting.size === 0 && state.finished.size <= finishedLimit) || !state.cluster.has(clusterKey)) return [];
   const oldest = byAge(state, state.waiting).slice(0, lookedAt);
-  const placeable = oldest.filter((task) => !("accepted" in placeNew(state, task.spec)));
+  const placeable = oldest.filter((task) => !isRefusal(placeNew(state, task.spec)));
   const spent = byAge(state, state.finished).slice(0, Math.max(0, state.finished.size - finishedLimit));
   return [
     ...placeable.map(

@@ -6,7 +6,7 @@
 import type { VmCommand } from "../../model/commands.ts";
 import { firewallMissing } from "../../model/networks/firewall.ts";
 import { builtInImage } from "../../model/vms/image-record.ts";
-import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import type { VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { neededSize, pendingSettings, type VmSize, withNextSettings } from "../../model/vms/vm-size.ts";
 import { recordVmEvent } from "../../state/events.ts";
@@ -41,15 +41,15 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   if (vm.desired === "deleted") return refuse("WRONG_STATE", "vm-in-deletion", name, "changed");
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
   const emptied = command.eject === true ? withoutIso(state, vm) : vm;
-  const changed = "accepted" in emptied ? emptied : withPatch(state, emptied, command);
-  if ("accepted" in changed) return changed;
+  const changed = isRefusal(emptied) ? emptied : withPatch(state, emptied, command);
+  if (isRefusal(changed)) return changed;
   const problem =
     imageProblem(state, changed) ?? capacityProblem(state, vm, changed) ?? filterProblem(state, vm, changed);
   if (problem !== null) return problem;
   const fitted = withWantedDisks(state, changed, command);
-  const revived = "accepted" in fitted ? fitted : withRevivals(vm, fitted, command.revived ?? []);
-  const enlarged = "accepted" in revived ? revived : withPcParts(state, vm, revived);
-  if ("accepted" in enlarged) return enlarged;
+  const revived = isRefusal(fitted) ? fitted : withRevivals(vm, fitted, command.revived ?? []);
+  const enlarged = isRefusal(revived) ? revived : withPcParts(state, vm, revived);
+  if (isRefusal(enlarged)) return enlarged;
   const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
@@ -65,8 +65,8 @@ function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, setting
   const was = withNextSettings(vm).spec;
   const resized = { ...was, cpus: cpus ?? was.cpus, memoryMib: memoryMib ?? was.memoryMib };
   const wanted = settings === undefined ? resized : checkedSpec(state, vm, resized, settings);
-  const record = "accepted" in wanted ? wanted : withWanted(vm, wanted);
-  if ("accepted" in record || isSame(record.spec.health, vm.spec.health)) return record;
+  const record = isRefusal(wanted) ? wanted : withWanted(vm, wanted);
+  if (isRefusal(record) || isSame(record.spec.health, vm.spec.health)) return record;
   // The health check has changed, so drop the result of the old one.
   const { health: _, ...unchecked } = record;
   return unchecked;
@@ -78,7 +78,7 @@ function withWantedDisks(state: MachineState, vm: VmRecord, command: Of<"vm-set"
   if (!hasVolume(vm.spec) && (disk ?? rootDisk) === rootDisk && levelOf(state) >= patchLevel)
     return withDisks(state, vm, [{ name: rootDisk, diskMib }, ...volumes]);
   const spec = withLargerDisk(state, vm, diskMib, disk);
-  return "accepted" in spec ? spec : withDisks(state, { ...vm, spec }, volumes);
+  return isRefusal(spec) ? spec : withDisks(state, { ...vm, spec }, volumes);
 }
 
 /** Returns the VM with the NVRAM that its settings need, or why it cannot have them on its worker. */

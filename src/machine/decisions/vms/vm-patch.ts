@@ -5,7 +5,7 @@
 
 import { changesAtOnce, differingSettings, patched, patchOf, vmSettings } from "../../model/vms/vm-settings.ts";
 import { unreachedPort } from "../../model/vms/check-health.ts";
-import { refuse, type Refused } from "../../model/decision.ts";
+import { isRefusal, refuse, type Refused } from "../../model/decision.ts";
 import type { ImageManifest } from "../../model/vms/image-record.ts";
 import type { SpecPatch, VmRecord, VmSpec } from "../../model/records.ts";
 import { bridgeMissing } from "../../model/networks/vm-network.ts";
@@ -36,12 +36,12 @@ export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, p
   // Rows of frozen levels store this value as a text.
   if (problem !== null) return refuse("INVALID_ARGUMENT", "settings-contradict", name, textOf(problem));
   const connected = withAddresses(state, asked, vm);
-  if ("accepted" in connected) return connected;
+  if (isRefusal(connected)) return connected;
   const spec = concernsImage(patch) ? withImage(state, before, connected) : connected;
-  if ("accepted" in spec) return spec;
+  if (isRefusal(spec)) return spec;
   // The present process stays in its networks, also if the next one leaves them.
   const staying = withAddresses(state, patched(vm.spec, patchOf(spec, ["project"])), vm);
-  if ("accepted" in staying && !hasNoProcess(vm)) return staying;
+  if (isRefusal(staying) && !hasNoProcess(vm)) return staying;
   const changed = differingSettings(before, spec);
   const worker = state.workers.get(vm.owner);
   const hasOtherPorts =
@@ -76,11 +76,11 @@ function withImage(state: MachineState, before: VmSpec, asked: VmSpec): VmSpec |
   const isSame = before.image === asked.image && before.imageDigest === wanted.digest;
   const isMissing = asked.driver === "qemu" && asked.image !== before.image && wanted.digest === undefined;
   const pinned = pinImage(state, asked);
-  if (isMissing && "accepted" in pinned) return pinned;
+  if (isMissing && isRefusal(pinned)) return pinned;
   const bootsAlike = (before.boot ?? was.boot)?.firmware === (asked.boot ?? wanted.boot)?.firmware;
   if (!isSame && (was.disk !== undefined || wanted.disk !== undefined || !bootsAlike))
     return refuse("CONFLICT", "image-stays", before.name, asked.image);
-  return "accepted" in pinned ? pinned : copyOfSpec({ ...pinned, diskMib: before.diskMib });
+  return isRefusal(pinned) ? pinned : copyOfSpec({ ...pinned, diskMib: before.diskMib });
 }
 
 /** The built-in image and the directories of runners are not in the catalogue. */

@@ -9,7 +9,7 @@
 
 import { present } from "../../../base/assert.ts";
 import type { VmCommand, VmCreated } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import { pinImage } from "./image.ts";
 import { withNewDisks } from "../disks/disk-addition.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
@@ -36,23 +36,23 @@ type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 export function decideCreate(state: MachineState, command: Command<"vm-create">, index: number): Decision {
   const { uuid, start, node } = command;
   const pinned = pinImage(state, copyOfSpec(command.spec));
-  const withDisks = "accepted" in pinned ? pinned : withNewDisks(pinned, command.volumes ?? []);
-  const asked = "accepted" in withDisks ? withDisks : withPcSettings(state, withDisks);
-  if ("accepted" in asked) return asked;
+  const withDisks = isRefusal(pinned) ? pinned : withNewDisks(pinned, command.volumes ?? []);
+  const asked = isRefusal(withDisks) ? withDisks : withPcSettings(state, withDisks);
+  if (isRefusal(asked)) return asked;
   const existing = state.vms.get(asked.name);
   if (existing !== undefined) {
     return refuse("ALREADY_EXISTS", existing.desired === "deleted" ? "vm-exists-in-deletion" : "vm-exists", asked.name);
   }
   if (state.vmUuids.has(uuid)) return refuse("ALREADY_EXISTS", "vm-uuid-taken", uuid);
   const spec = withAddresses(state, asked);
-  if ("accepted" in spec) return spec;
+  if (isRefusal(spec)) return spec;
   const taken = connectionTaken(state, spec, uuid) ?? clusterPortTaken(state, spec);
   if (taken !== null) return taken;
   // The staging image in Ceph has reserved the disk space already.
   const need = command.hasDisk === true && wantsCephPool(state, spec) ? { ...spec, diskMib: 0 } : spec;
   const placed =
     spec.timeoutMs === undefined ? placeOrPreempt(state, need, start, node, index) : placeTask(state, spec, node);
-  if ("accepted" in placed) return placed;
+  if (isRefusal(placed)) return placed;
   const { placement, writes, waiting } = placed;
   const record: VmRecord = {
     spec,
@@ -84,7 +84,7 @@ function placeOrPreempt(
   index: number,
 ): Placed {
   const placed = placeNew(state, spec, node);
-  if (!("accepted" in placed) || placed.code !== "NO_CAPACITY" || !start) return placed;
+  if (!isRefusal(placed) || placed.code !== "NO_CAPACITY" || !start) return placed;
   const placement = placeByPreemption(state, spec, node);
   if (placement === null) return placed;
   const victims = (placement.preempts ?? []).map(({ vm }) => vm);
@@ -94,7 +94,7 @@ function placeOrPreempt(
 /** Decides a start. A VM that ended by itself is started again, and a paused VM continues. */
 export function decideStart(state: MachineState, command: Command<"vm-start">, index: number): Decision {
   const vm = livingVm(state, command.name, "started");
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const { again } = command;
   if (again !== undefined && (again.uuid !== vm.uuid || again.generation !== vm.generation || !hasEnded(vm))) {
     return refuse("CONFLICT", "vm-changed-since-end", command.name);
@@ -111,7 +111,7 @@ export function decideStart(state: MachineState, command: Command<"vm-start">, i
 /** Decides a stop. Force or a shorter time can be added to a stop that is in progress, without a new generation. */
 export function decideStop(state: MachineState, command: Command<"vm-stop">, index: number): Decision {
   const vm = livingVm(state, command.name, "stopped");
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const cancelled = isTask(vm) ? cancelOf(vm, index) : undefined;
   if (cancelled !== undefined) return cancelled;
   const isMarked = command.shutdown !== undefined && (isToRun(vm) || vm.startsWithCluster === true);
@@ -144,7 +144,7 @@ function shortens(vm: VmRecord, { graceMs = Infinity }: Command<"vm-stop">): boo
 /** Decides a pause: the guest is suspended and keeps its memory. Only a running VM can be paused. */
 export function decidePause(state: MachineState, command: Command<"vm-pause">, index: number): Decision {
   const vm = livingVm(state, command.name, "paused");
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   if (vm.waiting !== undefined) return waits(vm, "paused");
   if (vm.desired === "stopped" || hasEnded(vm)) return refuse("WRONG_STATE", "vm-not-running", command.name, "paused");
   if (vm.spec.driver === "runner") return refuse("WRONG_STATE", "vm-of-runner", command.name);
@@ -155,7 +155,7 @@ export function decidePause(state: MachineState, command: Command<"vm-pause">, i
 /** Decides a resume. A VM that ended while it was paused is not started, because the user does not expect that. */
 export function decideResume(state: MachineState, command: Command<"vm-resume">, index: number): Decision {
   const vm = livingVm(state, command.name, "resumed");
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   if (vm.waiting !== undefined) return waits(vm, "resumed");
   if (vm.desired === "stopped" || hasEnded(vm)) return refuse("WRONG_STATE", "vm-not-running", command.name, "resumed");
   return vm.desired === "running" ? unchanged(vm) : changeDesired(vm, "running", index);
@@ -167,7 +167,7 @@ export function decideResume(state: MachineState, command: Command<"vm-resume">,
  */
 export function decideRestart(state: MachineState, command: Command<"vm-restart">, index: number): Decision {
   const vm = livingVm(state, command.name, "restarted");
-  if ("accepted" in vm) return vm;
+  if (isRefusal(vm)) return vm;
   const problem = vm.waiting === undefined ? startProblem(state, vm) : waits(vm, "restarted");
   if (problem !== null) return problem;
   return changeDesired({ ...vm, freshFrom: vm.generation + 1 }, "running", index, command);

@@ -10,6 +10,7 @@ import { titleOf } from "../../../base/workload-name.ts";
 import { withDisks } from "../../../machine/decisions/disks/disk-addition.ts";
 import { findImage } from "../../../machine/decisions/vms/image.ts";
 import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
+import { isRefusal } from "../../../machine/model/decision.ts";
 import type { VmSettings } from "../../../machine/model/commands.ts";
 import {
   instanceIdOf,
@@ -131,7 +132,7 @@ function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Rep
     .filter((disk) => disk.diskMib > (disksOf(spec).find((own) => own.name === disk.name)?.diskMib ?? 0))
     .map((disk) => ({ name: disk.name, diskMib: disk.diskMib }));
   const larger = withDisks(state, vm, volumes);
-  if ("accepted" in larger) throw phrasedError(larger.code, larger.message);
+  if (isRefusal(larger)) throw phrasedError(larger.code, larger.message);
   // The guest in the backup may have configured its network for other MAC addresses.
   const origin = originFor(saved.spec, saved.uuid);
   const isOwn = originOf(saved.spec.cloudInit) === undefined && `${origin.macs}` === `${originFor(spec, vm.uuid).macs}`;

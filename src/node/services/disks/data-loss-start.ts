@@ -5,6 +5,7 @@ import { UserError } from "../../../base/errors.ts";
 import { chooseSource } from "../../../machine/decisions/disks/data-loss.ts";
 import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import { placeAtCopy } from "../../../machine/decisions/placement/placement.ts";
+import { isRefusal } from "../../../machine/model/decision.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
@@ -79,7 +80,7 @@ async function execute(parts: VmServiceParts, command: Command, context: CallCon
 /** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */
 function sourceOf(machine: MachineState, vm: VmRecord, from: NodeId | undefined): NodeId | null {
   const source = chooseSource(machine, vm, from);
-  if ("accepted" in source) throw phrasedError(source.code, source.message);
+  if (isRefusal(source)) throw phrasedError(source.code, source.message);
   const node = source.copy?.node ?? null;
   if (levelOf(machine) < copyOrderLevel) requireOwnChoice(machine, vm, node);
   return node;
@@ -104,7 +105,7 @@ function requireOwnChoice(machine: MachineState, vm: VmRecord, wanted: NodeId | 
   const placed = placeAtCopy(machine, { ...vm, desired: "running" });
   const resting = placeAtCopy(machine, vm);
   const [other] = [placed, resting].flatMap((one) =>
-    one === null || "accepted" in one || one.placement.node === wanted ? [] : [one.placement.node],
+    one === null || isRefusal(one) || one.placement.node === wanted ? [] : [one.placement.node],
   );
   if (other === undefined || wanted === null) return;
   const worker = workerName(machine, wanted);

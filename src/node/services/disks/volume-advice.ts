@@ -7,6 +7,7 @@ import { volumeWait } from "../../../machine/decisions/disks/local-volume.ts";
 import { chooseSource, placeWithoutVolume } from "../../../machine/decisions/disks/data-loss.ts";
 import { placeBeside } from "../../../machine/decisions/placement/placement.ts";
 import { decideRescue, rescueOf } from "../../../machine/decisions/failover/rescue.ts";
+import { isRefusal } from "../../../machine/model/decision.ts";
 import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { type DiskFault, hasVolume, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
@@ -30,12 +31,12 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
   const copy = copyInSync(machine, vm);
   if (vm.disk === "given-up" && isExpired(machine, vm.owner)) {
     const placed = placeWithoutVolume(machine, vm);
-    const again = "accepted" in chooseSource(machine, vm) ? "loss-start-later" : "loss-start-again";
-    return "accepted" in placed ? phrase(again, placed.message, vm.spec.name) : "";
+    const again = isRefusal(chooseSource(machine, vm)) ? "loss-start-later" : "loss-start-again";
+    return isRefusal(placed) ? phrase(again, placed.message, vm.spec.name) : "";
   }
   if (isLost && copy !== undefined && isAlive(machine, copy.node)) {
     const placed = placeBeside(machine, vm, copy);
-    return "accepted" in placed ? placed.message : "";
+    return isRefusal(placed) ? placed.message : "";
   }
   return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
 }
@@ -84,7 +85,7 @@ function adviceForLostWorker(machine: MachineState, vm: VmRecord): Text {
     : `start the daemon on ${worker}, and ${name} starts there with all its data`;
   const back = `${restart}${survivingPoolAdvice(machine, vm)}`;
   const source = chooseSource(machine, vm);
-  if ("accepted" in source) return phrase("loss-start-refused", back, name, source.message);
+  if (isRefusal(source)) return phrase("loss-start-refused", back, name, source.message);
   return phrase("loss-start", back, name, source.copy && workerName(machine, source.copy.node));
 }
 

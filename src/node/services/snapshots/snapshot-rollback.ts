@@ -2,6 +2,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
+import { isRefusal } from "../../../machine/model/decision.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
@@ -45,7 +46,7 @@ function requireSameHistory(machine: MachineState, vm: VmRecord, snapshot: Volum
   const content = contentOfSnapshot(snapshot);
   const grown = withDisks(machine, vm, lackingDisks(vm.spec, saved));
   // `addDisks` reports a refusal.
-  if (content === undefined || "accepted" in grown) return;
+  if (content === undefined || isRefusal(grown)) return;
   if (hasGrownFrom(content.layout, content.bytes / 2 ** 20, grown.spec)) return;
   const { name } = vm.spec;
   throw new UserError("CONFLICT", `snapshot ${snapshot.name} has its disks in other places than ${titleOf(name)}`, {

@@ -6,6 +6,7 @@ import { pinImage } from "../../../machine/decisions/vms/image.ts";
 import { type Plan, planVm } from "../../../machine/decisions/placement/plan.ts";
 import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
 import { type Difference, differencesOf } from "../../../machine/decisions/vms/vm-difference.ts";
+import { isRefusal } from "../../../machine/model/decision.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel } from "../../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
@@ -62,7 +63,7 @@ export async function planOf(
   const { spec: asked, node, volumes = [] } = command;
   const imageDigest = asked.imageDigest ?? keptDigest(machine, asked);
   const pinned = pinImage(machine, imageDigest === undefined ? asked : { ...asked, imageDigest });
-  const whole = "accepted" in pinned ? asked : pinned;
+  const whole = isRefusal(pinned) ? asked : pinned;
   const spec = volumes.reduce(withNewDisk, whole);
   // The default of the boot deadline may be longer than the time for a start, as in a create.
   const checked = volumes.reduce(withNewDisk, { ...asked, diskMib: whole.diskMib });
@@ -75,7 +76,7 @@ export async function planOf(
     volumes.reduce(withNewDisk, { ...one, diskMib: asked.diskMib }),
   ) as [VmSpec, VmSpec];
   const connected = withAddresses(machine, wanted, vm);
-  const all = differencesOf(vm, "accepted" in connected ? wanted : connected, asked.imageDigest);
+  const all = differencesOf(vm, isRefusal(connected) ? wanted : connected, asked.imageDigest);
   const isFurther = ({ setting, needs }: Difference): boolean => setting === "description" || needs === "first-boot";
   return {
     ...plan,

@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import { replaceableVm } from "../../../machine/decisions/disks/disk-replacement.ts";
+import { isRefusal } from "../../../machine/model/decision.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { damageLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
@@ -30,7 +31,7 @@ export async function beginReplacement(options: ReplacementOptions, vm: VmRecord
     requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command: submitted }, hangMs);
   const requireNoMove = (): void => {
     const found = replaceableVm(machine(), command);
-    if ("accepted" in found) throw phrasedError(found.code, found.message);
+    if (isRefusal(found)) throw phrasedError(found.code, found.message);
   };
   const hasEntry = levelOf(machine()) >= damageLevel;
   const since = hasEntry ? (await execute(command)).index : 0;

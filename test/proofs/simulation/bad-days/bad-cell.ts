@@ -3,6 +3,7 @@
 import { UserError, withAdvice } from "../../../../src/base/errors.ts";
 import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
 import { placeBeside } from "../../../../src/machine/decisions/placement/placement.ts";
+import { isRefusal } from "../../../../src/machine/model/decision.ts";
 import { roundKey } from "../../../../src/machine/model/cluster/round-record.ts";
 import { containsData } from "../../../../src/machine/model/disks/volume-record.ts";
 import { copyInSync, listCopies } from "../../../../src/machine/state/query.ts";
@@ -154,7 +155,7 @@ class Play {
     if (victim === nodes.owner && living.some(({ id }) => id === vm?.owner && id !== victim.id)) return true;
     const copy = copyInSync(machine, { uuid });
     if (copy === undefined || vm === undefined || !this.#hasCopyInSync()) return false;
-    return !("accepted" in placeBeside(machine, { ...vm, desired: "running" }, copy));
+    return !isRefusal(placeBeside(machine, { ...vm, desired: "running" }, copy));
   }
 
   /** Returns the text of the error, or null for exit status 0. */
