@@ -1,6 +1,15 @@
 /**
- * Carries out the decisions of `worker/vms` with the trace, the log and the VMs of a machine, and reports every outcome
- * as an event.
+ * Carries out the decisions of `worker/vms` with the trace, the log and the VMs of a machine. The daemon and the
+ * simulator both use it, with different ports.
+ *
+ * `handle` passes an event to `step`, and carries out the effects in their order. A request to a driver or to the log
+ * runs in the background, and its outcome returns as another event. Events that arrive during a step are queued, so
+ * steps never nest.
+ *
+ * Each request to the machine passes `#perform`, which writes its trace lines before it sends the request. So the trace
+ * shows what was really sent, even if the worker has decided wrongly, and a crash leaves no act without its line. If a
+ * line cannot be written, or an invariant is violated, the executor stops, and so does the daemon. The guests then run
+ * until their deadline, and the next daemon can adopt them.
  */
 
 import { assert } from "../base/assert.ts";

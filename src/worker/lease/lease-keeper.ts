@@ -1,6 +1,20 @@
 /**
- * Decides whether a worker holds its lease, and what it must do next (row W6, `spec/MCLease.tla`). All times are from
- * one monotonic clock. A renewal counts from the time when it was sent.
+ * Decides whether a worker holds its lease, and what it must do next (row W6, `spec/MCLease.tla`).
+ *
+ * The leader cannot tell a dead worker from one that is cut off. It may give the VMs to others only because the worker
+ * ends them by itself first. The worker holds its lease while the log has it as the latest one, and the last granted
+ * renewal has not run out. A renewal counts from the time when it was sent, on one monotonic clock. So the lease ends
+ * here earlier than the leader, who counts from its arrival, assumes.
+ *
+ * When the lease is over, the keeper
+ *
+ * 1. has all guests frozen or killed, except the pinned ones;
+ * 2. records the loss, as soon as none of them runs;
+ * 3. renews the same lease if the log still has it. Otherwise it has the frozen guests killed, and asks for a new one.
+ *
+ * So a new lease proves that no guest of the former one is left, except the pinned ones. The keeper stores nothing: a
+ * restarted daemon holds no lease until its first renewal is granted, and the watchdogs keep the former deadline
+ * meanwhile.
  */
 
 import { type LeaseTerms, versionOf } from "../../machine/decisions/failover/lease-terms.ts";

@@ -1,7 +1,14 @@
 /**
- * The lease of this worker (row W6, `spec/MCLease.tla`). `step` receives an event and returns effects, which the daemon
- * or the simulator carries out in their order. They report every answer as an event. `LeaseKeeper` decides whether the
- * lease is held; this file decides when to ask for it and when to renew it.
+ * Acquires and renews the lease of this worker (row W6, `spec/MCLease.tla`). `LeaseKeeper` decides whether the lease is
+ * held, and this file decides when to send which request. `step` receives an event and returns effects, which the
+ * daemon or the simulator carries out in their order (`shell/lease-loop.ts`). They report every answer as an event.
+ *
+ * - To acquire a lease, the worker first finishes its adoption, and reads the latest state. Then it submits
+ *   `lease-acquire`, which names the lease that it replaces, so a delayed command cannot replace a newer one.
+ * - A renewal is a question to the leader, and not an entry. Each granted one becomes the deadline of the watchdogs.
+ *
+ * A request without an answer counts as neither granted nor refused. It is repeated, and each answer carries its
+ * question, so a late answer extends the lease only from the time when that question was sent.
  */
 
 import { unreachable } from "../../base/assert.ts";

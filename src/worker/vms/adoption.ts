@@ -1,4 +1,18 @@
-/** Adopts the VMs that an earlier daemon left running (row P5). */
+/**
+ * Adopts the VMs that an earlier daemon left running (row P5).
+ *
+ * Guests outlive their daemon, until the deadline of their watchdog. A restarted daemon must find them before it starts
+ * anything, or it would start a VM twice. It must also be quick, and its stored state may be outdated. So it
+ *
+ * 1. adopts the VMs that its stored state assigns to this worker, which needs no leader, so that the next renewal of
+ *    the lease extends their deadlines;
+ * 2. waits until it has applied everything that was committed before;
+ * 3. adopts the remaining run directories, and kills the guests whose VMs belong to other workers by now;
+ * 4. records the end of each VM that should have a process and has none.
+ *
+ * Only then is the worker ready. A process without a record is an orphan: its deadline is not extended, and its files
+ * are kept. The adoption stores nothing of its own, so after another crash it simply begins again.
+ */
 
 import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
 import { getVmByUuid, listVms } from "../../machine/state/query.ts";
@@ -16,10 +30,7 @@ const killAgainMs = 500;
 /** The name in trace lines for a VM whose name is not recorded anywhere. */
 const unknownName = "unknown";
 
-/**
- * Adopts the running VMs. Then it waits until this node has applied everything that was committed before, because an
- * outdated state contains outdated requests, and no VM must be started for them.
- */
+/** Adopts the VMs in these run directories, and makes the worker ready. */
 export function* adoptAll(worker: Worker, directories: readonly string[]): Steps {
   const unadopted = new Set(directories);
   worker.unadopted = unadopted;
@@ -161,8 +172,8 @@ function* isPaused(worker: Worker, vm: VmRecord, { uuid, generation }: Process):
 }
 
 /**
- * Reports a VM without a record. It keeps running until its deadline, because it may be important. A pinned one has no
- * deadline, and a frozen one has passed it, so these are adopted in order to be stopped.
+ * Reports a VM without a record, and leaves it to its watchdog. A pinned one has no deadline, and a frozen one has
+ * passed it, so these are adopted in order to be stopped.
  */
 function* reportOrphan(worker: Worker, uuid: string): Steps {
   const found = yield* request(worker, { kind: "adopt", uuid });

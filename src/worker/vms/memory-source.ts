@@ -1,4 +1,20 @@
-/** The source side of a live migration. */
+/**
+ * The source side of a live migration. `memory-target.ts` is the other side, and begins the transfer.
+ *
+ * When the target asks for the memory, the source
+ *
+ * 1. waits until it has applied the entry of the migration, which the target may have applied earlier;
+ * 2. waits until the guest may no longer be frozen, because a thaw here could run it beside the target;
+ * 3. takes the job `move`, and mirrors the volume file unless the target has it already;
+ * 4. sends the memory. At its end, QEMU suspends the guest, and the source confirms the transfer.
+ *
+ * From then on, only the log decides which side continues: `vm-hand-over` chooses the target, and `vm-keep` the source.
+ * The source never resumes the guest because of a timeout alone, since the hand-over may have been committed. If a step
+ * fails, it proposes `vm-keep`.
+ *
+ * The driver records that the memory was sent, so a restarted daemon finds the guest suspended (`adoption.ts`), and
+ * waits for the same decision.
+ */
 
 import {
   isMigratingLive,

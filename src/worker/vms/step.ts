@@ -1,8 +1,17 @@
 /**
  * Decides what a worker does with its VMs, services and tasks. `step` receives an event and returns effects, which the
- * daemon or the simulator carries out in their order. They report every outcome as an event. The applied state defines
- * what should run here. The difference to what does run is computed, not stored, so it is the same after a crash (row
- * P4).
+ * daemon or the simulator carries out in their order (`shell/executor.ts`). They report every outcome as an event.
+ *
+ * A step
+ *
+ * 1. notes the event in the state of the worker (`worker.ts`);
+ * 2. lets each work run until it has to wait (`work.ts`);
+ * 3. compares the applied state with what runs here, if either may have changed, and begins the missing works
+ *    (`vm-check.ts`);
+ * 4. grants or refuses the jobs that wait (`jobs.ts`), and repeats from step 2 if that has changed anything.
+ *
+ * A step does no I/O and reads no clock, so the same events give the same effects. The difference between what should
+ * run and what does run is computed, not stored, so it is the same after a crash (row P4).
  */
 
 import { unreachable } from "../../base/assert.ts";

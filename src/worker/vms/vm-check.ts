@@ -1,4 +1,16 @@
-/** Compares the applied state with what runs here, and starts the missing work. */
+/**
+ * Compares the applied state with what runs here, and begins the missing work.
+ *
+ * A worker does not carry out entries one by one: it may get many at once, or a Raft snapshot in their place. It only
+ * looks at the latest record of each VM, as a controller of Kubernetes does. `checkVms` first derives the starts,
+ * pauses, stops and deletions that the records require. Then it lets each feature check its own part, such as health
+ * checks, replicas and migrations. Last, it handles each process that has ended by itself, and each that should not
+ * exist.
+ *
+ * The check is idempotent, so it may run at any time: a VM that has a work gets no second one, and a work that has
+ * failed is begun again by a later check. That is also all the recovery that a crash needs. Without the lease, the
+ * check starts no VM, but still stops and deletes them.
+ */
 
 import { unreachable } from "../../base/assert.ts";
 import { ranLast } from "../../machine/decisions/migrations/live-migration.ts";

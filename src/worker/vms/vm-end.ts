@@ -1,4 +1,18 @@
-/** Stops VMs: on request, by force, or because the lease of this worker has expired. */
+/**
+ * Stops VMs: on request, by force, or because the lease of this worker has expired.
+ *
+ * Another worker may start a VM as soon as the log says that it has stopped here. So a stop keeps this order:
+ *
+ * 1. It writes the reason into the trace.
+ * 2. It asks the driver to shut the guest down, and to kill it after the grace period. A later request can shorten that
+ *    period, or force the stop.
+ * 3. It waits for the event `ended`, which says that the process is gone (`noteEnd`).
+ * 4. It reports the VM as stopped.
+ *
+ * If the daemon crashes in between, the record still asks for the stop. The next daemon adopts the process and stops
+ * it, or finds that it has ended, and reports that. At the end of the lease there is no grace period, and no report:
+ * the cluster relies on the failover time alone.
+ */
 
 import { hasRun } from "../../machine/decisions/disks/local-volume.ts";
 import { getVm } from "../../machine/state/query.ts";
@@ -34,7 +48,7 @@ export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   yield* reportVm(worker, vm, "gone");
 }
 
-/** Does the same as `endVm` for a stop, a restart or a move. If the guest runs out of time, the log records it. */
+/** Calls `endVm` for a stop, a restart or a migration, and reports if the guest has not shut down in time. */
 export function* endAsRequested(worker: Worker, vm: VmRecord, reason: KillReason): Steps<VmExit | null> {
   const running = worker.processes.get(vm.uuid);
   const askedMs = worker.nowMs;

@@ -1,4 +1,15 @@
-/** Starts processes and keeps track of them. */
+/**
+ * Starts the processes of VMs, and extends their deadlines.
+ *
+ * A launch fetches the image, waits for the pool, and takes the job `start`. Then it checks the volume file and
+ * prepares its replica, or starts the process paused until it is admitted as the writer of its image in Ceph. Each step
+ * may take long, so the launch checks again just before it starts the process: that the VM has no newer request, that
+ * this generation has had no process, and that the worker holds its lease.
+ *
+ * The trace line is written before the process starts, and the process has a deadline from its first moment, unless the
+ * VM is pinned. So a crash can leave a line without a process, but never a process without a line, and no unpinned
+ * guest outlives the lease. The next daemon adopts the process (`adoption.ts`).
+ */
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/migrations/live-migration.ts";
@@ -27,7 +38,7 @@ import { traceImage } from "./writers.ts";
 import { isSameLayout } from "../../machine/model/disks/layout-lineage.ts";
 import { getsFreezer, isFrozen, newFreezer } from "./freezer-state.ts";
 
-/** The start has not failed: it is left to the next check. */
+/** This launch is outdated, but the VM has not failed: the next check decides whether it starts. */
 export class StartUsedUp extends RequestFailed {}
 
 /** Starts a new process for the VM, from its image and its volume. */

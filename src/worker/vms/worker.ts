@@ -1,6 +1,15 @@
 /**
- * The state of a worker with regard to its VMs, services and tasks. It is lost when the daemon ends, and rebuilt by
- * adoption.
+ * What a worker remembers about its VMs, services and tasks, beside the replicated state.
+ *
+ * The replicated state says what should run here. `Worker` has what does run (`processes`), and what is in progress:
+ * the works that follow a change of a record (`work.ts`), the jobs on each VM (`jobs.ts`), and the requests that wait
+ * for their outcome. Only `step` changes it, one event at a time, so it needs no locks.
+ *
+ * A VM has at most one process here, and at most one work that follows its record. Unless the VM is pinned, its process
+ * has a deadline, which a renewal of the lease extends.
+ *
+ * Nothing here is stored. After a crash, `adoption.ts` rebuilds the processes from the run directories, and
+ * `vm-check.ts` derives the works from the replicated state again. Until then, `isReady` is false, and no VM starts.
  */
 
 import { GrowingPauses } from "../../base/backoff.ts";
