@@ -288,6 +288,24 @@ test("backups that are being written in clear lose their turns when the schedule
   expect(stage.events("written")).toHaveLength(6);
 });
 
+test("from level 9 on, a good backup keeps its worker and the end of its lock, and has events for test and lock", () => {
+  const [former, stage] = [8, 9].map((level) => new Stage(level)) as [Stage, Stage];
+  const locked = { ...good, testedMs: good.takenMs, node: "n1", lockedUntilMs: 5_000 };
+  const reportIn = (one: Stage): Extract<Command, { kind: "backup-report" }> => {
+    one.log.accept(one.due());
+    one.log.accept({ kind: "backup-advance" });
+    const { key, turn } = one.running[0]!;
+    return { kind: "backup-report", row: key, turn: turn!.index, good: locked };
+  };
+  expect(former.log.refuse(reportIn(former))).toContain("is unknown");
+  const report = reportIn(stage);
+  stage.log.accept(report);
+  expect(MachineLog.restarted(stage.log).state.backups.get(report.row)?.good).toEqual(locked);
+  expect([stage.events("tested").length, stage.events("locked").length]).toEqual([1, 1]);
+  stage.log.accept({ kind: "backup-remove", name: name("nightly") });
+  expect(stage.events("lock-not-renewed")).toHaveLength(1);
+});
+
 test("a cluster at level 5 refuses keys, limits and tests", () => {
   const settings = [{ parallel: 3 }, { bandwidthMib: 3 }, { test: "weekly" }] as const;
   for (const command of [encrypting("1"), ...settings.map((more) => scheduling("nightly", more))]) {

@@ -51,6 +51,15 @@ test("from level 9 on, the event says that a run was incomplete", () => {
   expect(eventsAfter(log.state, log.index - 1, 9).events).toMatchObject([{ what: "validation-incomplete" }]);
 });
 
+test("from level 9 on, a run can have a guest frozen, and its worker reports the outcome", () => {
+  const freeze = { kind: "validation-fence", run, uuid: uuidFor("guest"), freezes: true } as const;
+  expect(begun().refuse(freeze)).toContain("is unknown");
+  const log = MachineLog.started(9);
+  for (const command of [worker("n1"), begin, guest(), freeze]) log.accept(command);
+  log.accept({ kind: "validation-measure", run, uuid: freeze.uuid, measured: { freeze: "thawed" } });
+  expect(log.state.vms.get("guest")?.trial).toEqual({ testsFreeze: true, freeze: "thawed" });
+});
+
 describe("a test guest", () => {
   test.each([{ preempt: true }, { protect: true }, { failover: "never" }] as const)("cannot have %o", (settings) => {
     const log = begun();

@@ -61,6 +61,14 @@ test("a former level takes neither the setting nor the new fields of a worker", 
     expect(log.refuse({ kind: "worker-report", node: "n1", qemu: { ...usual, ...fields } })).toMatch(/^INVALID_ARG/);
 });
 
+test("the status warns as soon as the worker reports a QEMU that deprecates the type", () => {
+  const log = clusterOf([{}]);
+  log.accept(create("db", pc));
+  expect(warningsIn(log)).toEqual([]);
+  log.accept({ kind: "worker-report", node: "n1", qemu: { ...usual, ...deprecating } });
+  expect(warningsIn(log)).toEqual([expect.stringContaining("deprecate")]);
+});
+
 test("the status names the setting if a worker deprecates or lacks the type, until it is changed", () => {
   const log = clusterOf([{}, deprecating, lacking]);
   expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
