@@ -101,7 +101,7 @@ export class Inspection {
     const absent = this.#site.absent?.name;
     expect(status).toMatchObject({ desired: "running", failure: null, addresses: [addresses[vm]] });
     if (status.ownerName === absent) {
-      // Only `pc` is bound to its worker.
+      // Only `pc` is pinned to its worker.
       expect([vm, status.observed]).toEqual(["pc", "unreachable"]);
       return status;
     }
@@ -161,9 +161,12 @@ export class Inspection {
     const found = { status, health: json.health, unwell: [...new Set(unwell)], warnings: unexplainedIn(json.warnings) };
     if (site.absent === null) return expect(found).toEqual({ status: 0, health: "healthy", unwell: [], warnings: [] });
     const { name } = site.absent;
-    const exposed = Object.values(await this.#statuses()).filter(({ secondCopy }) => secondCopy.worker === name);
-    const warnings = exposed.map((vm) => expect.stringContaining(`VM ${vm.name} cannot fail over`));
-    expect(found).toEqual({ status: 1, health: "degraded", unwell: [name], warnings });
+    const warnings = Object.values(await this.#statuses()).flatMap((vm) => {
+      if (vm.ownerName === name) return expect.stringContaining(`VM ${vm.name} is unreachable`);
+      return vm.secondCopy.worker === name ? expect.stringContaining(`VM ${vm.name} cannot fail over`) : [];
+    });
+    const sorted = { ...found, warnings: found.warnings.toSorted() };
+    expect(sorted).toEqual({ status: 1, health: "degraded", unwell: [name], warnings });
   }
 
   /**
