@@ -112,7 +112,7 @@ function readSignature(chain: ChainReader, head: ClusterHead, signers: readonly 
   const text = chain.nextText();
   if (text === undefined) throw chain.cutOff("its signature");
   const [, body] = /^\{"kind":"signature","body":(.*)\}$/.exec(text) ?? [];
-  if (body === undefined) throw chain.fault("the signature must follow the end, and this line is none");
+  if (body === undefined) throw chain.fault("the signature must follow the end, but this line is not a signature");
   const found = chain.parse(body);
   requireSchema(chain, "signature", found);
   return checkSignature(found as ExportSignature, { path: chain.file.path, head, sha256: chain.sha256 }, signers);

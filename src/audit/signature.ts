@@ -28,7 +28,7 @@ export function parseFingerprint(text: string): string {
     .replace(/^sha256:/, "")
     .replaceAll(":", "");
   if (/^[0-9a-f]{64}$/.test(digits)) return `sha256:${digits}`;
-  throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text)} is no fingerprint of a certificate authority`, {
+  throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text)} is not the fingerprint of a certificate authority`, {
     next: "Give sha256: and 64 hexadecimal digits, as `blixard node status` prints them on a member of the cluster.",
   });
 }

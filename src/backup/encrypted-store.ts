@@ -104,7 +104,7 @@ async function openEncrypted(file: StoredFile, path: string, encryption: Encrypt
   const hasMarker = end.subarray(-endMarker.length).equals(endMarker);
   if (label?.blixard !== "encrypted" || typeof label.salt !== "string") {
     if (hasMarker) throw damaged(path, "a byte of its label was changed");
-    if (label === undefined) throw damaged(path, "it is cut off, or is no backup");
+    if (label === undefined) throw damaged(path, "it is cut off, or is not a backup");
     if ((parseFileName(basename(path))?.takenMs ?? Infinity) < (encryption.sinceMs ?? 0)) return file;
     throw new UserError("BACKUP_KEY_WRONG", `${path} is not encrypted, so the key cannot prove who has written it`, {
       next: withFlags`If you trust the file, name it or its target (${flag("from")}) without ${flag("key-file")}.`,

@@ -20,9 +20,13 @@ export async function deleteFormerCopy(daemon: DaemonSession, key: string): Prom
   const copy = (await listWorkloads(daemon, "vm", true)).vms.find((vm) => vm.name === name);
   if (copy === undefined) return;
   if (copy.settings?.labels.includes("backup-test=yes") === true) return deleteCopy(daemon, name);
-  throw new UserError("CONFLICT", `the test of the backup needs the name of VM ${name}, which is no copy of a test`, {
-    next: "Give that VM another name with `blixard vm rename`.",
-  });
+  throw new UserError(
+    "CONFLICT",
+    `the test of the backup needs the name of VM ${name}, which was not created by a backup test`,
+    {
+      next: "Give that VM another name with `blixard vm rename`.",
+    },
+  );
 }
 
 /** `key` is that of the row of the backup. */

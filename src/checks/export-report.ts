@@ -149,7 +149,7 @@ function stoppedReport(interruption: Interruption): ExportReport {
 /** Replaces a former page, but no other file: a typo must not destroy an export. */
 function writePageFile(path: string, page: string): void {
   if (!isReplaceable(path))
-    throw new UserError("ALREADY_EXISTS", `${path} exists already, and is no HTML page`, {
+    throw new UserError("ALREADY_EXISTS", `${path} exists already, and is not an HTML page`, {
       next: "Name a new file with --html.",
     });
   writeWholeSync(path, page);

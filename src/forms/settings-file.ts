@@ -142,7 +142,7 @@ export class SettingsFile {
     const shown = name.length > 80 ? `${name.slice(0, 80)}…` : name;
     const similar = nearest(shown.toLowerCase(), known);
     const next = similar === null ? `There are: ${[...known].sort().join(", ")}.` : `Did you mean ${similar}?`;
-    return this.wrong(this.lineOf(node), `${shown} is no ${what}`, next);
+    return this.wrong(this.lineOf(node), `${shown} is not a ${what}`, next);
   }
 
   wrong(line: number, message: string, next = this.#options.next): UserError {

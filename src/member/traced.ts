@@ -225,7 +225,7 @@ function tracedOtherCommand(command: Command): TracedVmCommand {
         asserted: command.asserted,
       };
     default:
-      throw new TypeError(`${command.kind} is no command about a VM or a worker`);
+      throw new TypeError(`${command.kind} is not a command about a VM or a worker`);
   }
 }
 

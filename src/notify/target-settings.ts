@@ -19,7 +19,7 @@ export function checkTarget({ webhook, mail, authorities }: TargetSettings): voi
   if (hasUnescapedLogin(webhook ?? ""))
     throw refusal("the user name or the password of the webhook contains # or \\", "Write them as %23 and %5C.");
   if (webhook !== undefined && !["http:", "https:"].includes(urlIn(webhook)?.protocol ?? ""))
-    throw refusal("the webhook is no http:// or https:// URL", "Copy the whole URL, in quotes.");
+    throw refusal("the webhook is not an http:// or https:// URL", "Copy the whole URL, in quotes.");
   if (authorities !== undefined && urlIn(webhook ?? "")?.protocol === "http:")
     throw refusal(
       "a webhook with http:// has no certificate",
@@ -28,7 +28,7 @@ export function checkTarget({ webhook, mail, authorities }: TargetSettings): voi
   if (mail === undefined) return;
   const wrong = [...mail.to, mail.from].find((address) => !/^[^\s\p{Cc}@<>,;:"()]+@[\w.-]+$/u.test(address));
   if (wrong !== undefined)
-    throw refusal(`${JSON.stringify(wrong.slice(0, 80))} is no mail address`, "Give one such as ops@example.org.");
+    throw refusal(`${JSON.stringify(wrong.slice(0, 80))} is not a mail address`, "Give one such as ops@example.org.");
   const server = urlIn(mail.server);
   if (server === undefined || !/^smtps?:\/\/[^/@?#]+\/?$/.test(server.href))
     throw refusal(
@@ -41,7 +41,10 @@ export function parseFormat(text: string, { webhook }: TargetSettings): WebhookF
   if (webhook === undefined) throw refusal("only a webhook has a format", withFlags`Leave out ${flag("format")}.`);
   const format = webhookFormats.find((one) => one === text);
   if (format !== undefined) return format;
-  throw refusal(`${JSON.stringify(text.slice(0, 80))} is no format`, `The formats are ${webhookFormats.join(", ")}.`);
+  throw refusal(
+    `${JSON.stringify(text.slice(0, 80))} is not a known format`,
+    `The formats are ${webhookFormats.join(", ")}.`,
+  );
 }
 
 /** Returns each certificate of a text in PEM. */

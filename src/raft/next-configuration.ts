@@ -32,7 +32,7 @@ export function nextConfiguration(
     case "demote":
       return demote(configuration, change.id);
     case "remove":
-      if (!isMember(configuration, change.id)) return { code: "NOT_FOUND", message: `${change.id} is no member` };
+      if (!isMember(configuration, change.id)) return { code: "NOT_FOUND", message: `${change.id} is not a member` };
       return swap(configuration, [change.id], []);
     case "replace": {
       const { leaving, entering } = change;
@@ -71,12 +71,12 @@ function unmarked({ id, name, address }: Member): Member {
 
 function promote(configuration: Configuration, id: NodeId): RefusedChange | undefined {
   if (configuration.learners.some((learner) => learner.id === id)) return undefined;
-  return { code: isVoter(configuration, id) ? "ALREADY_EXISTS" : "NOT_FOUND", message: `${id} is no learner` };
+  return { code: isVoter(configuration, id) ? "ALREADY_EXISTS" : "NOT_FOUND", message: `${id} is not a learner` };
 }
 
 function demote({ voters, learners }: Configuration, id: NodeId): Configuration | RefusedChange {
   const voter = voters.find((member) => member.id === id);
-  if (voter === undefined) return { code: "NOT_FOUND", message: `${id} is no voter` };
+  if (voter === undefined) return { code: "NOT_FOUND", message: `${id} is not a voter` };
   if (voters.length === 1) return { code: "CONFLICT", message: "the last voter cannot become a learner" };
   return { voters: voters.filter((member) => member !== voter), learners: [...learners, unmarked(voter)] };
 }
@@ -100,7 +100,7 @@ function refusedReplacement(
   const twice = named.find((id, at) => named.indexOf(id) !== at);
   if (twice !== undefined) return { code: "INVALID_ARGUMENT", message: `${twice} is named twice` };
   for (const id of leaving)
-    if (!isMember(configuration, id)) return { code: "NOT_FOUND", message: `${id} is no member` };
+    if (!isMember(configuration, id)) return { code: "NOT_FOUND", message: `${id} is not a member` };
   for (const id of entering) {
     const refused = promote(configuration, id);
     if (refused !== undefined) return refused;
@@ -114,7 +114,7 @@ function prefer({ voters, learners }: Configuration, id: NodeId | null): Configu
   if (id !== null && !staysVoter(configuration, id)) {
     if (isMember(configuration, id))
       return { code: "WRONG_STATE", message: `${id} is a learner, and only a voter can lead` };
-    return { code: "NOT_FOUND", message: `${id} is no member` };
+    return { code: "NOT_FOUND", message: `${id} is not a member` };
   }
   const marked = voters.map((member): Member =>
     member.id === id ? { ...unmarked(member), preferred: true } : unmarked(member),
@@ -125,7 +125,7 @@ function prefer({ voters, learners }: Configuration, id: NodeId | null): Configu
 function readdress(configuration: Configuration, changes: readonly AddressChange[]): Configuration | RefusedChange {
   for (const { id, from, to } of changes) {
     const member = members(configuration).find((one) => one.id === id);
-    if (member === undefined) return { code: "NOT_FOUND", message: `${id} is no member` };
+    if (member === undefined) return { code: "NOT_FOUND", message: `${id} is not a member` };
     if (member.address !== from && member.address !== to)
       return { code: "CONFLICT", message: `the address of ${member.name} has changed to ${member.address} meanwhile` };
   }

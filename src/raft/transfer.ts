@@ -31,7 +31,7 @@ export function startTransfer(state: RaftState, id: number, to: NodeId | null): 
   const target = to ?? bestFollower(state);
   if (target === null) return refuse("CONFLICT", "there is no other voter to lead");
   if (!staysVoter(configurationInForce(state).configuration, target))
-    return refuse("INVALID_ARGUMENT", `${target} is no voter`);
+    return refuse("INVALID_ARGUMENT", `${target} is not a voter`);
   if (target === state.self) {
     state.effects.push({ kind: "transferred", id, leader: target });
     return;

@@ -67,7 +67,7 @@ export class ShutdownDrain {
   /** Returns why the drain has ended: when no further VM can leave live, or after `withinMs`. */
   *drain(withinMs: number): Task<string> {
     const { self, machine, isServing, departures, clock, sleep } = this.#options;
-    if (!machine().workers.has(self)) return "this node is no worker";
+    if (!machine().workers.has(self)) return "this node is not a worker";
     if (levelOf(machine()) < maintenanceLevel) return `VMs move away only from level ${maintenanceLevel} on`;
     const endMs = clock() + withinMs;
     let servedMs = clock();

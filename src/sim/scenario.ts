@@ -59,7 +59,7 @@ export function parseScenario(text: string, source: string): Scenario {
   try {
     document = JSON.parse(text);
   } catch (error) {
-    return refuse(`is no JSON: ${(error as Error).message}`);
+    return refuse(`is not valid JSON: ${(error as Error).message}`);
   }
   if (typeof document !== "object" || document === null) return refuse("must be an object");
   const {
@@ -85,12 +85,12 @@ export function parseScenario(text: string, source: string): Scenario {
     if (typeof value !== "number" || !(value >= 0)) return refuse(`needs ${field} as a number that is not negative`);
   }
   if (!storageModes.some((mode) => mode === storage))
-    return refuse(`has a storage that is none of ${storageModes.join(", ")}`);
-  if (planted !== undefined && typeof planted !== "string") return refuse("has a planted bug that is no name");
+    return refuse(`has an unknown storage; use one of ${storageModes.join(", ")}`);
+  if (planted !== undefined && typeof planted !== "string") return refuse("needs planted as the name of a bug");
   if (typeof upgrade !== "boolean") return refuse("has an upgrade that is neither true nor false");
   if (!Array.isArray(steps) || !Array.isArray(expect)) return refuse("needs steps and expect as lists");
   for (const [at, step] of steps.entries())
-    if (!isScenarioStep(step)) return refuse(`has a step ${at + 1} that is none: ${JSON.stringify(step)}`);
+    if (!isScenarioStep(step)) return refuse(`has an invalid step (number ${at + 1}): ${JSON.stringify(step)}`);
   const plain = {
     name,
     about,

@@ -14,7 +14,7 @@ export function readCertificateFile(path: string): string {
   try {
     return new X509Certificate(bytes).toString();
   } catch {
-    throw new UserError("INVALID_ARGUMENT", `${path} is binary, but no whole certificate in DER`, {
+    throw new UserError("INVALID_ARGUMENT", `${path} is binary, but is not a complete certificate in DER format`, {
       next: "Give a certificate in PEM or DER. `openssl pkcs7 -inform DER -print_certs` or `openssl pkcs12 -nokeys` takes it from a bundle.",
     });
   }

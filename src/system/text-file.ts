@@ -19,9 +19,13 @@ export function writtenText(bytes: Buffer, path: string): string {
   if (zero < 0) return text;
   // After a power failure, some file systems have zeros in place of the last writes.
   const line = text.slice(0, zero).split("\n").length;
-  throw new UserError("INVALID_ARGUMENT", `${path} is damaged, or is no text: line ${line} contains zero bytes`, {
-    next: "Check that it is the right file, and that it was saved or copied completely.",
-  });
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    `${path} is damaged, or is not a text file: line ${line} contains zero bytes`,
+    {
+      next: "Check that it is the right file, and that it was saved or copied completely.",
+    },
+  );
 }
 
 /**

@@ -45,7 +45,7 @@ function parseOperation(line: string, path: string, number: number): HistoryOper
   try {
     value = JSON.parse(line);
   } catch (error) {
-    throw new TraceFault("TRACE_INVALID", path, number, `this is no JSON: ${(error as Error).message}`);
+    throw new TraceFault("TRACE_INVALID", path, number, `this is not valid JSON: ${(error as Error).message}`);
   }
   const problem = operationProblem(value);
   if (problem !== null) throw new TraceFault("TRACE_INVALID", path, number, problem);

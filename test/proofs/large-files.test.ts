@@ -38,7 +38,7 @@ test.for([
     /label has more than 2,000 values/,
   ],
   ["300,000 comments before a mistake", () => `vms:\n${"# c\n".repeat(300_000)}  a: b\n`, /line 300002: a must have/],
-  ["a name of 10 MiB", () => `? ${"a".repeat(10 * mib)}\n`, /a… is no section/],
+  ["a name of 10 MiB", () => `? ${"a".repeat(10 * mib)}\n`, /a… is not a section/],
 ] as const)("a file with %s is refused", async ([, text, message]) => {
   await expect(read(text())).rejects.toMatchObject({
     code: "INVALID_ARGUMENT",

@@ -31,7 +31,7 @@ async function watchedCluster() {
   const cluster = await run.cluster(2, steadyVms);
   const webhook = `https://127.0.0.1:${(server.address() as AddressInfo).port}/alerts`;
   const add = ["notify", "add", "phone", "--webhook", webhook, "--format", "ntfy", "--every", "1s", "--ca-file"];
-  expectRefusal(await cluster.any.cli([...add, key]), 2, "INVALID_ARGUMENT", /no certificate/);
+  expectRefusal(await cluster.any.cli([...add, key]), 2, "INVALID_ARGUMENT", /is not a certificate/);
   expect(await cluster.any.json([...add, cert])).toMatchObject({ format: "ntfy" });
   const count = (start: string): number => lines.filter((line) => line.startsWith(start)).length;
   const told = (start: string) => eventually(() => count(start) > 0, 240_000, start);

@@ -141,7 +141,7 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.fill("Name", "chat");
     await tab.fill("URL", "chat.example");
     await tab.press("Add");
-    await tab.sees("is no http:// or https:// URL", "dialog [role=alert]");
+    await tab.sees("is not an http:// or https:// URL", "dialog [role=alert]");
     await tab.fill("URL", `${origin}/hooks/SECRET`);
     await tab.reach(tab.page.getByLabel("Format"));
     await tab.page.keyboard.press("s");

@@ -310,7 +310,7 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
     const create = "vm create cart --no-start";
     expect(await refusal(`${create} --project hush-project`)).toContain("must be in one of your projects (shop)");
     expect(await refusal(`${create} --disk 65MiB`)).toContain("project shop uses 0 of 64 MiB of disk");
-    expect(await refusal(`${create} --network everybody`)).toContain("is no network of project shop");
+    expect(await refusal(`${create} --network everybody`)).toContain("is not a network of project shop");
     expect(await refusal(`${create} --network bridge=br0`)).toContain("to the bridge br0");
     expect(await refusal(`${create} --priority 9 --preempt`)).toContain("leave out --preempt");
     expect(await refusal(`${create} --publish 31000:80`)).toContain("project shop has no ports");
@@ -325,7 +325,7 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
     expect(vm).toMatchObject({ settings: { project: "shop" }, uuid: derivedUuid(request.client) });
     expect(vm?.placement).toContain("for a workload of another project");
     expectNothingForeign("inspect", JSON.stringify(await anna.vm.inspect({ name: "cart" })));
-    expect(await refusal("vm set cart --network hush-net")).toContain("is no network of project shop");
+    expect(await refusal("vm set cart --network hush-net")).toContain("is not a network of project shop");
     expect(await refusal("vm set cart --unset project")).toContain("must be in one of your projects");
     await json("anna", "vm delete cart --wait");
     expect((await outcome("anna", "vm history cart")).stdout).toMatch(/created[^]*deleted/);

@@ -113,7 +113,7 @@ test("an invalid replacement or promotion is refused without effect", async () =
   await refused("replace n4 --with n4", 2, "INVALID_ARGUMENT", /n4 is named twice/);
   await refused("promote n2", 6, "ALREADY_EXISTS", /n2 votes already/);
   await refused("promote n9", 3, "NOT_FOUND");
-  await refused("transfer n4", 2, "INVALID_ARGUMENT", /: n4 is no voter/);
+  await refused("transfer n4", 2, "INVALID_ARGUMENT", /: n4 is not a voter/);
   await refused("prefer n4", 6, "WRONG_STATE", /learner/);
   await n1!.json(["worker", "register", "--cpus", "1", "--memory", "512", "--disk", "512"]);
   await n1!.json(["vm", "create", "web", "--driver", "process", "--no-start"]);

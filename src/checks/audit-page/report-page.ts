@@ -60,7 +60,7 @@ export function reportPage(findings: Findings): string {
 
 /** The content of a refused export may be forged, so the page shows none of it. */
 export function refusalPage(file: string, { code: errorCode, message, place }: UserError): string {
-  const sentence = "This file is no evidence: its hashes, its format or its signature did not pass the check.";
+  const sentence = "This file is not valid evidence: its hashes, its format or its signature did not pass the check.";
   return pageOf(file, { tone: "bad", title: "Export refused", sentence, reservations: [] }, [
     section(
       "reason",

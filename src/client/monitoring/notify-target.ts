@@ -15,9 +15,13 @@ export async function setNotifyTarget(
 ): Promise<NotifyTargetResponse> {
   const authorities = certificatesIn(pem).join("\n");
   if (pem !== "" && authorities === "")
-    throw new UserError("INVALID_ARGUMENT", "the certificate authority of the target is no certificate in PEM", {
-      next: "Give a file with a line -----BEGIN CERTIFICATE-----.",
-    });
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      "the certificate authority of the target is not a certificate in PEM format",
+      {
+        next: "Give a file with a line -----BEGIN CERTIFICATE-----.",
+      },
+    );
   if (authorities !== "" || (settings.format || "json") !== "json") await requireOptions(daemon);
   return daemon.write((client, request, options) =>
     client.cluster.setNotifyTarget({ ...settings, authorities, request }, options),

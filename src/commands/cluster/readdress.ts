@@ -45,6 +45,6 @@ export default class ClusterReaddress extends DaemonCommand {
 async function wantedAddress(text: string): Promise<{ readonly node: string; readonly address: string }> {
   const [, node, address] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (node !== undefined && address !== undefined) return { node, address: await readAddress(address) };
-  const message = text === "" ? "no member is named" : `${JSON.stringify(text)} is no member with an address`;
+  const message = text === "" ? "no member is named" : `${JSON.stringify(text)} does not name a member and its address`;
   throw new UserError("INVALID_ARGUMENT", message, { next: "Give NODE=HOST:PORT, for example n2=192.0.2.12:7100." });
 }

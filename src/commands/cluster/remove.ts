@@ -10,7 +10,7 @@ export default class ClusterRemove extends DaemonCommand {
   static override summary = "Remove a node from the cluster. It can be offline.";
   static override examples = ["<%= config.bin %> cluster remove n3"];
   static override description =
-    "Asks for confirmation at a terminal, not in scripts. It is refused if the voters that answer would be no majority, or if a VM needs a copy of its disk there. The id of the node is never used again. Other members first take its place in its shards, for at most 10m without --timeout.";
+    "Asks for confirmation at a terminal, not in scripts. It is refused if the voters that answer would not be a majority, or if a VM needs a copy of its disk there. The id of the node is never used again. Other members first take its place in its shards, for at most 10m without --timeout.";
   static override flags = {
     yes: yesFlag,
     "keep-disks": Flags.boolean({

@@ -15,7 +15,7 @@ export const networkWordings = {
       withFlags`leave the address out, or restore with ${flag("no-address")}, to get a free one`,
     ),
   "address-outside": (address: string, network: string, range: string, first: string, last: string) =>
-    `${address} is no address for VMs in network ${network} (${range}); choose one from ${first} to ${last}, or leave it out`,
+    `${address} is not an address for VMs in network ${network} (${range}); choose one from ${first} to ${last}, or leave it out`,
   "port-in-cluster-taken": (vm: string, port: string, other: string) =>
     `${titleOf(vm)} cannot publish ${port}: a VM in a network has its ports on every node, and ${titleOf(other)} has this one; choose another port`,
   "network-exists": (name: string) => `network ${name} exists; choose another name`,

@@ -28,7 +28,7 @@ export const processorWordings = {
       withFlags`add ${flag("disk")} SIZE`,
     ),
   "cd-needs-iso": (image: string) =>
-    `the image ${image} is no ISO image, so it does not fit into a CD drive; \`blixard image list\` shows the others`,
+    `the image ${image} is not an ISO image, so it does not fit into a CD drive; \`blixard image list\` shows the others`,
 
   // These texts follow the name of a worker.
   "without-machine": (version: string, machine: string) => `has QEMU ${version}, which lacks the machine ${machine}`,

@@ -65,7 +65,7 @@ export const projectWordings = {
   "bridge-closed": (vm: string, bridge: string, project: string) =>
     `a user of projects cannot connect ${titleOf(vm)} to the bridge ${bridge}; choose a network of project ${project} from \`blixard network list\``,
   "network-closed": (vm: string, network: string, project: string) =>
-    `${titleOf(vm)} cannot join ${network}, which is no network of project ${project}; choose one from \`blixard network list\`, or ask an admin for one`,
+    `${titleOf(vm)} cannot join ${network}, which is not a network of project ${project}; choose one from \`blixard network list\`, or ask an admin for one`,
   "port-closed": (vm: string, port: number, project: string, ports: string) =>
     `${titleOf(vm)} cannot publish port ${port}: project ${project} has ${ports === "" ? "no ports" : `only the ports ${ports}`}; an admin gives it ports with \`blixard project set ${project} --ports\``,
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -45,7 +45,7 @@ export const volumeWordings = {
   "copy-is-second": (vm: string, node: string) =>
     withHints(`node ${node} has the replica of the disk of ${titleOf(vm)}`, withFlags`set ${flag("replicas")} 1 first`),
   "has-volume": () => "has the disk itself",
-  "has-other-copy": () => "has another copy of this disk, or is no member",
+  "has-other-copy": () => "has another copy of this disk, or is not a member",
   "no-room-for-copy": (vm: string, ...reasons: string[]) =>
     `no worker can keep a second copy of the disk of ${titleOf(vm)}: ${reasons.join("; ")}`,
   "copies-of-driver": (vm: string, driver: string) =>

@@ -134,7 +134,7 @@ export async function findShards(
 export function requireShards(sources: readonly ShardSource[], { without = [], acceptsOutdated }: ShardLosses): void {
   const needless = without.find((name) => !sources.some(({ group, state }) => group === name && state === "missing"));
   if (needless !== undefined)
-    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(needless)} is no shard that is missing`, {
+    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(needless)} is not one of the missing shards`, {
       next: "Nothing was changed. Leave it out of --without-shard.",
     });
   const missing = sources.filter(({ group, state }) => state === "missing" && !without.includes(group));

@@ -70,7 +70,8 @@ async function askSeeds(node: JoiningNode, seeds: readonly string[], pin: string
   const ask = async (at: string, security: Security): Promise<Seed> => {
     const client = dial(at, answerMs, security);
     const answer = await client.cluster.identify({ nodeId: node.nodeId }).finally(() => client.close());
-    if (answer.clusterId === "" || answer.isRetired || answer.nodeId === node.nodeId) throw new Error("it is no seed");
+    if (answer.clusterId === "" || answer.isRetired || answer.nodeId === node.nodeId)
+      throw new Error("it cannot serve as a seed");
     return { ...answer, at, isGenuine: security === byPin };
   };
   const first = (security: Security) =>

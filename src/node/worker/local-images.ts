@@ -201,7 +201,7 @@ export class LocalImages {
 
   async *#ask(node: NodeId, { sha256 }: ImageBlob, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const connection = this.#options.dialNode(node, dialMs);
-    if (connection === null) throw new UserError("UNREACHABLE", "it is no member any more");
+    if (connection === null) throw new UserError("UNREACHABLE", "it is no longer a member");
     const pieces = streamAndClose(connection, ({ image }) =>
       withSilenceLimit(() => image.fetch({ sha256, offset }), silenceMs, signal),
     );

@@ -229,7 +229,7 @@ export function receivedPage(group: GroupId, bytes: Buffer, checksum?: number): 
   if (page !== undefined && broken === undefined) return page;
   const what =
     broken === undefined
-      ? "it has what is no row"
+      ? "it contains data that is not a row"
       : `the checksum of row ${broken.key} of table ${broken.table} does not hold`;
   throw new UserError("FAILED", `the snapshot that was sent is damaged: ${what}`, { group });
 }

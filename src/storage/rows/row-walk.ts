@@ -70,7 +70,7 @@ export class RowWalk<PagePosition> {
       throw this.#damageError(`${count} rows of ${expected.count} are found`);
     }
     const page = source.pageOf(bytes, position);
-    if (page === undefined) throw this.#damageError("some are no rows");
+    if (page === undefined) throw this.#damageError("some data cannot be read as rows");
     const behind = source.behind(position, page);
     // Read the next page while this one is verified. An error is thrown when that page is requested.
     this.#ahead = source.read(behind);

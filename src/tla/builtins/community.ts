@@ -101,7 +101,7 @@ export const moreOfSequences: readonly Builtin[] = [
   ),
   plain("IndexFirstSubSeq", 2, (s: Value, t: Value) => {
     const index = indexOf(sequence(s), sequence(t));
-    if (index === 0) throw new Fault(`IndexFirstSubSeq: ${printShort(s)} is no part of ${printShort(t)}`);
+    if (index === 0) throw new Fault(`IndexFirstSubSeq: ${printShort(s)} is not a part of ${printShort(t)}`);
     return index;
   }),
   plain("ReplaceSubSeqAt", 4, (i: Value, r: Value, s: Value, t: Value) =>

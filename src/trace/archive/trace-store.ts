@@ -51,9 +51,13 @@ export class TraceStore {
   /** `path` is one that `list` has returned. */
   read(path: string, offset: number): AsyncIterable<TracePiece> {
     if (isOffered(path)) return this.#steps.run({ kind: "read", path, offset });
-    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(path.slice(0, 200))} is no trace file or checkpoint`, {
-      next: "Give a path that Cluster.ListHeldFiles has returned.",
-    });
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${JSON.stringify(path.slice(0, 200))} is not a trace file or a checkpoint`,
+      {
+        next: "Give a path that Cluster.ListHeldFiles has returned.",
+      },
+    );
   }
 
   /**

@@ -25,7 +25,7 @@ export function otherThanExport({ path, beginning: bytes }: LineFile): TraceFaul
   if (beginning.isExport || beginning.isBlank) return undefined;
   if (beginning.isTrace)
     return fault("this is the trace of a node, not an export", "Check the traces of all nodes with `blixard verify`.");
-  return fault("this file is no export", "Name a file that `trace export --audit` wrote.");
+  return fault("this file is not an export", "Name a file that `trace export --audit` wrote.");
 }
 
 /** Returns the error for a change that was found in the bytes that were read so far. */
@@ -39,7 +39,7 @@ export function changedExport({ path, change }: LineFile): TraceFault | undefine
 /** Describes a line that does not have the exact form of a record. */
 export function otherThanRecord(text: string): string {
   const how = changeOfRecord(text);
-  return how === undefined ? "this is no record of evidence" : `the export was changed in transit: ${how}`;
+  return how === undefined ? "this line is not a record of an export" : `the export was changed in transit: ${how}`;
 }
 
 function changeOfRecord(text: string): string | undefined {

@@ -93,7 +93,7 @@ export class ChainReader {
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw this.fault(`this is no JSON: ${(error as Error).message}`);
+      throw this.fault(`this is not valid JSON: ${(error as Error).message}`);
     }
   }
 

@@ -103,7 +103,7 @@ export function noTraceFault(path: string, firstBytes: Buffer): TraceFault | und
     return fault("this is an export of `trace export --audit`, not the trace of a node", next);
   }
   const next = "Name only traces, or move this file out of their directory.";
-  return fault("this file is no trace: it does not begin with the header of a node", next);
+  return fault("this file is not a trace: it does not begin with the header of a node", next);
 }
 
 /** Returns the path as a word for a shell. */

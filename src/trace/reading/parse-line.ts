@@ -11,7 +11,7 @@ export function parseLine(text: string, path: string, number: number, schema: bo
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw new TraceFault("TRACE_INVALID", path, number, `this is no JSON: ${(error as Error).message}`);
+    throw new TraceFault("TRACE_INVALID", path, number, `this is not valid JSON: ${(error as Error).message}`);
   }
   const problem = schema ? lineProblem(value) : stampProblem(value);
   if (problem !== null) throw new TraceFault("TRACE_INVALID", path, number, problem);

@@ -65,7 +65,7 @@ export function readTracePeriod(directory: string): TracePeriod {
   if (found?.form !== form) return refuse(`the file is damaged, or does not have the form ${form}`);
   const { checkpoint, lastClock, gaps } = found;
   if (!Array.isArray(gaps) || !gaps.every(isGap)) return refuse("the list of gaps is damaged");
-  if (lastClock !== undefined && !isCount(lastClock)) return refuse("the last clock is no whole number");
+  if (lastClock !== undefined && !isCount(lastClock)) return refuse("the last clock is not a whole number");
   if (checkpoint !== undefined && (typeof checkpoint !== "string" || checkpointOf(checkpoint) === undefined))
     return refuse("the checkpoint is damaged: its hash is wrong");
   return { checkpoint, lastClock, gaps };

@@ -26,7 +26,7 @@ export function unpackerOf(encoding: string): Unpack | undefined {
             code: status.RESOURCE_EXHAUSTED,
             details: `a message has more than ${maxMessageBytes} bytes when it is unpacked`,
           });
-        else resolve({ code: status.INTERNAL, details: `a message is no valid ${encoding}: ${error.message}` });
+        else resolve({ code: status.INTERNAL, details: `a message is not valid ${encoding}: ${error.message}` });
       });
     });
 }

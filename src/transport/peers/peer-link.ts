@@ -152,7 +152,7 @@ export class PeerLink implements DialEvents {
     // Send queued messages, such as the notice to a removed node, before the stream ends.
     if (this.#address === undefined) {
       this.#dialler.rest();
-      if (this.#dialler.state === "connecting") this.#dialler.stop("the peer is no member any more");
+      if (this.#dialler.state === "connecting") this.#dialler.stop("the peer is no longer a member");
       else if (this.#dialler.state === "up" && this.#sender() === this.#dialler.stream) this.#outbox.end();
       return;
     }

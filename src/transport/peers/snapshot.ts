@@ -268,15 +268,15 @@ function toPage({ applied, rows: json, packed, last, checksum }: SnapshotChunk, 
 
 function parse(bytes: Buffer): unknown {
   const value = parseJson(bytes.toString());
-  if (value === undefined) throw new WireError("a chunk is no JSON");
+  if (value === undefined) throw new WireError("a chunk is not valid JSON");
   return value;
 }
 
 function toRows(value: unknown): readonly Row[] {
-  if (!Array.isArray(value)) throw new WireError("rows are no list");
+  if (!Array.isArray(value)) throw new WireError("the rows are not a list");
   return value.map((row: unknown) => {
     if (!Array.isArray(row) || row.length !== 3 || !row.every((part) => typeof part === "string")) {
-      throw new WireError("a row is no table, key and value");
+      throw new WireError("a row does not consist of a table, a key and a value");
     }
     const [table, key, text] = row as [string, string, string];
     return { table, key, value: text };
@@ -287,14 +287,14 @@ const isObject = (value: unknown): value is Record<string, unknown> => typeof va
 
 function toIndex(value: unknown): number {
   if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
-    throw new WireError("an index is no index");
+    throw new WireError("an index is not a whole number");
   return value;
 }
 
 function toMembers(value: unknown): readonly Member[] {
-  if (!Array.isArray(value)) throw new WireError("members are no list");
+  if (!Array.isArray(value)) throw new WireError("the members are not a list");
   return value.map((member: unknown) => {
-    if (!isObject(member)) throw new WireError("a member is no object");
+    if (!isObject(member)) throw new WireError("a member is not an object");
     const { id, name, address } = member;
     if (typeof id !== "string" || typeof name !== "string" || typeof address !== "string") {
       throw new WireError("a member has no id, name and address");
@@ -316,7 +316,7 @@ function toConfiguration({ voters, learners, outgoing }: Record<string, unknown>
 }
 
 function toApplied(value: unknown): AppliedState {
-  if (!isObject(value) || !isObject(value["configuration"])) throw new WireError("the applied state is no object");
+  if (!isObject(value) || !isObject(value["configuration"])) throw new WireError("the applied state is not an object");
   return {
     index: toIndex(value["index"]),
     term: toIndex(value["term"]),

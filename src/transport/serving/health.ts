@@ -42,7 +42,7 @@ const writeList: WriteMessage<HealthList> = (writer, { statuses = [] }) => {
 };
 
 function ofClient(): never {
-  throw new Error("blixard is no client of the health service");
+  throw new Error("blixard is not a client of the health service");
 }
 
 function healthMethod<Response, IsStream extends boolean>(

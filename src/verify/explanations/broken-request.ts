@@ -77,7 +77,7 @@ function brokenDiskRequest(line: Extract<TraceLine, { event: "AskDriver" }>, vm:
     case "mirror-volume":
       return broken("InSyncMeansAll", `copies the disk of ${vm}, and no entry begins such a migration`);
     case "sync-replica":
-      return broken("InSyncMeansAll", `takes its file for the disk of ${vm}, although it is no replica in sync`);
+      return broken("InSyncMeansAll", `takes its file for the disk of ${vm}, although it is not a replica in sync`);
     case "link-copy":
     case "fill-copy":
       return broken("InSyncHasFlushed", `fills a replica of ${vm} that the log has not given to it`);

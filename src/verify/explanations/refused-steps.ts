@@ -151,7 +151,7 @@ export const sentCondition = /\b(?:IsSent|WasSent)\(/;
 export const reasons: readonly Reason[] = [
   { pattern: sentCondition, but: "no line of {from} sends this message" },
   { pattern: /^IsQuorum\(votes/, but: "no quorum has granted it a pre-vote" },
-  { pattern: /^MayCampaign/, but: "it is no voter" },
+  { pattern: /^MayCampaign/, but: "it is not a voter" },
   { pattern: /^IsFree\(/, but: "it leads, or has heard a leader within the election timeout" },
   { pattern: /^granted => .*UpToDate/, but: "it grants it to a node whose term or log is behind its own" },
   { pattern: /^e\.epoch > 1/, but: "a recovery must begin a new epoch" },

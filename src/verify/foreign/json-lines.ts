@@ -210,12 +210,12 @@ export class MergedLines {
 }
 
 function fieldsOf(text: string, file: LineFile): JsonObject {
-  let what = "the line is no JSON object";
+  let what = "the line is not a JSON object";
   try {
     const json: unknown = JSON.parse(text);
     if (isJsonObject(json)) return json;
   } catch (error) {
-    what = `this is no JSON: ${(error as Error).message}`;
+    what = `this is not valid JSON: ${(error as Error).message}`;
   }
   const next = "Write one JSON object on each line, and nothing else.";
   throw otherForm(file) ?? new TraceFault("TRACE_INVALID", file.path, file.number, what, next);

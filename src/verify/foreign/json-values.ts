@@ -69,5 +69,11 @@ function integerOf(number: number, { file, line }: WrittenLine): number {
     throw new TraceFault("TRACE_INVALID", file, line, what, inexactNumber.next);
   }
   const next = "Write it as an integer in a finer unit, such as milliseconds, or as a string.";
-  throw new TraceFault("TRACE_INVALID", file, line, `${number} is no integer, and TLA+ has no fractions here`, next);
+  throw new TraceFault(
+    "TRACE_INVALID",
+    file,
+    line,
+    `${number} is not an integer, and TLA+ has no fractions here`,
+    next,
+  );
 }

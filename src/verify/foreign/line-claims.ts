@@ -57,7 +57,7 @@ export class LineClaims {
   /** Throws `INVALID_ARGUMENT` if the line does not have the form or the names that the specification needs. */
   of(line: JsonLine): Claim {
     const { action: name, args, state: known = {} } = line.fields;
-    if (!isJsonObject(known)) throw wrongForm(line, "`state` is no object");
+    if (!isJsonObject(known)) throw wrongForm(line, "`state` is not an object");
     const state = Object.keys(known).map((text) => ({
       place: this.#placeOf(text, line),
       written: this.#values.valueOf(known[text], line),
@@ -66,7 +66,8 @@ export class LineClaims {
       return { definition: this.#next, args: [], state };
     if (typeof name !== "string") throw wrongForm(line, "the line has no field `action` with the name of an action");
     const action = this.#actions.all.get(name);
-    if (action === undefined) throw unknown(line, name, "action of the specification", [...this.#actions.all.keys()]);
+    if (action === undefined)
+      throw unknown(line, name, "an action of the specification", [...this.#actions.all.keys()]);
     const written = argumentsOf(line, action, args ?? {});
     const given: number[] = [];
     const values: Value[] = [];
@@ -90,7 +91,7 @@ export class LineClaims {
     if (known !== undefined) return known;
     const name = text.replaceAll(selector, "");
     const variable = text.startsWith(name) ? this.#variables.indexOf(name) : -1;
-    if (variable < 0) throw unknown(line, name, "variable of the specification", this.#variables);
+    if (variable < 0) throw unknown(line, name, "a variable of the specification", this.#variables);
     const keys = [...text.matchAll(selector)].map(
       ([, quoted, key = "", field]) => field ?? this.#values.keyOf(quoted ?? key),
     );
@@ -110,7 +111,7 @@ function argumentsOf(line: JsonLine, { name, parameters }: NamedAction, args: un
     throw wrongForm(line, `${takes}, and the line has ${args.length}`, next);
   }
   if (!isJsonObject(args)) throw wrongForm(line, "`args` is neither an array nor an object");
-  for (const key in args) if (!parameters.includes(key)) throw unknown(line, key, `parameter of ${name}`, parameters);
+  for (const key in args) if (!parameters.includes(key)) throw unknown(line, key, `a parameter of ${name}`, parameters);
   return parameters.map((parameter) => own(args, parameter));
 }
 
@@ -132,7 +133,7 @@ function unknown(line: JsonLine, name: string, what: string, known: readonly str
   const all = known.length === 0 ? "There are none." : `There are: ${known.join(", ")}.`;
   return wrongForm(
     line,
-    `${JSON.stringify(shown)} is no ${what}`,
+    `${JSON.stringify(shown)} is not ${what}`,
     meant === undefined ? all : `Did you mean ${meant}?`,
   );
 }

@@ -39,7 +39,10 @@ function parsed(text: string, line: number): Data {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     const at = Number(/position (\d+)/.exec(error.message)?.[1] ?? 0);
-    throw new SyntaxFault(line + marked.slice(0, at).split("\n").length - 1, `this is no JSON: ${error.message}`);
+    throw new SyntaxFault(
+      line + marked.slice(0, at).split("\n").length - 1,
+      `this is not valid JSON: ${error.message}`,
+    );
   }
 }
 

@@ -170,7 +170,7 @@ invariants and properties that \`${module}File.cfg\` lists must hold in every st
     java -XX:+UseParallelGC -cp tla2tools.jar tlc2.TLC -config ${module}File.cfg ${module}File.tla
 
 The trace is accepted when TLC ends without an error, with ${lines + 1} distinct states on a path of that length (more only
-where the trace leaves something open). A line that is no step is printed by \`AllLinesAreSteps\`; \`-dumpTrace\` and a
+where the trace leaves something open). A line that is not a step is printed by \`AllLinesAreSteps\`; \`-dumpTrace\` and a
 smaller \`Lines\` show the state before it. Versions of TLC that do not know POSTCONDITION: take that line out of the
 configuration and add \`INVARIANT LinesRemain\`; the trace is accepted when TLC reports that *this* invariant is violated.
 

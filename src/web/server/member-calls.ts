@@ -18,7 +18,7 @@ async function details(parts: CallParts): Promise<MemberDetails> {
     pastEvents(parts),
   ]);
   const worker = workers.find(({ nodeId }) => nodeId === node);
-  if (worker === undefined) throw new UserError("NOT_FOUND", "this member is no worker");
+  if (worker === undefined) throw new UserError("NOT_FOUND", "this member is not a worker");
   if (worker.hidden.length > 0) throw new UserError("FORBIDDEN", "a user of projects does not see the machines");
   return { networks: networksOn(worker, networks), validation: lastValidation(events, node), doubt };
 }

@@ -66,7 +66,7 @@ export function roundWait(view: RoundView, targets: ReadonlyMap<string, number> 
 }
 
 function spareProblem({ state, round, survey }: RoundView, node: NodeId, targets: ReadonlyMap<string, number>) {
-  const { status = null, failure = "it is no member" } = survey.find(({ id }) => id === node) ?? {};
+  const { status = null, failure = "it is not a member" } = survey.find(({ id }) => id === node) ?? {};
   if (status === null) return `${machineName(round, node)} does not answer: ${failure}`;
   return stopRefusal(survey, node, targets)?.message ?? copyProblem(state);
 }

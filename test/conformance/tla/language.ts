@@ -370,7 +370,7 @@ export const mistakes: readonly (readonly [expression: string, error: string])[]
   ["Restrict(<<1>>, {2})", "Restrict: 2 is not in the domain of <<1>>"],
   ["ChooseUnique({1, 2}, LAMBDA x : TRUE)", "ChooseUnique: more than one element of {1, 2} is such"],
   ["Interleave(<<1>>, <<>>)", "Interleave: the sequences have 1 and 0 elements, which must be as many"],
-  ["IndexFirstSubSeq(<<5>>, <<1>>)", "IndexFirstSubSeq: <<5>> is no part of <<1>>"],
+  ["IndexFirstSubSeq(<<5>>, <<1>>)", "IndexFirstSubSeq: <<5>> is not a part of <<1>>"],
   ["CHOOSE x \\in {1, 2} : x > 2", "CHOOSE finds no such element in {1, 2}"],
   ["<<1, 2>>[3]", "the function <<1, 2>> is applied to 3, which is not in its domain"],
   ["[a |-> 1].b", "the record [a |-> 1] has no field b"],

@@ -196,7 +196,7 @@ test("fingerprints are read as programs print them", () => {
       const forms = [`sha256:${digits}`, ` ${digits}\n`, `SHA256:${digits.toUpperCase().match(/../g)!.join(":")}`];
       for (const form of forms) expect(parseFingerprint(form)).toBe(`sha256:${digits}`);
       for (const form of ["", digits.slice(1), `${digits}0`, `md5:${digits}`])
-        expect(() => parseFingerprint(form)).toThrow("is no fingerprint");
+        expect(() => parseFingerprint(form)).toThrow("is not the fingerprint");
     }),
   );
 });

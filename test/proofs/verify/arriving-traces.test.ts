@@ -237,7 +237,7 @@ const otherForms: readonly (readonly [string, readonly string[], (text: string) 
   ],
 ];
 
-const blame = /cut|torn|corrupt|damaged|no JSON/i;
+const blame = /cut|torn|corrupt|damaged|not valid JSON/i;
 
 describe("another form is named, with the command that helps", () => {
   /** Returns what each command says about the path. */
@@ -291,11 +291,11 @@ describe("another form is named, with the command that helps", () => {
   });
 
   test.each([
-    ["no trace", "hello"],
-    ["no trace", "<html>\n<p>Sign in</p>\n"],
-    ["no trace", '{"test":"a","node":"n1"}\n'],
-    ["no trace", '{\n  "name": "a"\n}\n'],
-    ["no trace", Buffer.from("\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "latin1")],
+    ["not a trace", "hello"],
+    ["not a trace", "<html>\n<p>Sign in</p>\n"],
+    ["not a trace", '{"test":"a","node":"n1"}\n'],
+    ["not a trace", '{\n  "name": "a"\n}\n'],
+    ["not a trace", Buffer.from("\x89PNG\r\n\x1a\n\0\0\0\rIHDR", "latin1")],
     ["git lfs pull", "version https://git-lfs.github.com/spec/v1\noid sha256:4d7a\nsize 12345\n"],
     ["7z x", Buffer.from("7z\xbc\xaf\x27\x1c\0\x04", "latin1")],
   ])("%s: %j", async (words, content) => {
@@ -344,7 +344,7 @@ describe("an export whose bytes were changed fails, and says how", () => {
     ["white space", (all) => all.replaceAll("\n", " \n")],
     ["formatted again", (all) => all.replaceAll('":', '": ')],
     ["wrapped", (all) => all.replaceAll(/.{76}/g, "$&\n")],
-    ["no export", () => "hello"],
+    ["not an export", () => "hello"],
     ["`blixard verify`", () => readFileSync(join(good, firstFile), "utf8")],
   ])("%s", async (words, change) => {
     expect(await refusal(write(join(newDirectory(), "mailed"), change(text)))).toContain(words);

@@ -70,7 +70,7 @@ plantedBug("a learner campaigns", {
   ],
   law: "OneLeaderPerTerm",
   rejectedAt: ["BecomePreCandidate"],
-  says: /n2 asks for pre-votes in term \d+, but it is no voter/,
+  says: /n2 asks for pre-votes in term \d+, but it is not a voter/,
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, { hasBug: true, isLearner: true, elections: earlyElections });
     await n1.kill9();

@@ -69,13 +69,13 @@ test.each([
 
 test.each([
   ["projects:\n  Shop:\n", /line 2: "Shop" is not the name of a project/],
-  ["projects:\n  shop:\n    secrets: {}\n", /line 3: secrets is no setting of project shop/],
+  ["projects:\n  shop:\n    secrets: {}\n", /line 3: secrets is not a setting of project shop/],
   ["images:\n  a:\n    url: https://anna:hunter2@example.org/a\n", /line 3: .*user name or password/],
   ["images:\n  a:\n    sha256: 12\n", /line 3: /],
   ["schedules:\n  a:\n    at: 2am\n    to: backups\n", /line 4: the target is a relative path/],
   ["schedules:\n  a:\n    to: /mnt\n", /line 2: /],
   ["vms:\n  a:\n    secrets:\n      user-data: hunter2\n", /line 4: the secret user-data must say where its value is/],
-  ["vms:\n  a:\n    secrets:\n      userdata: env:A\n", /line 4: userdata is no secret of vm a/],
+  ["vms:\n  a:\n    secrets:\n      userdata: env:A\n", /line 4: userdata is not a secret of vm a/],
   ["vms:\n  a:\n    secrets:\n      user-data: file:.\n", /line 4: .* is not a regular file/],
   ["vms:\n  a:\n    user-data: x\n    secrets: {user-data: env:A}\n", /line 4: vm a has user-data twice/],
   ["services:\n  a:\n    command: x\n    env: [A=1]\n    secrets: {A: env:A}\n", /line 5: service a has A twice/],

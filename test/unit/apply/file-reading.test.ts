@@ -58,8 +58,13 @@ test("an empty file is a mistake, but the export of an empty cluster is not", as
 
 describe("a mistake is refused with its line", () => {
   test.for([
-    ["a setting with a typing error", "vms:\n  web:\n    cpuss: 2\n", /line 3: cpuss is no setting of vm web/, "cpus"],
-    ["an unknown section", "vm:\n  web:\n", /line 1: vm is no section/, "vms"],
+    [
+      "a setting with a typing error",
+      "vms:\n  web:\n    cpuss: 2\n",
+      /line 3: cpuss is not a setting of vm web/,
+      "cpus",
+    ],
+    ["an unknown section", "vm:\n  web:\n", /line 1: vm is not a section/, "vms"],
     ["a size without meaning", "vms:\n  web:\n    memory: lots\n", /line 3: "lots" is not a size/, "GiB"],
     ["tabs", "vms:\n\tweb:\n\t\tcpus: 2\n", /line 2: /, "not with tabs"],
     ["a name that is there twice", "vms:\n  web:\n  web:\n", /line 3: web is there twice in vms/, "Correct"],

@@ -57,7 +57,7 @@ describe("the catalogue", () => {
     [row.replace("shop:1.2", "shop"), "line 1: shop is not a name of the form SYSTEM:VERSION"],
     [row.replace("https", "ftp"), "line 2: the URL is not a valid"],
     [row.replace("1GiB", "much"), 'line 3: "much" is not a size'],
-    [row.replace("disk", "disc"), "line 4: disc is no setting of shop:1.2"],
+    [row.replace("disk", "disc"), "line 4: disc is not a setting of shop:1.2"],
     [row.replace("tim", "-oOption"), 'line 5: "-oOption" is not a valid user name'],
     [row.replace("  user: tim\n", ""), "line 1: shop:1.2 needs the settings"],
     [row + row.replace("1.2", "1-2"), "line 6: shop:1-2 and shop:1.2 would both be imported as shop-1-2"],

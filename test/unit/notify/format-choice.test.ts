@@ -55,6 +55,6 @@ test("a target of a former level keeps its body, with a warning, until a format 
 
 test("an unknown format, and a format for mail, are refused", () => {
   const log = MachineLog.started(targetOptionLevel);
-  expect(() => add(log, discord, { format: "irc" })).toThrow('"irc" is no format');
+  expect(() => add(log, discord, { format: "irc" })).toThrow('"irc" is not a known format');
   expect(() => add(log, "", { mailTo: ["a@b"], format: "slack" })).toThrow("only a webhook has a format");
 });

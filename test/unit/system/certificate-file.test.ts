@@ -27,7 +27,10 @@ test("a certificate is read from DER, and from PEM as Windows saves it", () => {
 test("--ca-file says what is wrong with a part of one", async () => {
   const flags = ["--webhook", "https://127.0.0.1/", "--ca-file", file(certificate.raw.subarray(0, 300))];
   const { exit, stderr } = await blixard("notify", "add", "ops", ...flags);
-  expect([exit, stderr]).toEqual([2, expect.stringContaining("is binary, but no whole certificate in DER")]);
+  expect([exit, stderr]).toEqual([
+    2,
+    expect.stringContaining("is binary, but is not a complete certificate in DER format"),
+  ]);
 });
 
 test("no binary file in place of a text gets the advice to convert its encoding", () => {

@@ -72,7 +72,7 @@ test("changed, deleted, added, moved and truncated lines are noticed", () => {
     [(copy) => copy.splice(-1), "cut off"],
     [(copy) => copy.splice(0, 1), "cannot stand here"],
     [(copy) => copy.push(copy[half]!), "follows the end"],
-    [(copy) => (copy[half] = "{}"), "no record"],
+    [(copy) => (copy[half] = "{}"), "not a record"],
   ];
   for (const [change, what] of cases) expect(() => readExport(damaged(records, change))).toThrow(what);
 });

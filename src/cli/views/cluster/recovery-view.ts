@@ -19,7 +19,7 @@ export function requireLostQuorum(
   const { members, name, isSharded, isUnfinished } = evidence;
   const stranger = assumedLost.find((lost) => others.every((other) => other.name !== lost));
   if (stranger !== undefined)
-    throw new UserError("NOT_FOUND", `--assume-lost names ${stranger}, which is no other member`, {
+    throw new UserError("NOT_FOUND", `--assume-lost names ${stranger}, which is not one of the other members`, {
       next: `Nothing was changed. The other members are ${others.map((other) => other.name).join(", ")}.`,
     });
   // Always allow an interrupted recovery to be repeated, because no daemon can start on its directory.

@@ -37,7 +37,7 @@ function joined(sorted: readonly PortRange[]): readonly PortRange[] {
 export function parsePortRanges(text: string): string {
   const ranges = portRangesIn(text.replaceAll(" ", ""));
   if (ranges === null)
-    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 60))} is no list of ports`, {
+    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 60))} is not a list of ports`, {
       next: `Give up to ${mostPortRanges} ports or ranges from 1 to ${lastPort}, such as 8000-8099,9000.`,
     });
   return ranges.map(({ first, last }) => (first === last ? String(first) : `${first}-${last}`)).join(",");

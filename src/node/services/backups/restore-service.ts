@@ -55,7 +55,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
       await readAs(parts, { consistent: true }, context);
       const node = parts.resolveNode(asked.worker);
       if (!parts.groupMember.machine.workers.has(node))
-        throw new UserError("INVALID_ARGUMENT", `${asked.worker} is no worker`, {
+        throw new UserError("INVALID_ARGUMENT", `${asked.worker} is not a worker`, {
           next: "Name the worker that has listed the file.",
         });
       const order = orderOf(parts, asked, context);

@@ -212,7 +212,7 @@ function checkedAccess(name: string, source: CephSource | null): CephAccess {
   const [problem] = [
     isCephName(cephPool) ? null : "the name of the pool in Ceph may have only letters, digits, '_', '.' and '-'",
     isCephName(user) ? null : "the name of the user of Ceph may have only letters, digits, '_', '.' and '-'",
-    isCephKey(key) ? null : "the key is no cephx key",
+    isCephKey(key) ? null : "the key is not a cephx key",
     ...settings.map((setting) => cephSettingProblem(setting.name, setting.value)),
     config["mon_host"] === undefined ? "the settings lack mon_host" : null,
   ].filter((one) => one !== null);

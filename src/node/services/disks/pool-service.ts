@@ -116,7 +116,7 @@ function workerAskedFor(parts: Parts, asked: { readonly node: string }): WorkerR
     asked.node === "" ? parts.self.id : parts.resolveNode(asked.node),
   );
   if (worker !== undefined) return worker;
-  throw new UserError("NOT_FOUND", `node ${asked.node || parts.self.name} is no worker`, {
+  throw new UserError("NOT_FOUND", `node ${asked.node || parts.self.name} is not a worker`, {
     next: withFlags`Name a worker with ${flag("node")}, or run \`blixard worker register\` first.`,
   });
 }

@@ -51,7 +51,7 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
         requireCluster(parts);
         const node = asked.localId === "" ? resolveNode(asked.name) : parts.self.id;
         if (groupMember.machine.workers.has(node)) return usageOf(parts, { node }, asked, context);
-        throw new UserError("NOT_FOUND", `node ${asked.name} is no worker`, { next: "See `blixard worker list`." });
+        throw new UserError("NOT_FOUND", `node ${asked.name} is not a worker`, { next: "See `blixard worker list`." });
       },
       async handOverSamples({ uuid, samples }, context) {
         const isOwner = (): boolean => getVmByUuid(groupMember.machine, uuid)?.owner === parts.self.id;
@@ -107,7 +107,7 @@ function reasonOf(error: unknown, worker: string): string {
 function rangeOf(text: string): RangeName {
   const range = rangeNames.find((name) => name === (text || "hour"));
   if (range !== undefined) return range;
-  throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 40))} is no range of a graph`, {
+  throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 40))} is not a time range of a graph`, {
     next: `Choose one of: ${rangeNames.join(", ")}.`,
   });
 }

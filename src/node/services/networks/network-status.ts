@@ -92,7 +92,7 @@ async function partOf(parts: NetworkStatusParts, { node }: NetworkMember, name: 
   const worker = parts.groupMember.machine.workers.get(node)?.name ?? node;
   const there = parts.dialNode(node, Math.ceil(timeoutOf(context) * 0.75), context.caller);
   try {
-    if (there === null) throw new UserError("UNREACHABLE", "it is no member of the cluster");
+    if (there === null) throw new UserError("UNREACHABLE", "it is not a member of the cluster");
     const { workers, findings } = await there.cluster.networkStatus({ name, onlyHere: true });
     return { pid: workers[0]?.pid ?? 0, probes: workers[0]?.probes ?? [], findings };
   } catch (error) {
@@ -147,7 +147,7 @@ function portFinding(node: string, { protocol, address, port, vm, error }: Close
     error === "EADDRINUSE"
       ? ["another program has it", "End that program, or publish another port. The port opens when it is free."]
       : error === "EADDRNOTAVAIL"
-        ? [`${address} is no address of this machine`, "Publish it on 0.0.0.0."]
+        ? [`${address} is not an address of this machine`, "Publish it on 0.0.0.0."]
         : [error, error === daemonPortError ? "Publish another port." : "See the log of its daemon."];
   const text = `${protocol === "udp" ? "UDP " : ""}port ${port} of VM ${vm} is not open on ${node}: ${why}`;
   return { ...finding("port", node, text, next), port };

@@ -8,7 +8,7 @@ import type { ProjectScope } from "./project-scope.ts";
 
 /** The error reveals neither the owner of the file nor the exact reason. */
 function foreignBackup(): UserError {
-  return new UserError("FORBIDDEN", "the file is no backup that this cluster has taken of a VM of your projects", {
+  return new UserError("FORBIDDEN", "the file is not a backup that this cluster has taken of a VM of your projects", {
     next: "Choose another file, or ask an operator of the whole cluster.",
   });
 }

@@ -59,7 +59,10 @@ function checkRequest({ fromMs, toMs, group }: ExportAuditRequest, nowMs: number
     throw new UserError("INVALID_ARGUMENT", what, { next });
   };
   if (![fromMs, toMs].every((timeMs) => Number.isFinite(timeMs) && timeMs >= 0))
-    refuse("a limit of the period is no time", "Give milliseconds since 1970, or 0 for an open end.");
+    refuse(
+      "the start or the end of the period is not a valid time",
+      "Give milliseconds since 1970, or 0 for an open end.",
+    );
   if (toMs !== 0 && toMs <= fromMs) refuse("the period ends before it begins", "Give an earlier beginning.");
   if (fromMs > nowMs)
     refuse(
@@ -67,7 +70,7 @@ function checkRequest({ fromMs, toMs, group }: ExportAuditRequest, nowMs: number
       "Give an earlier beginning.",
     );
   if (group !== "" && !groupPattern.test(group))
-    refuse(`${JSON.stringify(group.slice(0, 80))} is no name of a group`, "Give one such as `meta` or `shard-2`.");
+    refuse(`${JSON.stringify(group.slice(0, 80))} is not the name of a group`, "Give one such as `meta` or `shard-2`.");
 }
 
 function membersOf({ groupMember }: AuditParts): readonly ExportMember[] {

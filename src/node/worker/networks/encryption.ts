@@ -40,7 +40,7 @@ export class Encryption {
     if (this.#isPlain(self)) return "its connections are not encrypted; run `blixard cluster secure`";
     return isLoopback(host) || isOwnAddress(host)
       ? null
-      : `${host} is no address of its machine, and ESP cannot pass NAT`;
+      : `${host} is not an address of its machine, and ESP cannot pass NAT`;
   }
 
   /** Only the key of a node proves who the caller is. */
@@ -52,7 +52,7 @@ export class Encryption {
   async #ask(node: NodeId, request: TunnelKeyRequest): Promise<TunnelKeyResponse> {
     if (this.#isPlain(node)) throw new UserError("FORBIDDEN", "the connection to it is not encrypted");
     const peer = this.#options.dialNode(node, askMs);
-    if (peer === null) throw new UserError("UNREACHABLE", "it is no member of the cluster");
+    if (peer === null) throw new UserError("UNREACHABLE", "it is not a member of the cluster");
     return peer.cluster.tunnelKey(request).finally(() => peer.close());
   }
 

@@ -126,7 +126,7 @@ export class CopyLinks {
     const { runs, self: owner, dialNode } = this.#options;
     signal.throwIfAborted();
     const peer = dialNode(to, hangMs);
-    if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is no member of the cluster`);
+    if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is not a member of the cluster`);
     signal.addEventListener("abort", () => peer.close(), { once: true });
     try {
       await this.#vms.disks.requireIntact(uuid);
@@ -158,7 +158,7 @@ export class CopyLinks {
     const worker = this.#nameOf(request.to);
     const show = (text: string): void => void this.#doing.set(link, `its replica on ${worker} ${text}`);
     try {
-      if (peer === null) throw new UserError("UNREACHABLE", "this node is no member of the cluster");
+      if (peer === null) throw new UserError("UNREACHABLE", "this node is not a member of the cluster");
       const found = await this.#fill(link, peer, request, signal, show);
       const stamps = await this.#vms.disks.advanceStamp(request.uuid, "linked", signal);
       this.#doing.delete(link);
@@ -244,7 +244,8 @@ export class CopyLinks {
 
   /** Links the target process of a live migration with the file that is the replica after the migration. */
   async #join(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
-    if (peer === null) throw new UserError("UNREACHABLE", "the worker of its second copy is no member of the cluster");
+    if (peer === null)
+      throw new UserError("UNREACHABLE", "the worker of its second copy is not a member of the cluster");
     // If the VM migrates to its replica, the local file becomes the primary copy, so check it first.
     const isHere = copyInSync(this.#options.machine(), { uuid })?.node === this.#options.self;
     const damage = isHere ? await this.#vms.disks.findInUsedCopy(uuid) : null;

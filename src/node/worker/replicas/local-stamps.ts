@@ -166,6 +166,6 @@ export async function digestFrom(
 
 async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {
   const peer = dialNode(node, hangMs);
-  if (peer === null) throw new UserError("UNREACHABLE", `node ${node} is no member of the cluster`);
+  if (peer === null) throw new UserError("UNREACHABLE", `node ${node} is not a member of the cluster`);
   return callAndClose(peer, use);
 }

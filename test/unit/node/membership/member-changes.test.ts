@@ -36,7 +36,7 @@ test("a replacement that the next leader continues is not requested again", asyn
     linearize: () => Promise.resolve(),
     change() {
       asked += 1;
-      if (asked > 1) return Promise.reject(new UserError("NOT_FOUND", "a is no member"));
+      if (asked > 1) return Promise.reject(new UserError("NOT_FOUND", "a is not a member"));
       // The leader has failed. Its successor has committed the joint configuration and appended the final one.
       raft.configurations.push(
         { index: 2, configuration: { ...after, outgoing: before.voters } },
@@ -99,7 +99,7 @@ test("a promotion succeeds if the leader has made it before this node knows that
   const raft = leaderOf(before);
   const requests = {
     linearize: () => Promise.resolve(),
-    change: () => Promise.reject(new UserError("ALREADY_EXISTS", "d is no learner")),
+    change: () => Promise.reject(new UserError("ALREADY_EXISTS", "d is not a learner")),
     nextChange() {
       raft.configurations.push({ index: 2, configuration: after });
       raft.commitIndex = 2;

@@ -8,13 +8,13 @@ const named = (message: string) =>
   withNodeNames(new UserError("CONFLICT", message, { next: "Wait." }), () => [{ id, name: "n1", address: "a:1" }]);
 
 test.each([
-  [`${id} is no voter`, `n1 (${id}) is no voter`],
+  [`${id} is not a voter`, `n1 (${id}) is not a voter`],
   [`node ${id} has not lost its lease`, `node n1 (${id}) has not lost its lease`],
 ])("an error names the member: %s", (message, expected) => {
   expect(named(message)).toMatchObject({ code: "CONFLICT", message: expected, place: { next: "Wait." } });
 });
 
-test.each([`worker n1 (${id}) is drained`, `node ${unknown} is no member`, `there is no key /nodes/${id}`])(
+test.each([`worker n1 (${id}) is drained`, `node ${unknown} is not a member`, `there is no key /nodes/${id}`])(
   "an error stays as it is: %s",
   (message) => expect(named(message).message).toBe(message),
 );

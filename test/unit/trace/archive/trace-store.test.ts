@@ -83,7 +83,7 @@ test("a compressed file keeps the time of its last line", () => {
 
 test.each(["tls/node.key", "traces/../tls/node.key", `checkpoints/traces/../${first}`, `/traces/${first}`, ""])(
   "it refuses to send %j",
-  (path) => expect(() => store.read(path, 0)).toThrow("is no trace file or checkpoint"),
+  (path) => expect(() => store.read(path, 0)).toThrow("is not a trace file or a checkpoint"),
 );
 
 const expected = {

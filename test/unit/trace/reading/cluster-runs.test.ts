@@ -121,7 +121,7 @@ test("a file without a header is an error of the run in whose directory it lies,
   const [good, bad, other] = runs();
   expect(open(good!).nodes).toHaveLength(3);
   expect(() => open(bad!)).toThrow("empty.jsonl: the file is empty");
-  expect(() => open(other!)).toThrow("results.jsonl: this file is no trace");
+  expect(() => open(other!)).toThrow("results.jsonl: this file is not a trace");
 });
 
 test.each(["with", "without"])("a node that two clusters name is an error, %s the ids of clusters", (ids) => {

@@ -124,8 +124,8 @@ test("a torn last line is refused, or ignored with a warning if allowTorn is set
 
 test("invalid lines and lines of other files are refused with their place", () => {
   const changes: [string, (line: string) => string][] = [
-    ["no JSON", () => "{"],
-    ["no JSON", (line) => `\ufeff${line}`],
+    ["not valid JSON", () => "{"],
+    ["not valid JSON", (line) => `\ufeff${line}`],
     ['lacks the field "term"', (line) => line.replace('"term":1,', "")],
     ["of node n9", (line) => line.replace('"n1"', '"n9"')],
     ["of incarnation 2", (line) => line.replace('"incarnation":1', '"incarnation":2')],

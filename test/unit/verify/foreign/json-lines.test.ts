@@ -89,8 +89,8 @@ describe("files as people save them", () => {
     ["TRACE_INVALID", "UTF-16", Buffer.from(`\ufeff${text}`, "utf16le")],
     ["TRACE_INVALID", "one JSON array", JSON.stringify(lines)],
     ["TRACE_INVALID", "indented JSON", JSON.stringify(lines[0], null, 2)],
-    ["TRACE_INVALID", "no JSON", `${text}starting up\n`],
-    ["TRACE_INVALID", "no JSON object", `${text}7\n`],
+    ["TRACE_INVALID", "not valid JSON", `${text}starting up\n`],
+    ["TRACE_INVALID", "not a JSON object", `${text}7\n`],
     ["TRACE_TORN_TAIL", "incomplete", text.slice(0, -5)],
   ])("%s: %s", (code, what, content) => {
     expect(check(content)).toMatchObject({ kind: "rejected", code, what: expect.stringContaining(what) });

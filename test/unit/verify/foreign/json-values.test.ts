@@ -59,7 +59,7 @@ test.each([
   ["9007199254740992", "beyond 2^53 - 1"],
   ["-1700000000000000001", "beyond 2^53 - 1"],
   ["1e999", "beyond 2^53 - 1"],
-  ["0.5", "0.5 is no integer"],
+  ["0.5", "0.5 is not an integer"],
   [`${"[".repeat(200)}${"]".repeat(200)}`, "nested more than 100 times"],
 ])("%s has no value", (text, what) => {
   expect(check(`{"action":"Put","args":[${text}]}\n`)).toMatchObject({

@@ -62,15 +62,15 @@ describe("an ordinary specification", () => {
   });
 
   test.each([
-    [{ action: "Aquire", args: ["c1"] }, '"Aquire" is no action', "Did you mean Acquire?"],
-    [{ action: "force_unlock" }, "is no action", "Did you mean ForceUnlock?"],
-    [{ action: "Votes", args: ["c1"] }, "is no action", "There are: Next, Acquire"],
-    [grant("r1", "c1", { state: { "votes[r1]": "c1" } }), '"votes" is no variable', "Did you mean vote?"],
-    [{ action: "Grant", args: { replica: "r1" } }, "no parameter of Grant", "There are: r, c."],
+    [{ action: "Aquire", args: ["c1"] }, '"Aquire" is not an action', "Did you mean Acquire?"],
+    [{ action: "force_unlock" }, "is not an action", "Did you mean ForceUnlock?"],
+    [{ action: "Votes", args: ["c1"] }, "is not an action", "There are: Next, Acquire"],
+    [grant("r1", "c1", { state: { "votes[r1]": "c1" } }), '"votes" is not a variable', "Did you mean vote?"],
+    [{ action: "Grant", args: { replica: "r1" } }, "not a parameter of Grant", "There are: r, c."],
     [{ action: "Grant", args: ["r1"] }, "Grant(r, c) takes 2 arguments, and the line has 1", "in an object"],
     [{ event: "Grant" }, "no field `action`", "Step(line)"],
     [{}, "no field `action`", "Step(line)"],
-    [grant("r1", "c1", { state: [] }), "`state` is no object", "A line looks like"],
+    [grant("r1", "c1", { state: [] }), "`state` is not an object", "A line looks like"],
   ])("%j is a usage error", (line, what, next) => {
     expect(() => check([grant("r3", "c1"), line])).toThrow(
       expect.objectContaining({

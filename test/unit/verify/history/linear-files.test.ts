@@ -65,5 +65,5 @@ test("empty, truncated and damaged files are refused", () => {
   appendFileSync(path, historyLine(good).slice(0, 20));
   expect(() => readHistory(path)).toThrow(`${path}:2: the last line was cut off after 20 bytes`);
   writeFileSync(path, "{\n");
-  expect(() => readHistory(path)).toThrow(`${path}:1: this is no JSON`);
+  expect(() => readHistory(path)).toThrow(`${path}:1: this is not valid JSON`);
 });

@@ -119,7 +119,7 @@ test.each<[string, string, string]>([
     edn.replaceAll(":read", ":jump"),
     ":1: no model has all of the operations write, jump",
   ],
-  ["a line that is no JSON", json.replace('"read"', "read"), ":2: this is no JSON"],
+  ["a line that is no JSON", json.replace('"read"', "read"), ":2: this is not valid JSON"],
   ["a JSON text without an end", json.replace('"ok"', '"ok'), ":3: "],
   ["neither a type nor times", '{"process":0,"f":"read"}', ":1: the operation has neither a type"],
   ["an end before the start", whole.replace("13.5", "3"), ":2: the operation ends before its start"],

@@ -77,9 +77,9 @@ test("commands find the address of a daemon in its file", () => {
 
 describe("a mistake is refused with its line", () => {
   test.for([
-    ["an unknown name", "id: n1\nlistn: x\n", /line 2: listn is no setting/, "Did you mean listen?"],
-    ["a flag that is no setting", "daemon: yes\n", /line 1: daemon is no setting/, "There are: advertise"],
-    ["capital letters", "ID: n1\n", /line 1: ID is no setting/, "Did you mean id?"],
+    ["an unknown name", "id: n1\nlistn: x\n", /line 2: listn is not a setting/, "Did you mean listen?"],
+    ["a flag that is no setting", "daemon: yes\n", /line 1: daemon is not a setting/, "There are: advertise"],
+    ["capital letters", "ID: n1\n", /line 1: ID is not a setting/, "Did you mean id?"],
     ["no blank after a colon", "id:n1\nopen: yes\n", /line 1: /, "a blank after the colon"],
     ["a repeated name", "id: n1\n\nid: n2\n", /line 3: id is there twice/, "Correct"],
     ["a wrong type", "id: n1\nheartbeat: 50\n", /line 2: "50" is not a duration/, "50"],

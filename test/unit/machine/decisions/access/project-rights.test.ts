@@ -116,7 +116,7 @@ test.each<[Partial<VmSpec>, string]>([
   [{ preempt: true }, "preempt"],
   [{ network: { bridge: "br0" } }, "the bridge br0"],
   [{ nics: [{ bridge: "br0" }] }, "the bridge br0"],
-  [{ nics: [{ network: "lan" }] }, "no network of project shop"],
+  [{ nics: [{ network: "lan" }] }, "not a network of project shop"],
   [port(8100), "only the ports 8000-8099"],
 ])("neither a new VM nor a change can have %j", (settings, text) => {
   log.accept({ kind: "project-set", name: name("shop"), limits: {}, ports: "8000-8099" });

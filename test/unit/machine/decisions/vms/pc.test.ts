@@ -73,7 +73,7 @@ test.each([
   [{ image: "default", tpm: true }, /cannot have the setting tpm: it needs a VM that boots from a disk image/],
   [{ diskMib: 0, firmware: "secure" }, /needs a disk/],
   [{ cdrom: "absent" }, /absent/],
-  [{ cdrom: "modern" }, /is no ISO image/],
+  [{ cdrom: "modern" }, /is not an ISO image/],
   [{ nvram: { offsetMib: 2 }, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 4 }] }, /no room for its NVRAM/],
 ])("%j is refused", (settings, message) => {
   expect(cluster().run(creation(settings))).toMatchObject({ ok: false, message: expect.stringMatching(message) });

@@ -17,7 +17,7 @@ property.prop([fc.array(range, { minLength: 1, maxLength: 8 }), port])(
 test.each(["", "0", "65536", "9-8", "1,,2", "1-2-3", "080", "http", "1e3"])(
   "%j is refused, and has no port",
   (text) => {
-    expect(() => parsePortRanges(text)).toThrow("is no list of ports");
+    expect(() => parsePortRanges(text)).toThrow("is not a list of ports");
     expect(includesPort(text, 1)).toBe(false);
   },
 );

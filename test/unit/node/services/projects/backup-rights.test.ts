@@ -33,9 +33,9 @@ beforeEach(() => {
 test("only a backup of this cluster and of the project is restored, and not after its VM has left", () => {
   expect(restore({})).not.toThrow();
   for (const head of [{ clusterId: "other" }, { clusterId: undefined }, { spec: { ...saved.spec, project: "blog" } }])
-    expect(restore(head)).toThrow("no backup that this cluster has taken");
+    expect(restore(head)).toThrow("not a backup that this cluster has taken");
   log.accept(create("db", { project: "blog" }));
-  expect(restore({})).toThrow("no backup that this cluster has taken");
+  expect(restore({})).toThrow("not a backup that this cluster has taken");
 });
 
 test("a restore imports no image, keeps the quota, and replaces only the disks of the user's VMs", () => {

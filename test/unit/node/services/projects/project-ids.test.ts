@@ -43,7 +43,7 @@ function isOwn(origin: ReturnType<typeof liveAndGo>): boolean {
   const restore = () => requireRestore(scope(), "ours", saved, { file: "f", name: "x", inPlace: false, start: false });
   const isListed = mayListFile(scope(), "ours", file, "");
   if (isListed) expect(restore).not.toThrow();
-  else expect(restore).toThrow("no backup that this cluster has taken");
+  else expect(restore).toThrow("not a backup that this cluster has taken");
   return isListed;
 }
 
