@@ -193,7 +193,7 @@ test("wait ends with each state, with the end of the VM, or with its time limit"
   const late = await failure(vm.wait({ name }, { timeoutMs: 3_000, onProgress: (line) => lines.push(line) }));
   expect(late).toBeInstanceOf(blixard.BlixardError);
   expect(late).toMatchObject({ code: "TIMEOUT", message: expect.stringContaining("for VM waited to be running") });
-  expect(lines).toContainEqual(expect.stringContaining("wanted stopped"));
+  expect(lines).toContainEqual(expect.stringContaining("VM waited is stopped on"));
   const [running] = await Promise.all([vm.wait({ name }), vm.start({ name })]);
   expect(running).toMatchObject({ name, observed: "running" });
   await vm.pause({ name });

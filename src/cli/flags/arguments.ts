@@ -72,7 +72,7 @@ export const maxLagFlag = Flags.custom<number>({ parse: async (text) => Math.max
 );
 
 export const waitFlag = Flags.boolean({
-  description: "Wait until the wanted state is reached, with progress on stderr.",
+  description: "Wait until the desired state is reached, with progress on stderr.",
   allowNo: true,
 });
 

@@ -6,11 +6,6 @@ import type { VmView } from "../../transport/messages.generated.ts";
 import { detailsIn } from "./vm-details.ts";
 import { waitingWords } from "./vm-words.ts";
 
-/** A VM that was created or restored without a start stays `pending` in its record. */
-export function stateOf({ observed, desired }: VmView): string {
-  return observed === "pending" && desired === "stopped" ? "stopped" : observed;
-}
-
 /** A daemon of a former release sends no troubles, so the same function finds those that its details show. */
 export function troublesOf(vm: VmView, details = detailsIn<Partial<VmFacts>>(vm)): readonly Trouble[] {
   const { troubles = [], observed, desired, failure, failurePhrase } = vm;

@@ -13,6 +13,7 @@ import { detailsIn, exitText } from "./vm-details.ts";
 import { waitingWords } from "./vm-words.ts";
 import { stopWaitMs } from "./stop-time.ts";
 import { inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { restingState, stateText } from "../../machine/texts/state-text.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
 export const vmGoals = ["running", "paused", "stopped", "gone"] as const satisfies readonly VmGoal[];
@@ -52,11 +53,6 @@ export function notifyIfUnchanged(daemon: DaemonSession, name: string, { vm, ind
 export function staysInPlace(change: VmResponse, to: string): boolean {
   const { vm, index } = change;
   return vm !== null && vm.changedIndex < index && !isMoving(change) && [vm.ownerId, vm.ownerName].includes(to);
-}
-
-/** No worker reports on a VM that was created without a start, so it stays `pending`. */
-function restingState({ observed, desired }: VmView): string {
-  return observed === "pending" && desired === "stopped" ? "stopped" : observed;
 }
 
 /** Resolves to the last state of the VM. `change` is the answer to the request; earlier reports are ignored. */
@@ -282,8 +278,7 @@ function moving(vm: VmView, name: string): CheckResult<never> {
 function stateOf(vm: VmView, name: string): string {
   const why = vm.doing || waitingWords(detailsIn(vm));
   const doing = why ? `: ${why}` : "";
-  const goal = vm.desired === vm.observed ? "" : `, wanted ${vm.desired}`;
-  return `${titleOf(name)} is ${vm.observed} on ${vm.ownerName || vm.ownerId}${goal}${doing}`;
+  return `${stateText(name, vm.observed, vm.desired, vm.ownerName || vm.ownerId)}${doing}`;
 }
 
 function ended(vm: VmView, name: string): UserError {

@@ -77,8 +77,10 @@ export function eventWords(text: string, phrase: Phrase | string | undefined): s
 
 /** Returns the details of any event in the terms of the glossary. */
 export function standardDetails({ kind, text, phrase }: Pick<ClusterEvent, "kind" | "text" | "phrase">): string {
-  const isOfWorkload = kind === "vm" || kind === "service" || kind === "task";
-  return inStandardWords(text, phrase || (isOfWorkload ? storedPhrase(text) : undefined));
+  if (kind !== "vm" && kind !== "service" && kind !== "task") return inStandardWords(text, phrase);
+  // `eventWords` would drop the code and the signal of an end that has a reason, and any text around it.
+  const [whole, , , , reason] = matchPhrase(received(text, phrase), "vm-placed", "vm-end") ?? [];
+  return whole === text && !reason ? eventWords(text, phrase) : inStandardWords(text, phrase || storedPhrase(text));
 }
 
 /** Recovers the phrase of a workload's event from its text, which is all that the event log and exports keep. */

@@ -3,7 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { serviceStatus } from "../../cli/views/vms/service-view.ts";
 
 export default class ServiceStatus extends DaemonCommand {
-  static override summary = "Show a service: state, wanted state, worker, program.";
+  static override summary = "Show a service: state, desired state, worker, program.";
   static override description = "The state is running, stopped, failed or migrating.";
   static override examples = ["<%= config.bin %> service status web"];
   static override args = { name: serviceArgument };

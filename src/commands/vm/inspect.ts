@@ -3,7 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmInspected } from "../../cli/views/vms/vm-view.ts";
 
 export default class VmInspect extends DaemonCommand {
-  static override summary = "Show all details of a VM: wanted and observed state, placement, process, files, history.";
+  static override summary = "Show all details of a VM: desired and observed state, placement, process, files, history.";
   static override description =
     "Details of the process come from the worker of the VM. If the worker does not answer, they are missing.";
   static override examples = ["<%= config.bin %> vm inspect web", "<%= config.bin %> vm inspect web --json"];

@@ -3,7 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmStatus } from "../../cli/views/vms/vm-view.ts";
 
 export default class VmStatus extends DaemonCommand {
-  static override summary = "Show a VM: wanted and observed state, worker, reason for the placement.";
+  static override summary = "Show a VM: desired and observed state, worker, reason for the placement.";
   static override examples = ["<%= config.bin %> vm status web"];
   static override args = { name: vmArgument };
   static override flags = { consistent: consistentFlag };

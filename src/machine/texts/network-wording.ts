@@ -3,10 +3,11 @@
 import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
+import { stateText } from "./state-text.ts";
 
 export const networkWordings = {
   "vm-without-addresses": (vm: string, observed: string, desired: string) =>
-    `${titleOf(vm)} is ${observed}, wanted ${desired}, and has no addresses now`,
+    `${stateText(vm, observed, desired)}; it has no addresses now`,
   "address-taken": (vm: string, address: string, other: string, bridge: string) =>
     `${titleOf(vm)} cannot have the address ${address}: ${titleOf(other)} has it on the bridge ${bridge}, which is one network on all workers`,
   "address-in-network-taken": (vm: string, address: string, other: string, network: string) =>

@@ -3,7 +3,7 @@
 import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
-import { transitionText } from "./transition-text.ts";
+import { transitionText } from "./state-text.ts";
 
 export const refusalWordings = {
   "session-displaced": (client: string) =>

@@ -4,7 +4,7 @@ import { flag, withFlags, withHints } from "../../base/flagged-text.ts";
 import { counted } from "../../base/counted.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
-import { transitionText } from "./transition-text.ts";
+import { transitionText } from "./state-text.ts";
 
 export const settingsWordings = {
   "vm-in-transition": (vm: string, observed: string, desired: string) =>

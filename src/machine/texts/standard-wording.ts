@@ -8,6 +8,7 @@ import { counted } from "../../base/counted.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { type Cause, causeTexts } from "./event-wording.ts";
 import type { Wording } from "./phrase.ts";
+import { stateText } from "./state-text.ts";
 
 const withoutTarget = (why: string): string => `its migration has found no target: ${why}`;
 
@@ -47,6 +48,16 @@ export const standardWordings = {
   "disk-without-live-move": () => "has a disk on its worker, which prevents a live migration",
   "bridge-without-live-move": (bridge: string) =>
     `is on the bridge ${bridge} of its worker, which prevents a live migration`,
+  "vm-without-health": (vm: string, observed: string, desired: string) =>
+    `${stateText(vm, observed, desired)}; its health is not checked now`,
+  "vm-not-steady": (vm: string, observed: string, desired: string) =>
+    `${stateText(vm, observed, desired)}; its count of restarts cannot be reset now`,
+  "vm-keeps-owner": (vm: string, observed: string, desired: string) =>
+    `${stateText(vm, observed, desired)}; it cannot move to another worker now`,
+  "report-impossible": (vm: string, observed: string, desired: string, generation: number, given: string) =>
+    `${stateText(vm, observed, desired)}; at generation ${generation}, it cannot become ${given}`,
+  "task-without-attempt": (task: string, observed: string, desired: string) =>
+    `${stateText(task, observed, desired)}; it cannot be retried now`,
 
   // The event log and exports store these as the texts of events.
   "asked-for": (cause: Cause) => (cause === "preemption" ? "to free capacity for another workload" : causeTexts[cause]),

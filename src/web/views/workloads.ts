@@ -9,7 +9,8 @@ import type { SettingDetails } from "../../node/services/vms/setting-details.ts"
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";
-import { reasonOf, stateOf, troublesOf } from "../../client/vms/vm-condition.ts";
+import { reasonOf, troublesOf } from "../../client/vms/vm-condition.ts";
+import { restingState } from "../../machine/texts/state-text.ts";
 import type { Trouble } from "../../machine/model/troubles/trouble.ts";
 
 export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
@@ -151,7 +152,7 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
   const details = detailsIn<Details>(view) ?? {};
   const { name, ownerName: worker, cpus, memoryMib, diskMib } = view;
   const { publish = [], addresses = [], labels = [], project = "", description = "" } = details;
-  const observed = stateOf(view);
+  const observed = restingState(view);
   const word = kind === "task" ? (details.state ?? observed) : observed;
   const group = groupOf(word);
   const troubles = kind === "task" ? [] : troublesOf(view, details);

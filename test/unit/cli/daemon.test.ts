@@ -184,7 +184,7 @@ describe("--wait", () => {
     const { exit, stdout, stderr } = await ask("vm", "create", "web", "--wait");
     expect(exit).toBe(0);
     expect(stdout).toBe("VM web created on n1: running\n");
-    expect(stderr).toBe("VM web is pending on n1, wanted running\nVM web is starting on n1, wanted running\n");
+    expect(stderr).toBe("VM web is about to run on n1\nVM web is starting on n1\n");
   });
 
   test("does not call a VM pending that a live migration has handed over", async () => {
@@ -205,7 +205,7 @@ describe("--wait", () => {
     seen = Array.from({ length: 100 }, () => ({ ...web, observed: "starting" }));
     const { exit, stderr } = await ask("vm", "create", "web", "--wait", "--timeout", "20s");
     expect(exit).toBe(5);
-    expect(stderr).toContain("the last known state: VM web is starting on n1, wanted running");
+    expect(stderr).toContain("the last known state: VM web is starting on n1\n");
   });
 });
 

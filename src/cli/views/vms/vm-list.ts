@@ -12,7 +12,8 @@ import { printable } from "../../../client/values/printable.ts";
 import type { Cell } from "../table.ts";
 import { addressesCell, healthCell, observedCell, vmJson, waitingCell } from "./vm-view.ts";
 import { detailsIn, exitText } from "../../../client/vms/vm-details.ts";
-import { stateOf, troublesOf } from "../../../client/vms/vm-condition.ts";
+import { troublesOf } from "../../../client/vms/vm-condition.ts";
+import { restingState } from "../../../machine/texts/state-text.ts";
 import { toneOf, troublesCell } from "../trouble-cells.ts";
 
 const usual = ["name", "state", "owner", "cpus", "memory", "image"];
@@ -27,7 +28,7 @@ export const vmListing: Listing<VmView> = {
   what: "VM",
   columns: {
     name: { cell: ({ name }) => name, isWhole: true },
-    state: { cell: stateCell, filterBy: stateOf, isWhole: true },
+    state: { cell: stateCell, filterBy: restingState, isWhole: true },
     observed: { cell: (vm) => observedCell(vm) },
     health: { cell: (vm) => healthCell(vm, true) },
     trouble: { cell: (vm) => troublesCell(troublesOf(vm)) },
@@ -73,7 +74,7 @@ const changes: Readonly<Record<string, string>> = { stopped: "stopping", paused:
 
 /** The observed state, with a change that is requested and has not begun, or else with its most urgent trouble. */
 function stateCell(vm: VmView): Cell {
-  const observed = stateOf(vm);
+  const observed = restingState(vm);
   const { desired } = vm;
   const [trouble] = troublesOf(vm);
   const isOver = observed === "failed" && desired === "stopped";

@@ -11,6 +11,7 @@ import type {
   VmSpec,
 } from "../../../machine/model/records.ts";
 import { killText } from "../../../machine/texts/event-wording.ts";
+import { stateWords } from "../../../machine/texts/state-text.ts";
 import type { NetworkFirewall } from "../../../node/worker/networks/firewall-status.ts";
 import type {
   DiskDamage,
@@ -42,7 +43,7 @@ import { counted } from "../../../base/counted.ts";
 import { parsed } from "../../../client/vms/vm-details.ts";
 import { choiceText, eventWords, exitWords, waitingWords } from "../../../client/vms/vm-words.ts";
 import type { ShownEvent } from "../../../machine/state/events.ts";
-import { stateOf, troublesOf } from "../../../client/vms/vm-condition.ts";
+import { troublesOf } from "../../../client/vms/vm-condition.ts";
 import { toneOf, troublesJson, withTroubles } from "../trouble-cells.ts";
 import { firewallFields, publishedText } from "./firewall-view.ts";
 
@@ -159,10 +160,13 @@ function runFields({ directory, console, process, watchdog }: Run): readonly (re
   ];
 }
 
-/** Returns a suffix with the VM's state, plus the desired state if that differs. Empty if `done` says it all. */
-export function stateAfter(done: string, vm: VmView): string {
-  const state = stateOf(vm);
-  if (state !== vm.desired) return `: ${state}, wanted ${vm.desired}`;
+/** In these states, a requested change may not happen soon. */
+const obstacles = ["waiting", "failed", "frozen", "unreachable", "unknown"];
+
+/** Returns a suffix with the VM's state. Empty if `done` says it all, as "stopped" and "will stop" usually do. */
+export function stateAfter(done: string, { observed, desired }: VmView): string {
+  if (done.startsWith("will ") && !obstacles.includes(observed)) return "";
+  const state = stateWords(observed, desired);
   return done === state || done === `is ${state}` ? "" : `: ${state}`;
 }
 

@@ -39,7 +39,7 @@ async function pinnedVms(daemon: DaemonSession, node: string): Promise<string> {
   const pinned = vms
     .filter(({ ownerId, ownerName }) => ownerId === node || ownerName === node)
     .filter(({ details }) => (JSON.parse(details || "{}") as { failover?: string }).failover === "never")
-    .map(({ name, desired }) => `${name} (wanted ${desired})`);
+    .map(({ name, desired }) => `${name} (should be ${desired})`);
   const more = pinned.length - mostNamed;
   return `${pinned.slice(0, mostNamed).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }

@@ -60,7 +60,7 @@ test("`export` has all VMs and services", async () => {
 
 test("`worker drain --dead` names the first pinned VMs, and counts the others", async () => {
   const { stderr } = await ask("worker drain n2 --dead --assert off --confirm n2");
-  expect(stderr).toMatch(/may now fail over: 0+ \(wanted running\), .*019 \(wanted running\) and 1080 more\./);
+  expect(stderr).toMatch(/may now fail over: 0+ \(should be running\), .*019 \(should be running\) and 1080 more\./);
 });
 
 test("`volume list` has each copy once", async () => {

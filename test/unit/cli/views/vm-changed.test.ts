@@ -7,10 +7,12 @@ import type { VmResponse } from "../../../../src/transport/messages.generated.ts
 
 test.each([
   ["created", "running", "running", "web created on n1: running"],
-  ["created", "pending", "running", "web created on n1: pending, wanted running"],
+  ["created", "pending", "running", "web created on n1: about to run"],
   ["restored", "pending", "stopped", "web restored on n1: stopped"],
   ["stopped", "stopped", "stopped", "web stopped on n1"],
-  ["stopped", "failed", "stopped", "web stopped on n1: failed, wanted stopped"],
+  ["stopped", "failed", "stopped", "web stopped on n1: failed, but should be stopped"],
+  ["will stop", "stopping", "stopped", "web will stop on n1"],
+  ["will stop", "unreachable", "stopped", "web will stop on n1: unreachable, but should be stopped"],
   ["is running", "running", "running", "web is running on n1"],
 ])("%s, %s and wanted %s", (done, observed, desired, line) => {
   const vm = { ownerName: "n1", observed, desired, details: "", exit: "", placement: "" };

@@ -27,7 +27,7 @@ test("vm delete accepts several names, and deletes each once", async () => {
   const { exit, stdout } = await blixard("vm", "delete", "web", "db", "web", "--yes", "--addr", address);
   expect([exit, stdout, deleted]).toEqual([
     0,
-    "VM web will be deleted on n1: running, wanted deleted\nVM db will be deleted on n1: running, wanted deleted\n",
+    "VM web will be deleted on n1\nVM db will be deleted on n1\n",
     ["web", "db"],
   ]);
   const { stdout: json } = await blixard("vm", "delete", "web", "db", "--yes", "--json", "--addr", address);
