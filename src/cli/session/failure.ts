@@ -37,7 +37,12 @@ export async function nameNodesIn(thrown: Error, ask: () => Promise<NodeNames>):
 function renderError(error: UserError): string {
   const { node, group, leader } = error.place;
   const next = [error.place.next, adviceFor(error.message, error.phrase)].filter(Boolean).join(" ");
-  const where = [node && `node ${node}`, group && `group ${group}`, leader && `the leader is ${leader}`]
+  // Every cluster has the group `meta`, so its name says nothing.
+  const where = [
+    node && `node ${node}`,
+    group && group !== "meta" && `group ${group}`,
+    leader && `the leader is ${leader}`,
+  ]
     .filter(Boolean)
     .join(", ");
   const again = mayRepeat(error) ? " (the command can be repeated safely)" : "";

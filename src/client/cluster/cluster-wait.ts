@@ -15,8 +15,10 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 import { bestReport, reportsOf } from "./member-contact.ts";
 import { quickSurveyMs, type ReachedNode, surveyNodes, type SurveyOptions } from "./node-survey.ts";
 import {
+  groupTitle,
   isShard,
   type PeerState,
+  peerStateWords,
   type ShardHealth,
   shardHealth,
   shardSentence,
@@ -86,7 +88,7 @@ function withoutVerdict(node: ReachedNode): ReachedNode {
 
 /** Returns whether the goals are reached. The number of voters concerns only `meta`. */
 export function checkGoals(
-  { nodes, wantedVoters, sharding }: ClusterSurvey,
+  { nodes, wantedVoters, sharding = null }: ClusterSurvey,
   goals: WaitGoals,
   targets: ReadonlyMap<string, number>,
 ): CheckResult<FormedCluster> {
@@ -98,7 +100,7 @@ export function checkGoals(
   const peers = groups.flatMap((group) =>
     nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
   );
-  const missing = groups.flatMap((group) => missingOf(group, wantedVoters, peers, goals));
+  const missing = groups.flatMap((group) => missingOf(group, { wantedVoters, sharding }, peers, goals));
   const shards = (sharding?.shards ?? []).map((shard) =>
     shardHealth(shard, nodes, goals.caughtUp ? targets.get(shard.group) : 0),
   );
@@ -120,7 +122,7 @@ export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: n
   if (status === null) return { ...identity, state: "failed", appliedIndex: null, lastError: failure };
   const own = status.groups.find((other) => other.group === group.group);
   if (own === undefined)
-    return { ...identity, state: "forming", appliedIndex: null, lastError: "it is not in the group yet" };
+    return { ...identity, state: "forming", appliedIndex: null, lastError: "it has not joined yet" };
   const known = { ...identity, appliedIndex: own.appliedIndex };
   const isSpare = node.memberRole === "learner" && hasEnoughVoters(group, wantedVoters);
   if (node.memberRole !== "voter" && node.memberRole !== "standby" && !isSpare)
@@ -152,23 +154,29 @@ function hasEnoughVoters(group: GroupStatus, wantedVoters: number): boolean {
 
 function missingOf(
   group: GroupStatus,
-  wantedVoters: number,
+  { wantedVoters, sharding }: Pick<ClusterSurvey, "wantedVoters" | "sharding">,
   peers: readonly PeerState[],
   goals: WaitGoals,
 ): readonly string[] {
+  const title = groupTitle(group.group, (sharding?.shards.length ?? 0) > 0);
   const spare = hasEnoughVoters(group, wantedVoters) ? countOf(group, "learner") : 0;
   const count = countOf(group, "voter") + spare;
   const missing: string[] = [];
-  if (goals.leader && group.leaderId === "") missing.push(`group ${group.group} has no leader`);
+  if (goals.leader && group.leaderId === "") missing.push(`${title} has no leader`);
   if (goals.formed !== null && count < goals.formed)
-    missing.push(`group ${group.group} has ${count} of ${goals.formed} ${spare === 0 ? "voters" : "members"}`);
+    missing.push(`${title} has ${count} of ${goals.formed} ${spare === 0 ? "voters" : "members"}`);
   if (goals.formed === null && !goals.caughtUp) return missing;
   const notFormed = peers.filter((peer) => peer.group === group.group && peer.state !== "formed");
   return [
     ...missing,
-    ...notFormed.map(({ name, address, state, lastError }) => `${name} at ${address} ${state}: ${lastError}`),
+    ...notFormed.map(
+      ({ name, address, state, lastError }) => `${name} at ${address} ${predicateOf(state)}: ${lastError}`,
+    ),
   ];
 }
+
+const predicateOf = (state: PeerState["state"]): string =>
+  state === "failed" ? "has failed" : `is ${peerStateWords[state]}`;
 
 function missingOfShard(known: ShardHealth, nodes: readonly ReachedNode[], goals: WaitGoals): readonly string[] {
   const lacksLeader = goals.leader && known.leaderId === "";
@@ -176,7 +184,7 @@ function missingOfShard(known: ShardHealth, nodes: readonly ReachedNode[], goals
   if (goals.formed === null && !goals.caughtUp) return [];
   return known.peers
     .filter(({ state }) => state !== "formed")
-    .map(({ name, group, state, lastError }) => `${name} ${state} in group ${group}: ${lastError}`);
+    .map(({ name, group, state, lastError }) => `${name} ${predicateOf(state)} in group ${group}: ${lastError}`);
 }
 
 function voterIds({ members }: GroupStatus): string {
@@ -186,7 +194,7 @@ function voterIds({ members }: GroupStatus): string {
 
 function goalText({ formed, leader, caughtUp }: WaitGoals): string {
   const goals = [
-    formed !== null && `${formed} voters to be formed`,
+    formed !== null && `${formed} voters to be ready`,
     leader && "a leader",
     caughtUp && "all members to catch up",
   ];

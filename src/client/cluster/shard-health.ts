@@ -136,6 +136,12 @@ export function shardSentence(
 
 export const verbFor = (health: Health): "has" | "is" => (health.startsWith("no ") ? "has" : "is");
 
+/** Only a cluster with shards has several groups, so the users of other clusters never read the name `meta`. */
+export const groupTitle = (group: string, hasShards: boolean): string => (hasShards ? `group ${group}` : "the cluster");
+
+/** The words that people read for the state of a member. JSON has the keys. */
+export const peerStateWords = { formed: "ready", forming: "not ready", failed: "failed" } as const;
+
 /** Returns advice for an unhealthy shard; null if the shard is healthy or will recover by itself. */
 export function shardAdvice({ shard, health, voterIds }: ShardHealth, nodes: readonly ReachedNode[]): string | null {
   const { group, state, founderId } = shard;

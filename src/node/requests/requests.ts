@@ -349,7 +349,7 @@ export class Requests {
 /** The request was never sent to a leader, so it was certainly not applied. */
 const noLeader: Attempt = {
   kind: "refused",
-  refusal: { code: "NO_LEADER", message: "the group has no leader that this node knows of", leader: null },
+  refusal: { code: "NO_LEADER", message: "no leader is known to this node", leader: null },
 };
 
 /** Returns true if the request may be in a log after this attempt. */

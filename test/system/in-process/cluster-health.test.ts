@@ -29,7 +29,7 @@ test("six nodes, of which five vote, are formed and healthy", async () => {
     else await run(daemon, "cluster", "join", seed.address, "--token", await run(seed, "cluster", "token", name));
   }
   const last = daemons.at(-1)!;
-  expect(await run(last, "cluster", "wait", "--formed", "6", "--caught-up")).toContain("6 of 6 members formed");
+  expect(await run(last, "cluster", "wait", "--formed", "6", "--caught-up")).toContain("6 of 6 members are ready");
   expect(JSON.parse(await run(last, "cluster", "health", "--json"))).toMatchObject({
     health: "healthy",
     groups: [{ voters: 5, answering: 5 }],

@@ -212,6 +212,6 @@ describe("--wait", () => {
 test("cluster wait fails with what is missing", async () => {
   const { exit, stderr } = await ask("cluster", "wait", "--formed", "3", "--leader", "--timeout", "20s");
   expect(exit).toBe(5);
-  expect(stderr).toContain("group meta has no leader");
-  expect(stderr).toContain("group meta has 1 of 3 voters");
+  expect(stderr).toContain("the cluster has no leader");
+  expect(stderr).toContain("the cluster has 1 of 3 voters");
 });

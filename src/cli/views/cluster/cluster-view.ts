@@ -117,7 +117,7 @@ function groupFields(group: GroupStatus): readonly (readonly [string, Cell])[] {
     ["applied", group.appliedIndex],
     ["lag", group.lagMs == null ? null : formatDuration(group.lagMs)],
     ["leader's region", group.preferredRegion || null],
-    ["configuration", `index ${group.configurationIndex}`],
+    ["members changed", `in log entry ${group.configurationIndex}`],
     ["digest", group.digest || null],
   ];
 }
@@ -211,11 +211,11 @@ export function formedAnswer({ groups, peers, shards, nodes }: FormedCluster): A
       [
         ...groups.map(
           (group) =>
-            `group ${group.group}: ${formedOf(group.group, peers)} of ${group.members.length} members formed, leader ${leaderText(group)}`,
+            `${shards.length > 0 ? `group ${group.group}: ` : ""}${formedOf(group.group, peers)} of ${group.members.length} members are ready, leader ${leaderText(group)}`,
         ),
         ...shards.map(
           ({ shard: { group }, peers: own, leaderId }) =>
-            `group ${group}: ${formedOf(group, own)} of ${own.length} members formed, leader ${nameIn(nodes, leaderId) || "none"}`,
+            `group ${group}: ${formedOf(group, own)} of ${own.length} members are ready, leader ${nameIn(nodes, leaderId) || "none"}`,
         ),
       ].join("\n"),
   };

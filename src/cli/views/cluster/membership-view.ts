@@ -58,7 +58,7 @@ export function joined(answer: JoinClusterResponse, isStandby: boolean): Answer 
 export function removed(node: string, { nodeId, configurationIndex }: RemoveMemberResponse): Answer {
   return {
     json: { nodeId, configurationIndex },
-    text: () => `node ${node} removed, configuration ${configurationIndex}`,
+    text: () => `node ${node} removed from the cluster`,
   };
 }
 
@@ -96,7 +96,7 @@ export function replaced(
   return {
     json: { leaving, entering, configurationIndex, complete },
     text: () => {
-      const what = `${leaving.join(", ")} replaced by ${entering.join(", ")}, configuration ${configurationIndex}`;
+      const what = `${leaving.join(", ")} replaced by ${entering.join(", ")}`;
       return complete ? what : `${what}; the change is decided, and the leader completes it`;
     },
   };
@@ -105,7 +105,7 @@ export function replaced(
 export function promoted(node: string, { nodeId, configurationIndex }: PromoteMemberResponse): Answer {
   return {
     json: { nodeId, configurationIndex },
-    text: () => `node ${node} votes, configuration ${configurationIndex}`,
+    text: () => `node ${node} is now a voter`,
   };
 }
 
@@ -152,7 +152,7 @@ export function requireRegions({ group }: ClusterStatusResponse): void {
 }
 
 export function preferred({ nodeId, configurationIndex, region }: PreferLeaderResponse): Answer {
-  const ofNode = `node ${nodeId} is preferred as leader, configuration ${configurationIndex}`;
+  const ofNode = `node ${nodeId} is preferred as leader`;
   const other = region === "" ? "no voter is preferred as leader" : `the voters in ${region} are preferred as leader`;
   return {
     json: { nodeId: nodeId || null, configurationIndex, ...(region === "" ? {} : { region }) },

@@ -176,7 +176,7 @@ function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell]
     ...status.groups.map(
       (group) =>
         [
-          `group ${group.group}`,
+          status.groups.some(isShard) ? `group ${group.group}` : "raft",
           `${group.role || "unknown"} in term ${group.term}, leader ${leaderText(group)}, applied ${group.appliedIndex} of ${group.commitIndex}${keysText(group)}`,
         ] as const,
     ),

@@ -116,7 +116,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["labels", labels.join(", ") || null],
     ["uuid", vm.uuid],
     ["generation", vm.generation],
-    ["changed", `index ${vm.changedIndex}`],
+    ["changed", `in log entry ${vm.changedIndex}`],
   ];
 }
 

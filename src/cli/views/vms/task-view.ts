@@ -119,7 +119,7 @@ function fieldsOf(task: VmView): readonly (readonly [string, Cell])[] {
     ["next attempt", retries],
     ...capacityFields(task),
     ["uuid", task.uuid],
-    ["changed", `index ${task.changedIndex}`],
+    ["changed", `in log entry ${task.changedIndex}`],
   ];
 }
 

@@ -276,7 +276,7 @@ function recordFields(vm: VmView): readonly (readonly [string, Cell])[] {
     ["placement", placement && placementText(placement, vm.diskMib > 0 && details.sharedPool === undefined)],
     ["uuid", vm.uuid],
     ["generation", vm.generation],
-    ["changed", `index ${vm.changedIndex}`],
+    ["changed", `in log entry ${vm.changedIndex}`],
   ];
 }
 

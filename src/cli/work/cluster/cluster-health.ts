@@ -8,11 +8,13 @@ import { leaderText } from "../../views/cluster/cluster-view.ts";
 import { type ClusterSurvey, peerState } from "../../../client/cluster/cluster-wait.ts";
 import {
   type Health,
+  groupTitle,
   healthBy,
   isBusy,
   isShard,
   nameIn,
   type PeerState,
+  peerStateWords,
   type ShardHealth,
   shardAdvice,
   shardHealth,
@@ -125,6 +127,7 @@ function healthAnswer(
   { program, nextLevel }: NodeStatusResponse,
 ): Answer {
   const level = program?.level ?? 1;
+  const hasShards = shards.length > 0;
   return {
     json: {
       health,
@@ -145,10 +148,8 @@ function healthAnswer(
     },
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
-      ...groups.map(
-        (one) =>
-          `group ${one.group.group} ${verbFor(one.health)} ${one.health}: ${one.answering} of ${one.voters} voters answer, leader ${leaderText(one.group)}`,
-      ),
+      // The health of the cluster includes that of its traces.
+      ...groups.map((one) => groupSentence(hasShards ? one : { ...one, health }, hasShards)),
       ...shards.flatMap((one) => [shardSentence(one, nodes), shardAdvice(one, nodes) ?? []].flat()),
       ...[busyAdvice(nodes) ?? []].flat(),
       ...checks.map(memberCheckText),
@@ -159,7 +160,7 @@ function healthAnswer(
         [
           { heading: "MEMBER", cell: ({ name }) => name },
           { heading: "ADDRESS", cell: ({ address }) => address },
-          { heading: "GROUP", cell: ({ group }) => group },
+          ...(hasShards ? [{ heading: "GROUP", cell: ({ group }: PeerState) => group }] : []),
           { heading: "STATE", cell: stateCell },
           { heading: "APPLIED", cell: ({ appliedIndex }) => appliedIndex, right: true },
           { heading: "WHY", cell: ({ lastError }) => lastError ?? "" },
@@ -170,6 +171,11 @@ function healthAnswer(
   };
 }
 
+function groupSentence({ group, health, answering, voters }: GroupHealth, hasShards: boolean): string {
+  const verdict = `${groupTitle(group.group, hasShards)} ${verbFor(health)} ${health}`;
+  return `${verdict}: ${answering} of ${voters} voters answer, leader ${leaderText(group)}`;
+}
+
 function shardJson(known: ShardHealth, nodes: readonly ReachedNode[]): object {
   const { shard, health, leaderId, voterIds, answering } = known;
   const identity = { group: shard.group, health, leaderId: leaderId || null };
@@ -177,5 +183,5 @@ function shardJson(known: ShardHealth, nodes: readonly ReachedNode[]): object {
 }
 
 function stateCell({ state }: PeerState): Cell {
-  return { text: state, tone: state === "formed" ? "good" : state === "failed" ? "bad" : "warning" };
+  return { text: peerStateWords[state], tone: state === "formed" ? "good" : state === "failed" ? "bad" : "warning" };
 }

@@ -14,13 +14,18 @@ describe("a failure", () => {
     expect(text).toBe(
       [
         "error: no leader is known",
-        "  where  node n1, group meta, the leader is 127.0.0.1:7102",
+        "  where  node n1, the leader is 127.0.0.1:7102",
         "  next   Try `blixard cluster status`.",
         "  code   NO_LEADER (the command can be repeated safely)",
       ].join("\n"),
     );
     expect(exit).toBe(4);
     expect(json).toEqual({ error: { code: "NO_LEADER", message: "no leader is known", ...details, retrySafe: true } });
+  });
+
+  test("names the group only if it is a shard", () => {
+    const error = new UserError("NO_LEADER", "no leader is known", { node: "n1", group: "shard-1" });
+    expect(failureOf(error, "blixard kv get").text).toContain("  where  node n1, group shard-1\n");
   });
 
   test("omits unknown parts; in JSON they are null", () => {

@@ -111,28 +111,28 @@ describe("waiting for a cluster", () => {
 
   test("reports a member that does not answer (row M10)", () => {
     expect(state([node("n1", group()), node("n2", group()), node("n3", null)])).toBe(
-      "n3 at 127.0.0.1:7103 failed: the connection was refused",
+      "n3 at 127.0.0.1:7103 has failed: the connection was refused",
     );
   });
 
   test("reports a learner", () => {
     const two = group({}, ["n1", "n2"]);
     const seen = [node("n1", two), node("n2", two), node("n3", two, "learner")];
-    expect(state(seen)).toBe("group meta has 2 of 3 voters; n3 at 127.0.0.1:7103 forming: it is a learner");
+    expect(state(seen)).toBe("the cluster has 2 of 3 voters; n3 at 127.0.0.1:7103 is not ready: it is a learner");
   });
 
   test("counts a learner as formed if enough members vote", () => {
     const two = group({}, ["n1", "n2"]);
     const seen = [node("n1", two), node("n2", two), node("n3", two, "learner")];
     expect(state(seen, 2)).toBe("done");
-    expect(state(seen, 2, 4)).toBe("group meta has 3 of 4 members");
+    expect(state(seen, 2, 4)).toBe("the cluster has 3 of 4 members");
     expect(state(seen, 0)).toContain("it is a learner");
     expect(state([...seen.slice(0, 2), node("n3", { ...two, appliedIndex: 7 }, "learner")], 2)).toContain("7 of 10");
   });
 
   test("reports a member with another configuration", () => {
     expect(state([node("n1", group()), node("n2", group({}, ["n1", "n2"])), node("n3", group())])).toContain(
-      "n2 at 127.0.0.1:7102 forming: it knows other voters",
+      "n2 at 127.0.0.1:7102 is not ready: it knows other voters",
     );
   });
 
@@ -143,7 +143,7 @@ describe("waiting for a cluster", () => {
   });
 
   test("reports a missing leader", () => {
-    expect(state(ids.map((id) => node(id, group({ leaderId: "" }))))).toContain("group meta has no leader");
+    expect(state(ids.map((id) => node(id, group({ leaderId: "" }))))).toContain("the cluster has no leader");
   });
 
   test("reports a daemon without a cluster", () => {
@@ -217,7 +217,7 @@ describe("the health of a cluster", () => {
   ])("is %s, exit %i", (wanted, exit, nodes) => {
     expect(health(nodes)).toEqual([wanted, exit]);
     const { notes } = clusterHealth({ nodes, wantedVoters: 5 }).answer;
-    expect(notes?.[0]).toMatch(/^group meta (is healthy|is degraded|has no leader|has no quorum): /);
+    expect(notes?.[0]).toMatch(/^the cluster (is healthy|is degraded|has no leader|has no quorum): /);
   });
 
   test("does not suffer from a learner that is not needed as a voter, unless it fails", () => {
@@ -239,6 +239,19 @@ describe("the health of a cluster", () => {
         { name: "n3", group: "meta", state: "failed", lastError: "the connection was refused" },
       ],
     });
+  });
+
+  test("names no group in a cluster without shards, and shows plain words for the states", () => {
+    const learner = { ...up("n2"), memberRole: "learner" };
+    const { text, notes } = clusterHealth({ nodes: [up("n1"), learner, down("n3")], wantedVoters: 5 }).answer;
+    expect(notes?.[0]).toBe("the cluster is degraded: 2 of 3 voters answer, leader n1 at 127.0.0.1:7101");
+    const rows = (text((_, words) => words) ?? "").split("\n");
+    expect(rows.map((row) => row.split(/ {2,}/))).toEqual([
+      ["MEMBER", "ADDRESS", "STATE", "APPLIED", "WHY"],
+      ["n1", "127.0.0.1:7101", "ready", "10", "-"],
+      ["n2", "127.0.0.1:7102", "not ready", "10", "it is a learner"],
+      ["n3", "127.0.0.1:7103", "failed", "-", "the connection was refused"],
+    ]);
   });
 
   test("is refused by a daemon that is in no cluster", () => {

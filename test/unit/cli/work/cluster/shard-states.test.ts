@@ -125,10 +125,10 @@ test("a wait names the shard that is not formed, not founded or behind", () => {
   expect(stateOf(well)).toBe("done");
   expect(stateOf({ ...well, sharding: { ...well.sharding!, count: 2 } })).toBe("group shard-2 is not founded yet");
   expect(stateOf(surveyOf({ reports: { n4: { appliedIndex: 7 } } }))).toBe(
-    "n4 forming in group shard-1: it has applied 7 of 50",
+    "n4 is not ready in group shard-1: it has applied 7 of 50",
   );
   expect(stateOf(surveyOf({ shard: { learnerIds: ["n2"] } }))).toBe(
-    "n2 forming in group shard-1: it is not in the group yet",
+    "n2 is not ready in group shard-1: it is not in the group yet",
   );
 });
 
