@@ -36,17 +36,19 @@ export async function changeVm(
   goal: VmGoal | null,
   ask: (client: Connection, request: RequestId, options: CallOptions) => Promise<VmResponse>,
   waitingDaemon = (): DaemonSession => daemon,
-): Promise<VmResponse> {
+): Promise<VmResponse & { readonly isUnchanged: boolean }> {
   const changed = await daemon.write(ask);
-  notifyIfUnchanged(daemon, name, changed);
-  return goal === null ? changed : waitForVm(waitingDaemon(), name, goal, changed);
+  const isUnchanged = notifyIfUnchanged(daemon, name, changed);
+  const seen = goal === null ? changed : await waitForVm(waitingDaemon(), name, goal, changed);
+  return { ...seen, isUnchanged };
 }
 
-/** Says so if a request has found the workload in the wanted state. `change` is its answer. */
-export function notifyIfUnchanged(daemon: DaemonSession, name: string, { vm, index }: VmResponse): void {
+/** Returns whether the request with this answer has found the workload in the desired state, and tells the user. */
+export function notifyIfUnchanged(daemon: DaemonSession, name: string, { vm, index }: VmResponse): boolean {
   // A later index would be that of the worker's report. A restart is `pending`.
-  if (vm !== null && vm.changedIndex <= index && restingState(vm) === vm.desired)
-    daemon.notify(`${titleOf(name)} was ${vm.desired} already, so nothing was done`);
+  const isUnchanged = vm !== null && vm.changedIndex <= index && restingState(vm) === vm.desired;
+  if (isUnchanged) daemon.notify(`${titleOf(name)} was ${vm.desired} already, so nothing was done`);
+  return isUnchanged;
 }
 
 /** Returns whether a request for a migration has named the worker that has the workload. */

@@ -53,6 +53,7 @@ export default class ServiceStart extends DaemonCommand {
       wait ? "running" : null,
       (client, request, options) => client.service.start({ ...spec, request }, options),
     );
-    await this.print(flags, serviceChanged(name, wait ? "started" : "will start", seen));
+    const done = wait ? "started" : "will start";
+    await this.print(flags, serviceChanged(name, seen.isUnchanged ? "is running" : done, seen));
   }
 }

@@ -23,6 +23,7 @@ export default class ServiceStop extends DaemonCommand {
       wait ? "stopped" : null,
       (client, request, options) => client.service.stop({ request, name, force, graceMs }, options),
     );
-    await this.print(flags, serviceChanged(name, wait ? "stopped" : "will stop", seen));
+    const done = wait ? "stopped" : "will stop";
+    await this.print(flags, serviceChanged(name, seen.isUnchanged ? "is stopped" : done, seen));
   }
 }

@@ -18,6 +18,7 @@ export default class VmKill extends DaemonCommand {
     const seen = await changeVm(this.daemon(flags), name, wait ? "stopped" : null, (client, request, options) =>
       client.vm.stop({ request, name, force: true }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "killed" : "will be killed", seen));
+    const done = wait ? "killed" : "will be killed";
+    await this.print(flags, vmChanged(name, seen.isUnchanged ? "is stopped" : done, seen));
   }
 }

@@ -16,6 +16,7 @@ export default class VmPause extends DaemonCommand {
     const seen = await changeVm(this.daemon(flags), name, wait ? "paused" : null, (client, request, options) =>
       client.vm.pause({ request, name }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "paused" : "will be paused", seen));
+    const done = wait ? "paused" : "will be paused";
+    await this.print(flags, vmChanged(name, seen.isUnchanged ? "is paused" : done, seen));
   }
 }

@@ -16,6 +16,7 @@ export default class VmResume extends DaemonCommand {
     const seen = await changeVm(this.daemon(flags), name, wait ? "running" : null, (client, request, options) =>
       client.vm.resume({ request, name }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "resumed" : "will be resumed", seen));
+    const done = wait ? "resumed" : "will be resumed";
+    await this.print(flags, vmChanged(name, seen.isUnchanged ? "is running" : done, seen));
   }
 }

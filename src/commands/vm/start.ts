@@ -39,7 +39,7 @@ export default class VmStart extends DaemonCommand {
     const changed = await daemon.write((client, request, options) =>
       client.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
     );
-    notifyIfUnchanged(daemon, name, changed);
+    const isUnchanged = notifyIfUnchanged(daemon, name, changed);
     // Print which copy the VM starts from before waiting, because the wait may fail.
     if (changed.dataNote !== "") this.notify(changed.dataNote);
     const result = flags.wait
@@ -48,7 +48,8 @@ export default class VmStart extends DaemonCommand {
     // A VM whose file is damaged starts from its replica.
     const details = result.vm === null ? null : detailsIn<{ damages?: readonly DiskDamage[] }>(result.vm);
     for (const damage of details?.damages ?? []) this.notify(damageWarning(damage));
-    await this.print(flags, vmChanged(name, flags.wait ? "started" : "will start", result));
+    const done = flags.wait ? "started" : "will start";
+    await this.print(flags, vmChanged(name, isUnchanged ? "is running" : done, result));
   }
 }
 

@@ -24,10 +24,10 @@ export default class VmStop extends DaemonCommand {
     const changed = await daemon.write((client, request, options) =>
       client.vm.stop({ request, name, force, graceMs }, options),
     );
-    notifyIfUnchanged(daemon, name, changed);
-    if (!wait) return this.print(flags, vmChanged(name, "will stop", changed));
+    const isUnchanged = notifyIfUnchanged(daemon, name, changed);
+    if (!wait) return this.print(flags, vmChanged(name, isUnchanged ? "is stopped" : "will stop", changed));
     const seen = await waitForVm(daemon, name, "stopped", changed);
     const notes = graceNotes(force ? [] : stopWarnings(changed, seen), graceMs, flags);
-    await this.print(flags, { ...vmChanged(name, "stopped", seen), notes });
+    await this.print(flags, { ...vmChanged(name, isUnchanged ? "is stopped" : "stopped", seen), notes });
   }
 }

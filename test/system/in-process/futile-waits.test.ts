@@ -60,6 +60,8 @@ test("a VM that was never started is stopped", () =>
   withVm("never", "--no-start", async () => {
     await expectSaid("vm wait never --for stopped", 0, "VM never is stopped");
     for (const verb of ["stop", "kill"]) await expectSaid(`vm ${verb} never --wait`, 0, "was stopped already");
+    for (const verb of ["stop", "kill"])
+      expect((await give(`vm ${verb} never`)).stdout).toMatch(/^VM never is stopped on/);
     const { stderr } = await blixard("vm", "wait", "never", "--timeout", "1s", "--addr", session.address);
     expect(stderr).toContain("no command has asked for it to be running");
   }));

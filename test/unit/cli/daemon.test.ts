@@ -61,6 +61,8 @@ const handlers = {
     list: async () => ({ vms: [web], freshness }),
     create: async () => ({ index: 19, vm: { ...web, observed: "pending", changedIndex: 19 } }),
     migrate: async () => ({ index: 21, vm: { ...web, movingTo: "id-2" } }),
+    start: async () => ({ index: 21, vm: web }),
+    resume: async () => ({ index: 21, vm: web }),
     get: async () => ({ vm: seen.shift() ?? web, freshness }),
     async *logs() {
       yield { text: Buffer.from("first\n") };
@@ -208,6 +210,18 @@ describe("--wait", () => {
     expect(stderr).toContain("the last known state: VM web is starting on n1\n");
   });
 });
+
+test.each(["start", "start --wait", "resume", "resume --wait"])(
+  "vm %s of a running VM reports no start",
+  async (words) => {
+    seen = [];
+    expect(await ask("vm", ...words.split(" "), "web")).toEqual({
+      exit: 0,
+      stdout: "VM web is running on n1\n",
+      stderr: "VM web was running already, so nothing was done\n",
+    });
+  },
+);
 
 test("cluster wait fails with what is missing", async () => {
   const { exit, stderr } = await ask("cluster", "wait", "--formed", "3", "--leader", "--timeout", "20s");
