@@ -12,6 +12,7 @@ import { lineAt } from "../base/nesting.ts";
 import { homeDirectory } from "../system/user-account.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import { nearest } from "../base/nearest.ts";
+import { listedProblems } from "./usage-error.ts";
 import { expandAliases } from "./yaml-aliases.ts";
 import { parseYaml, type YamlOptions } from "./yaml-document.ts";
 
@@ -42,6 +43,19 @@ const advice: readonly (readonly [RegExp, string])[] = [
   [/^Implicit keys/, "Write each setting in a line of its own, with a blank after the colon."],
   [/multiple documents/, "Remove the line `---` between the documents."],
 ];
+
+/** Words an error of the flag parser for a file. It omits the values of conflicting settings, which may be secrets. */
+function problemIn(message: string): string {
+  const listed = listedProblems(message);
+  if (listed === null) return message.replace(/^Parsing --\S+ \n\t/, "").split("\n")[0] ?? "";
+  return listed
+    .replaceAll(/^Missing required flag (\S+)$/gm, "the setting $1 is missing")
+    .replaceAll(
+      /^--([\w-]+).*? cannot also be provided when using --(\S+)$/gms,
+      "the settings $1 and $2 cannot be combined",
+    )
+    .replaceAll("\n", "; ");
+}
 
 export class SettingsFile {
   readonly #path: string;
@@ -96,7 +110,7 @@ export class SettingsFile {
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       const next = error instanceof UserError ? error.place.next : undefined;
-      throw this.wrong(this.lineOf(node), error.message.replace(/^Parsing --\S+ \n\t/, "").split("\n")[0] ?? "", next);
+      throw this.wrong(this.lineOf(node), problemIn(error.message), next);
     }
   }
 

@@ -1,5 +1,6 @@
 /** Translates the errors of the parser of flags. */
 
+import { stripVTControlCharacters } from "node:util";
 import { UserError } from "../base/errors.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { phrase, phrasedError, textOf } from "../machine/texts/wording.ts";
@@ -19,9 +20,16 @@ export function inputErrorOf(thrown: unknown, next: string): UserError | null {
 function usageErrorOf(thrown: unknown, next: string): UserError | null {
   if (!(thrown instanceof Error) || !("oclif" in thrown || "parse" in thrown)) return null;
   const message = thrown.message.replace(/\n?See more help with --help$/, "").replace(/^Parsing (--\S+) \n\t/, "$1: ");
-  const plain = message
-    .replace(/^The following errors? occurred:\s*/, "")
+  const plain = (listedProblems(message) ?? message)
     .replaceAll(/\n\s+/g, "\n")
+    .replaceAll(/^Missing required flag (\S+)$/gm, "the flag --$1 is missing")
     .trim();
   return new UserError("INVALID_ARGUMENT", plain, { next });
+}
+
+/** Returns the missing and conflicting flags that oclif lists, one in a line. Null for its other errors. */
+export function listedProblems(message: string): string | null {
+  const [, list] = /^The following errors? occurred:\s*(.*?)(?:\nSee more help with --help)?$/s.exec(message) ?? [];
+  // At a terminal, oclif dims the list.
+  return list === undefined ? null : stripVTControlCharacters(list).replaceAll(/\n\s+/g, "\n");
 }

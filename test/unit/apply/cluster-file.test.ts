@@ -73,7 +73,12 @@ test.each([
   ["images:\n  a:\n    url: https://anna:hunter2@example.org/a\n", /line 3: .*user name or password/],
   ["images:\n  a:\n    sha256: 12\n", /line 3: /],
   ["schedules:\n  a:\n    at: 2am\n    to: backups\n", /line 4: the target is a relative path/],
-  ["schedules:\n  a:\n    to: /mnt\n", /line 2: /],
+  ["schedules:\n  a:\n    to: /mnt\n", /line 2: the setting at is missing$/],
+  ["schedules:\n  a:\n    vms: all\n", /line 2: the setting at is missing; the setting to is missing$/],
+  [
+    "schedules:\n  a:\n    {at: 2am, to: /mnt, local: yes, endpoint: 'https://hunter2.example.org'}\n",
+    /line 2: the settings endpoint and local cannot be combined$/,
+  ],
   ["vms:\n  a:\n    secrets:\n      user-data: hunter2\n", /line 4: the secret user-data must say where its value is/],
   ["vms:\n  a:\n    secrets:\n      userdata: env:A\n", /line 4: userdata is not a secret of vm a/],
   ["vms:\n  a:\n    secrets:\n      user-data: file:.\n", /line 4: .* is not a regular file/],

@@ -23,6 +23,12 @@ describe("a failure", () => {
     expect(json).toEqual({ error: { code: "NO_LEADER", message: "no leader is known", ...details, retrySafe: true } });
   });
 
+  test("names a missing flag with its dashes, and without the colours that the parser adds at a terminal", () => {
+    const message = "The following error occurred:\n  \u001b[2mMissing required flag role\u001b[22m";
+    const { text } = failureOf(Object.assign(new Error(message), { parse: {} }), "blixard user add");
+    expect(text).toContain("error: the flag --role is missing\n");
+  });
+
   test("names the group only if it is a shard", () => {
     const error = new UserError("NO_LEADER", "no leader is known", { node: "n1", group: "shard-1" });
     expect(failureOf(error, "blixard kv get").text).toContain("  where  node n1, group shard-1\n");
