@@ -61,7 +61,7 @@ step("init checks the machine before it changes anything", async () => {
 step("init founds a cluster with a worker, and a second run changes nothing", async () => {
   const { stdout, stderr } = succeeded(await setUp("n1", "init --id n1 --listen 127.0.0.1"));
   expect(stderr.includes("warning: without KVM")).toBe((await findKvmObstacle()) !== null);
-  expect(stdout).toMatch(/founded[^]*127\.0\.0\.1:7100[^]*worker with[^]*Next steps[^]*vm create box/);
+  expect(stdout).toMatch(/created a cluster[^]*127\.0\.0\.1:7100[^]*worker with[^]*Next steps[^]*vm create box/);
   expect(stdout).toMatch(/console +https:\/\/127\.0\.0\.1:8443\n[^]*user add anna/);
   await json("n1", "worker register --cpus 3");
   const before = await json("n1", "node status");

@@ -183,7 +183,12 @@ test("a join with a wrong address, or of a node with a wrong advertised address,
     "--daemon",
   ];
   succeeded(await run.cli(args));
-  expectRefusal(await n6.cli(["cluster", "join", n1!.address, "--token", token]), 6, "CONFLICT", /answers node/);
+  expectRefusal(
+    await n6.cli(["cluster", "join", n1!.address, "--token", token]),
+    6,
+    "CONFLICT",
+    /not the joining node/,
+  );
   succeeded(await n6.cli(["node", "stop"]));
   const { members } = await n1!.json(["cluster", "members"]);
   expect(members.map(({ name }: Json) => name)).not.toContain("n6");

@@ -33,7 +33,7 @@ test("a daemon joins after it has followed the advice about its seed, its token 
     expectRefusal(await n2.cli(args), status, code, text);
 
   await refuses(joinAt(nobody, token, "--timeout", "5s"), 7, "UNREACHABLE", /Join at another member/);
-  await refuses(joinAt(n9.address, token), 4, "NOT_INITIALIZED", /belongs to no cluster yet[^]*Join at a member/);
+  await refuses(joinAt(n9.address, token), 4, "NOT_INITIALIZED", /is not in a cluster yet[^]*Join at a member/);
   await n9.json(["cluster", "init"]);
   await refuses(joinAt(n9.address, token), 6, "CONFLICT", /not in the cluster that[^]*Give the address of a member/);
   await refuses(joinAt(n1.address, "abc"), 2, "INVALID_ARGUMENT", /malformed[^]*Copy all of it/);
@@ -43,7 +43,12 @@ test("a daemon joins after it has followed the advice about its seed, its token 
   await n2.stop();
   n2.launchOptions = { flags: ["--advertise", n1.address] };
   await n2.start();
-  await refuses(joinAt(n1.address, token), 6, "CONFLICT", /answers node[^]*--advertise set to an address of its own/);
+  await refuses(
+    joinAt(n1.address, token),
+    6,
+    "CONFLICT",
+    /not the joining node[^]*--advertise set to an address of its own/,
+  );
   await n2.stop();
   n2.launchOptions = { flags: ["--advertise", n9.address] };
   await n2.start();
@@ -57,7 +62,7 @@ test("a daemon joins after it has followed the advice about its seed, its token 
   await n2.start();
 
   await n2.json(joinAt(n1.address, token, "--learner"));
-  await refuses(joinAt(n1.address, token), 6, "WRONG_STATE", /stays one[^]*`blixard cluster promote n2`/);
+  await refuses(joinAt(n1.address, token), 6, "WRONG_STATE", /joined as a standby[^]*`blixard cluster promote n2`/);
   await n2.json(["cluster", "promote", "n2"]);
   const isMember = () => refuses(joinAt(n1.address, token), 6, "ALREADY_EXISTS", /already[^]*cluster status/);
   await eventually(() => isMember().then(() => true), 60_000, "n2 knows that it votes");

@@ -64,7 +64,7 @@ test(`a VM with a disk (${driver}) outlives its daemon, its watchdog and the quo
   expect(await owner.json(["vm", "set", "later", "--failover", "lease"])).toMatchObject({ nextStart: ["failover"] });
   await owner.json(["vm", "restart", "later", "--wait"]);
   const restarted = (await cluster.vmWithPid("later")).pid;
-  expect(succeeded(await owner.process(["node", "stop"])).stderr).toContain("pinned to it and run on: db");
+  expect(succeeded(await owner.process(["node", "stop"])).stderr).toContain("pinned to it and keep running: db");
   await eventually(() => !isAlive(restarted), waitMs, "the next process ends with the lease");
   expect(isAlive(pid)).toBe(true);
   const ended = JSON.parse(succeeded(await run.cli(["node", "end-vms", "--data-dir", owner.dataDir, "--json"])).stdout);

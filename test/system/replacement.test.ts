@@ -108,10 +108,10 @@ test("an invalid replacement or promotion is refused without effect", async () =
   };
   await refused("replace n9 --with n4", 3, "NOT_FOUND", /n9/);
   await refused("replace n1 --with n9", 3, "NOT_FOUND", /n9/);
-  await refused("replace n1 --with n2", 6, "ALREADY_EXISTS", /n2 votes already/);
+  await refused("replace n1 --with n2", 6, "ALREADY_EXISTS", /n2 is already a voter/);
   await refused("replace n9 --with n2", 3, "NOT_FOUND", /that is done/);
   await refused("replace n4 --with n4", 2, "INVALID_ARGUMENT", /n4 is named twice/);
-  await refused("promote n2", 6, "ALREADY_EXISTS", /n2 votes already/);
+  await refused("promote n2", 6, "ALREADY_EXISTS", /n2 is already a voter/);
   await refused("promote n9", 3, "NOT_FOUND");
   await refused("transfer n4", 2, "INVALID_ARGUMENT", /: n4 is not a voter/);
   await refused("prefer n4", 6, "WRONG_STATE", /learner/);

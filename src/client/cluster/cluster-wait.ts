@@ -96,7 +96,7 @@ export function checkGoals(
     .filter((own) => !isShard(own))
     // If this member knows no leader, use the best report of all members, because the others may know one.
     .map((own) => (own.leaderId === "" ? (bestReport(reportsOf(nodes, own)) ?? own) : own));
-  if (groups.length === 0) return { done: false, state: "the daemon is in no cluster" };
+  if (groups.length === 0) return { done: false, state: "the daemon is not in a cluster" };
   const peers = groups.flatMap((group) =>
     nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
   );

@@ -31,7 +31,7 @@ function problem(text: string): string {
   if (text === "") return "it is empty";
   if (text.length > 63) return `it is ${text.length} characters long, at most 63 are allowed`;
   const wrong = /[^a-z0-9-]/u.exec(text);
-  if (wrong !== null) return `it holds ${JSON.stringify(wrong[0])}`;
+  if (wrong !== null) return `it contains ${JSON.stringify(wrong[0])}`;
   return "it must begin and end with a letter or a digit";
 }
 

@@ -34,8 +34,7 @@ function mebibytesIn(text: string): number {
   }
   if (/^[+-]\d/.test(text)) throw refuse(text, "it has a sign, but must be the whole size, not a difference");
   const match = form.exec(text);
-  if (match === null)
-    throw refuse(text, "it is not a number of MiB, GiB or TiB with at most two digits behind a point");
+  if (match === null) throw refuse(text, "it is not a number of MiB, GiB or TiB with at most two decimal places");
   const [, number = "", unit = "m"] = match;
   if (unit.toLowerCase() === "m" && number.includes(".")) throw refuse(text, "it is not a whole number of MiB");
   return Math.ceil(Number(number) * (mebibytes[unit.toLowerCase()] ?? 1));

@@ -35,7 +35,7 @@ const longestRetentionMs = 36_500 * 86_400_000;
 export default class NodeStart extends LocalCommand {
   static override summary = "Run the daemon of this machine.";
   static override description =
-    "Runs in the foreground until it is stopped or interrupted. With --daemon it runs in the background, and its log is in the data directory. A new daemon belongs to no cluster: run `cluster init` or `cluster join` next. `blixard init` and `blixard join` do all steps at once.";
+    "Runs in the foreground until it is stopped or interrupted. With --daemon it runs in the background, and its log is in the data directory. A new daemon is not in a cluster: run `cluster init` or `cluster join` next. `blixard init` and `blixard join` do all steps at once.";
   static override examples = [
     "<%= config.bin %> node start --id n1 --listen 127.0.0.1:7100 --data-dir ./n1",
     "<%= config.bin %> node start --id n2 --listen 127.0.0.1:7102 --data-dir /var/lib/blixard --daemon",

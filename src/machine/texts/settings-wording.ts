@@ -45,9 +45,9 @@ export const settingsWordings = {
   "settings-without-place": (vm: string, worker: string, why: string) =>
     `${titleOf(vm)} cannot have these settings on its worker: ${worker} ${why}; choose others, or move it first`,
   "owner-without-filter": (vm: string, worker: string, why: string) =>
-    `${titleOf(vm)} is on ${worker}, which ${why}; mend that, or move it first`,
+    `${titleOf(vm)} is on ${worker}, which ${why}; fix that, or move it first`,
   "replica-without-filter": (vm: string, worker: string, why: string) =>
-    `the replica of ${titleOf(vm)} is on ${worker}, which ${why}; mend that, or drain ${worker} first`,
+    `the replica of ${titleOf(vm)} is on ${worker}, which ${why}; fix that, or drain ${worker} first`,
   "settings-without-live-move": () => "gets other settings at its next start, and cannot migrate live until then",
   "image-stays": (vm: string, image: string) =>
     `${titleOf(vm)} cannot change to the image ${image}: only a kernel can replace a kernel, and an ISO image another one with the same firmware; \`vm set --eject\` removes an ISO image; for others, create a second VM`,

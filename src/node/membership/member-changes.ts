@@ -166,7 +166,7 @@ export class MemberChanges {
     await requests.linearize(timeoutMs);
     const { id, name } = resolve(node);
     if (staysVoter(this.#inForce.configuration, id))
-      throw new UserError("ALREADY_EXISTS", `${name} votes already`, { node: id });
+      throw new UserError("ALREADY_EXISTS", `${name} is already a voter`, { node: id });
     await this.#guardQuorum({ kind: "promote", id }, deadline);
     const { count, isHeld } = wantedVoters(groupMember.machine);
     if (hasEnoughVoters(groupMember)) await setVoters(requests, { count: count + 1, isHeld }, deadline - clock());
@@ -261,7 +261,7 @@ export class MemberChanges {
         if (!done) throw error;
         const names = newMembers.map(({ name }) => name).join(", ");
         throw new UserError("NOT_FOUND", error.message, {
-          next: `${names} vote already: if this repeats an earlier command, that is done.`,
+          next: `${names} are already voters: if this repeats an earlier command, that is done.`,
         });
       }
     });
@@ -280,7 +280,7 @@ export class MemberChanges {
     if (voting !== undefined) {
       throw new UserError(
         "ALREADY_EXISTS",
-        `${resolve(voting).name} votes already, so it cannot replace another voter`,
+        `${resolve(voting).name} is already a voter, so it cannot replace another voter`,
         {
           next: "Let a new node join with `blixard cluster join SEED --learner`, or take one out with `blixard cluster remove`.",
         },

@@ -125,9 +125,9 @@ export class Membership {
     const { self, groupMember, requests, clusterId, setClusterId, bootstrap, levels, clock } = this.#options;
     const { certificates, keys, openPort } = this.#options;
     const deadline = clock() + timeoutMs;
-    if (clusterOf(groupMember.machine) !== undefined) throw this.#alreadyMember("initialised");
+    if (clusterOf(groupMember.machine) !== undefined) throw this.#alreadyMember();
     const joining = clusterId() !== "" && groupMember.raft.log.lastIndex === 0 && groupMember.raft.currentTerm > 0;
-    if (joining) throw this.#alreadyMember("joined");
+    if (joining) throw this.#alreadyMember();
     // A new cluster starts at the newest level, so no older program may open its data.
     const { most: level } = levels.program();
     const hasKeys = level >= credentialLevel;
@@ -151,8 +151,8 @@ export class Membership {
     return answer.value.clusterId;
   }
 
-  #alreadyMember(how: string): UserError {
-    const message = `this node was ${how} already: it belongs to cluster ${this.#options.clusterId()}`;
+  #alreadyMember(): UserError {
+    const message = `this node is already a member of cluster ${this.#options.clusterId()}`;
     return new UserError("ALREADY_EXISTS", message, {
       node: this.#options.self.id,
       next: "See `blixard cluster status`.",
@@ -193,9 +193,9 @@ export class Membership {
     const { self, clock, groupMember, log, certificates, clusterId } = this.#options;
     parseAddress(seedAddress);
     const joined = committedConfiguration(groupMember.raft).configuration;
-    if (isVoter(joined, self.id) || (standby && isMember(joined, self.id))) throw this.#alreadyMember("joined");
+    if (isVoter(joined, self.id) || (standby && isMember(joined, self.id))) throw this.#alreadyMember();
     if (joined.learners.some((learner) => learner.id === self.id && learner.standby === true)) {
-      throw new UserError("WRONG_STATE", "this node joined as a learner that stays one", {
+      throw new UserError("WRONG_STATE", "this node joined as a standby, which does not become a voter by itself", {
         node: self.id,
         next: `Run \`blixard cluster promote ${self.name}\`.`,
       });
@@ -299,7 +299,7 @@ export class Membership {
   async addMember(joiner: Member, token: string, most: number, caller: Caller, timeoutMs: number): Promise<Added> {
     const { requests, groupMember, clusterId, levels } = this.#options;
     if (clusterId() === "")
-      throw new UserError("NOT_INITIALIZED", "this node belongs to no cluster yet", { next: "Join at a member." });
+      throw new UserError("NOT_INITIALIZED", "this node is not in a cluster yet", { next: "Join at a member." });
     checkMember(joiner);
     await requests.linearize(timeoutMs);
     const refusal = levels.refusalOf(most);
@@ -356,7 +356,7 @@ export class Membership {
       const { nodeId } = await client.cluster.identify({ program: this.#options.levels.program() });
       const same = nodeId.length === joiner.id.length && timingSafeEqual(Buffer.from(nodeId), Buffer.from(joiner.id));
       if (same) return;
-      throw new UserError("CONFLICT", `at ${joiner.address} answers node ${nodeId}, not ${joiner.id}`, {
+      throw new UserError("CONFLICT", `the node at ${joiner.address} is ${nodeId}, not the joining node ${joiner.id}`, {
         next: withFlags`Start the joining node with ${flag("advertise")} set to an address of its own.`,
       });
     } catch (error) {

@@ -55,7 +55,7 @@ export async function explainSeed(address: string, error: unknown): Promise<unkn
   if (error instanceof NoAnswer) return tryAnotherSeed(error);
   const answer = await tryCall(dial(address, explainMs, insecure), ({ cluster }) => cluster.identify({}));
   if (answer?.clusterId === "")
-    return new UserError("NOT_INITIALIZED", `the node at ${address} belongs to no cluster yet`, {
+    return new UserError("NOT_INITIALIZED", `the node at ${address} is not in a cluster yet`, {
       next: "Join at a member.",
     });
   if (error.message.includes(foreignCluster)) return foreignError(address);

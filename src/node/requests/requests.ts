@@ -338,7 +338,9 @@ export class Requests {
       node: this.#parts.self,
       group: groupName(this.#group),
       ...(address === null ? {} : { leader: address }),
-      ...(code === "NO_LEADER" ? { next: "Is a majority of the cluster up? See `blixard cluster status`." } : {}),
+      ...(code === "NO_LEADER"
+        ? { next: "Check that a majority of the voters is running. See `blixard cluster status`." }
+        : {}),
       ...(code === "NO_QUORUM" ? { next: "The same request may be sent again: it is applied once." } : {}),
       ...(advice === undefined ? {} : { next: advice }),
     };

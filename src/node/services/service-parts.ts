@@ -84,7 +84,7 @@ export function envelopeOf(request: RequestId | null, command: Command, caller: 
 /** Throws if this node belongs to no cluster. */
 export function requireCluster(parts: ServiceParts): void {
   if (parts.clusterId() !== "") return;
-  throw new UserError("NOT_INITIALIZED", "this node belongs to no cluster yet", {
+  throw new UserError("NOT_INITIALIZED", "this node is not in a cluster yet", {
     node: parts.groupMember.raft.self,
     next: "Run `blixard cluster init` on the first node, `blixard cluster join` on every other.",
   });

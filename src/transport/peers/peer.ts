@@ -207,7 +207,7 @@ class Peers implements RunningPeerTransport {
   #checkHello(hello: Hello): void {
     const mine = this.#options.clusterId();
     const { id } = this.#options.self;
-    if (mine === "") throw new Refusal("this node belongs to no cluster yet");
+    if (mine === "") throw new Refusal("this node is not in a cluster yet");
     if (hello.clusterId !== mine)
       throw new Refusal(`this node is of cluster ${mine}, not of ${hello.clusterId || "none"}`);
     const epoch = hello.epoch || firstEpoch;

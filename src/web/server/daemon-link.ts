@@ -28,7 +28,7 @@ export class DaemonLink {
       const status = await session.read((daemon, options) => daemon.cluster.nodeStatus({}, options));
       if (status.clusterId !== "") return new DaemonLink(connect, session, status);
       const next = "Run `blixard cluster init` or `blixard cluster join`.";
-      throw new UserError("NOT_INITIALIZED", `the daemon at ${session.address} is in no cluster`, { next });
+      throw new UserError("NOT_INITIALIZED", `the daemon at ${session.address} is not in a cluster`, { next });
     } catch (error) {
       session.close();
       throw error;

@@ -179,7 +179,7 @@ test("a node without a cluster refuses peers", async () => {
   const b = await startNode("b");
   b.peers.setMembers([empty.member]);
   await until(() =>
-    expect(b.events[0]).toMatchObject({ kind: "refused-by-peer", reason: "this node belongs to no cluster yet" }),
+    expect(b.events[0]).toMatchObject({ kind: "refused-by-peer", reason: "this node is not in a cluster yet" }),
   );
 });
 

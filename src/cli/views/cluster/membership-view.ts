@@ -23,8 +23,8 @@ export function initialized({ clusterId, nodeId }: InitializeResponse): Answer {
   return {
     json: { clusterId, nodeId },
     namesNodes: true,
-    text: () => `cluster ${clusterId} founded; node ${nodeId} is its first member`,
-    notes: ["others join with `blixard cluster token NAME` here and `blixard join TOKEN` there"],
+    text: () => `cluster ${clusterId} created; node ${nodeId} is its first member`,
+    notes: ["to add a machine, run `blixard cluster token NAME` here, and then `blixard join TOKEN` on that machine"],
   };
 }
 
@@ -37,7 +37,7 @@ export function tokenCreated(name: string, made: CreateTokenResponse, advice: Jo
     json: { token, name, expiresAt },
     text: () => token,
     notes: [
-      `lets a node named ${name} join once, until ${expiresAt}`,
+      `this token lets a node named ${name} join once, until ${expiresAt}`,
       ...(warning === "" ? [] : [`warning: ${warning}`]),
       ...(warning !== "" || !isComplete ? [] : [`on the new machine, run: blixard join ${token}`]),
     ],
@@ -46,7 +46,7 @@ export function tokenCreated(name: string, made: CreateTokenResponse, advice: Jo
 
 export function joined(answer: JoinClusterResponse, isStandby: boolean): Answer {
   const { clusterId, nodeId, seedName, seedAheadMs, isSpare } = answer;
-  const spare = "enough members vote; this node takes the place of one that fails (`blixard cluster voters`)";
+  const spare = "the cluster has enough voters; this node becomes one if a voter fails (`blixard cluster voters`)";
   return {
     notes: [...clockNotes(seedName, seedAheadMs), ...(isSpare ? [spare] : [])],
     json: { clusterId, nodeId },
@@ -135,20 +135,16 @@ export function votersSet({ count }: SetVotersResponse, isHeld: boolean): Answer
 /** Returns the node of `cluster prefer NODE`, or an empty text for `--none`. */
 export function preferredNode(node: string | undefined, none = false): string {
   if (none !== (node === undefined)) {
-    throw new UserError(
-      "INVALID_ARGUMENT",
-      none ? "a node and --none cannot be combined" : "say which voter is preferred",
-      {
-        next: "Give the name of a voter, or --none.",
-      },
-    );
+    throw new UserError("INVALID_ARGUMENT", none ? "a node and --none cannot be combined" : "no voter is named", {
+      next: "Give the name of a voter, or --none.",
+    });
   }
   return node ?? "";
 }
 
 export function requireRegions({ group }: ClusterStatusResponse): void {
   if (group?.electionTimeoutMs === 0)
-    throw new UserError("WRONG_STATE", "this daemon knows no regions", { next: "Upgrade it." });
+    throw new UserError("WRONG_STATE", "this daemon does not support regions", { next: "Upgrade it." });
 }
 
 export function preferred({ nodeId, configurationIndex, region }: PreferLeaderResponse): Answer {

@@ -39,7 +39,7 @@ export function machineSetUp(setup: MachineSetup): Answer {
   const changed = startedBy !== null || entered !== null || isRegistered;
   const unchanged = `${name} is a member of its cluster already${changed ? "" : "; nothing was changed"}`;
   const headline =
-    entered === null ? unchanged : `${name} has ${entered} ${entered === "founded" ? "a" : "the"} cluster`;
+    entered === null ? unchanged : `${name} has ${entered === "founded" ? "created a" : "joined the"} cluster`;
   const fields = [
     ["name", name],
     ["address", setup.isOnLoopback === true ? `${address} (other machines cannot reach it)` : address],

@@ -35,7 +35,7 @@ const firstRelease = { least: 1, most: 1 };
 export function upgradeStatus(nodes: readonly ReachedNode[]): Answer {
   const asked = nodes.find(({ status }) => status !== null && status.clusterId !== "");
   if (asked === undefined)
-    throw new UserError("NOT_INITIALIZED", "the daemon is in no cluster", {
+    throw new UserError("NOT_INITIALIZED", "the daemon is not in a cluster", {
       next: "Run `blixard cluster init` or `blixard cluster join`.",
     });
   const level = Math.max(1, ...nodes.map(({ status }) => status?.program?.level ?? 1));

@@ -51,7 +51,7 @@ export function clusterHealth(
   const asked =
     nodes.find(({ status }) => (status?.groups.length ?? 0) > 0 && status?.clusterId !== "")?.status ?? null;
   if (asked === null)
-    throw new UserError("NOT_INITIALIZED", "the daemon is in no cluster", {
+    throw new UserError("NOT_INITIALIZED", "the daemon is not in a cluster", {
       next: "Run `blixard cluster init` or `blixard cluster join`.",
     });
   const groups = asked.groups

@@ -9,7 +9,7 @@ import { prepareExit } from "../../../client/cluster/shard-exit.ts";
 export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {
   const { nodeId, name, clusterId } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   if (clusterId === "") {
-    throw new UserError("NOT_INITIALIZED", `node ${name} is in no cluster`, {
+    throw new UserError("NOT_INITIALIZED", `node ${name} is not in a cluster`, {
       node: nodeId,
       next: "There is nothing to leave.",
     });

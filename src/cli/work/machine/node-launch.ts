@@ -121,7 +121,7 @@ function errorAtEnd(text: string): { code?: string; message?: string } | null {
 }
 
 function launched({ nodeId, name, address, pid, clusterId, retired }: NodeStatusResponse, log: string): Answer {
-  const isNew = `it is in no cluster yet: \`blixard cluster init\` or \`blixard cluster join\` with --addr ${address}`;
+  const isNew = `it is not in a cluster yet: run \`blixard cluster init\` or \`blixard cluster join\` with --addr ${address}`;
   return {
     json: { nodeId, name, address, pid, clusterId: clusterId || null, log },
     notes: retired === null ? (clusterId === "" ? [isNew] : []) : [`warning: ${retired.message}. ${retired.next}`],

@@ -24,7 +24,7 @@ export async function stopNode(daemon: DaemonSession, safely = false, forRestart
     const answers = await client.cluster
       .nodeStatus(ofAnyDaemon, options)
       .then((status) => status.pid === pid, ignoreStopping);
-    if (answers === true || (isLocal && isAlive(pid))) return { done: false, state: `process ${pid} is ending` };
+    if (answers === true || (isLocal && isAlive(pid))) return { done: false, state: `process ${pid} is stopping` };
     return { done: true, value: null };
   }, `node ${name} to end`);
   const leaseMs = stopping === false ? null : stopping.leaseMs;
@@ -40,11 +40,11 @@ export async function stopNode(daemon: DaemonSession, safely = false, forRestart
 /** The daemon renews the lease until it ends, so a little more time may be left. */
 function leaseNote(leftMs: number): string {
   const seconds = Math.floor(leftMs / 1000);
-  return `its VMs run on for ${seconds} s: start the node within that time, or they are stopped and those without a disk start on other workers`;
+  return `its VMs keep running for ${seconds} s: start the node within that time, or they are stopped and those without a disk start on other workers`;
 }
 
 function pinningNote(vms: readonly string[]): string {
-  return `these VMs are pinned to it and run on: ${vms.join(", ")}. \`blixard node end-vms\` ends them`;
+  return `these VMs are pinned to it and keep running: ${vms.join(", ")}. \`blixard node end-vms\` ends them`;
 }
 
 /** Ignores the errors of a daemon that is stopping. */

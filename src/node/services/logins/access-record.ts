@@ -42,7 +42,7 @@ export async function recordAccess(
       `the call was not carried out, because it cannot be recorded: ${withAdvice(error)}`,
       {
         node: self,
-        next: "Is a majority of the cluster up? See `blixard cluster status`.",
+        next: "Check that a majority of the voters is running. See `blixard cluster status`.",
       },
     );
   });

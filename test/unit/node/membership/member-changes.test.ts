@@ -165,8 +165,8 @@ describe("with a leader that commits each change at once", () => {
 
   test("a wrong role or another joint change is refused at once", async () => {
     const { changes, asked } = cluster();
-    await expect(changes.promote("a", 1_000)).rejects.toThrow("a votes already");
-    await expect(changes.replace(["a"], ["c"], 1_000)).rejects.toThrow("c votes already");
+    await expect(changes.promote("a", 1_000)).rejects.toThrow("a is already a voter");
+    await expect(changes.replace(["a"], ["c"], 1_000)).rejects.toThrow("c is already a voter");
     await expect(changes.replace(["a", "b", "c"], [], 1_000)).rejects.toThrow("the last voter cannot be removed");
     await expect(changes.prefer("d", 1_000)).rejects.toThrow("d is a learner");
     expect(asked).toEqual([]);

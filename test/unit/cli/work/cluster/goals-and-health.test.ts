@@ -149,7 +149,7 @@ describe("waiting for a cluster", () => {
   test("reports a daemon without a cluster", () => {
     expect(checkGoals({ nodes: [node("n1", null)], wantedVoters: 5 }, goals, new Map())).toEqual({
       done: false,
-      state: "the daemon is in no cluster",
+      state: "the daemon is not in a cluster",
     });
   });
 });
@@ -257,6 +257,6 @@ describe("the health of a cluster", () => {
   test("is refused by a daemon that is in no cluster", () => {
     const alone = node("n1", group());
     const empty = { ...alone, status: { ...alone.status, clusterId: "" } as NodeStatusResponse };
-    expect(() => clusterHealth({ nodes: [empty], wantedVoters: 5 })).toThrow("in no cluster");
+    expect(() => clusterHealth({ nodes: [empty], wantedVoters: 5 })).toThrow("not in a cluster");
   });
 });
