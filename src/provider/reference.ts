@@ -11,8 +11,8 @@ const head = `# The provider for OpenTofu and Terraform
 <!-- \`npm run commands\` writes this page from src/provider. -->
 
 [The how-to](../how-to/opentofu.md) shows its use. An attribute accepts what the flag of the same name accepts. Values
-that mean the same, such as \`2048\` and \`"2GiB"\`, do not count as a change. Sizes are in MiB, or have a unit. Durations have a
-unit, as in \`"30s"\`. The first attribute of a resource is its id for an import.`;
+that mean the same, such as \`2048\` and \`"2GiB"\`, do not count as a change. Sizes are in MiB, or have a unit.
+Durations have a unit, as in \`"30s"\`. The first attribute of a resource is its id for an import.`;
 
 export function providerReference(): string {
   const sections = [
