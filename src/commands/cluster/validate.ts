@@ -6,7 +6,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 export default class ClusterValidate extends DaemonCommand {
   static override summary = "Test the machines of the cluster with small guests.";
   static override description =
-    "Tries boots, pools, replicas, live migrations with and without a disk, private networks, a snapshot, a backup, the fence and the clocks, and checks the traces of this period. Each check passes, warns, fails or is skipped; the exit status is 1 if one fails or a member does not answer, and 5 if a check times out or no guest is tried. It is safe beside production: it runs two guests of 128 MiB at a time, changes nothing else, and deletes them also after Ctrl-C. It takes about a minute for each worker, and has no time limit without --timeout. The result is an event.";
+    "Tries boots, pools, replicas, live migrations with and without a disk, private networks, the firewall, a snapshot, a backup, the freezing of a guest, the fence and the clocks, and checks the traces of this period. Each check passes, warns, fails or is skipped; the exit status is 1 if one fails or a member does not answer, and 5 if a check times out or no guest is tried. It is safe beside production: it runs two guests of 128 MiB at a time, changes nothing else, and deletes them also after Ctrl-C. It takes about a minute for each worker, and has no time limit without --timeout. The result is an event.";
   static override examples = [
     "<%= config.bin %> cluster validate",
     "<%= config.bin %> cluster validate --worker n4",

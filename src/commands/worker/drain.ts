@@ -26,7 +26,7 @@ export default class WorkerDrain extends DaemonCommand {
     restart: Flags.boolean({ description: "Move no VM live: stop each one, and start it on another worker." }),
     dead: Flags.boolean({
       description:
-        "State that the machine is off. Its VMs start on other workers at once, without waiting for its lease. A VM with a disk waits until the machine is back. Refused while the worker answers.",
+        "State that the machine is off. Its VMs start on other workers at once, without waiting for its lease. A VM whose disk has no replica in sync, and is not in Ceph, waits until the machine is back. Refused while the worker answers.",
       dependsOn: ["assert"],
     }),
     assert: Flags.custom<string>({ parse: async (text) => parseAssertion(text) })({

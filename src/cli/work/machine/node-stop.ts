@@ -40,7 +40,7 @@ export async function stopNode(daemon: DaemonSession, safely = false, forRestart
 /** The daemon renews the lease until it ends, so a little more time may be left. */
 function leaseNote(leftMs: number): string {
   const seconds = Math.floor(leftMs / 1000);
-  return `its VMs keep running for ${seconds} s: start the node within that time, or they are stopped and those without a disk start on other workers`;
+  return `its VMs keep running for ${seconds} s: start the node within that time, or they are frozen or killed, and those that can fail over start on other workers`;
 }
 
 function pinningNote(vms: readonly string[]): string {

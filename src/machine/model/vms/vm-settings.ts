@@ -267,7 +267,7 @@ const table = {
     isKept: true,
     type: { kind: "choice", options: ["never", "lease"] },
     isAtOnce: ({ failover }) => failover !== "never",
-    help: "never: the VM is pinned to its worker, and runs on without lease, daemon and quorum. lease: it ends with the lease of its worker, so that another one can start it. [default: never with a disk that has one copy, else lease]",
+    help: "never: the VM is pinned to its worker, and keeps running without lease, daemon and quorum. lease: it is frozen or killed when the lease of its worker ends, so that another worker can start it. [default: never with a disk that has one copy, else lease]",
     helpGroup: "RESTART AND FAILOVER",
     inCopies: "same",
     level: 5,
