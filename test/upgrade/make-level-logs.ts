@@ -1,6 +1,7 @@
 /**
  * Writes the golden logs of the newest level, for its release (`tsx test/upgrade/make-level-logs.ts`, some minutes).
- * Its own logs are those of the unit tests, each up to the last entry that reaches new code. The files must not change.
+ * Its own logs are those of the unit tests, each up to the last entry that reaches new code, or is the first with a
+ * field of the level. The files must not change.
  */
 
 import { spawnSync } from "node:child_process";
@@ -57,7 +58,7 @@ const recorded = recordedLogs();
 // The modules must be loaded after the coverage has begun.
 const coverage = new BlockCoverage(new URL("../../src/machine/", import.meta.url).href);
 const { levelOf, newestLevel: level } = await import("../../src/machine/model/level.ts");
-const { levelLogOf, ownLogOf, playerAt, playOwn } = await import("./level-logs.ts");
+const { additionsIn, levelLogOf, ownLogOf, playerAt, playOwn } = await import("./level-logs.ts");
 const { diskLogsAt, playRaised } = await import("./fourth-level.ts");
 const { readLines, writeLines } = await import("./golden-log.ts");
 
@@ -70,14 +71,22 @@ for (let frozen = 5; frozen < level; frozen += 1)
   for (const { steps } of readLines<OwnLog>(ownLogOf(frozen))) playOwn(steps, frozen);
 coverage.countNewBlocks();
 
+const usedAdditions = new Set<string>();
+
 function usefulPart(all: readonly Step[]): readonly Step[] {
   const large = all.findIndex((step) => JSON.stringify(step).length > longestEntry);
   const steps = large === -1 ? all : all.slice(0, large);
   const trial = playerAt(level);
-  for (const step of steps) trial.play(step);
-  if (coverage.countNewBlocks(true) === 0 || levelOf(trial.state) < level) return [];
+  const additions = steps.map((step) => additionsIn(step, trial.play(step), level));
+  const isUseful = coverage.countNewBlocks(true) > 0 || additions.flat().some((one) => !usedAdditions.has(one));
+  if (!isUseful || levelOf(trial.state) < level) return [];
   const player = playerAt(level);
-  const reachesNew = steps.map((step) => (player.play(step), coverage.countNewBlocks() > 0));
+  const reachesNew = steps.map((step, at) => {
+    player.play(step);
+    const unused = additions[at]!.filter((one) => !usedAdditions.has(one));
+    for (const one of unused) usedAdditions.add(one);
+    return coverage.countNewBlocks() > 0 || unused.length > 0;
+  });
   return steps.slice(0, reachesNew.lastIndexOf(true) + 1);
 }
 

@@ -71,6 +71,7 @@ test.each([
   { level: 6, file: levelLogOf(6), logsAt: diskLogsAt, play: playRaised },
   { level: 7, file: levelLogOf(7), logsAt: diskLogsAt, play: playRaised },
   { level: 8, file: levelLogOf(8), logsAt: diskLogsAt, play: playRaised },
+  { level: 9, file: levelLogOf(9), logsAt: diskLogsAt, play: playRaised },
 ])(
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
@@ -91,7 +92,7 @@ test.each([
   },
 );
 
-test.each([5, 6, 7, 8])(
+test.each([5, 6, 7, 8, 9])(
   "the own logs of level %i give the same digests as then, and accept each of its commands",
   (level) => {
     const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, index) => {
@@ -107,6 +108,11 @@ test.each([5, 6, 7, 8])(
   },
 );
 
+test.each([9])("the own logs of level %i accept each of its fields", (level) => {
+  const used = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps }) => playOwn(steps, level).accepted);
+  expect(levels[level]!.fields.filter((field) => !used.includes(field))).toEqual([]);
+});
+
 test("the data of former versions has less than 200 kB up to level 6, and less than 20 kB for each later one", () => {
   const directories = ["../../conformance/levels", "../../upgrade"].map((path) =>
     fileURLToPath(new URL(path, import.meta.url)),
@@ -117,7 +123,7 @@ test("the data of former versions has less than 200 kB up to level 6, and less t
       .map((name) => `${directory}/${name}`),
   );
   const bytes = files.reduce((sum, path) => sum + statSync(path).size, 0);
-  const later = [7, 8].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
+  const later = [7, 8, 9].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
   expect(later.reduce((rest, size) => rest - size, bytes)).toBeLessThan(200_000);
   expect(Math.max(...later)).toBeLessThan(20_000);
 });
