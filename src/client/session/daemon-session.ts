@@ -86,6 +86,7 @@ export class DaemonSession {
   #startMs: number;
   /** The session may switch nodes only until one has answered. Later requests, as in an upload, may need that node. */
   #mayMove = true;
+  #isClosed = false;
 
   constructor(options: SessionOptions) {
     const { address, timeoutMs, notify, clock = realClock, connect = connectCommand } = options;
@@ -171,7 +172,7 @@ export class DaemonSession {
       isExtended: this.#isDefaultLimit || this.#timeoutMs === null,
     };
     const checkOnce = async (timeoutMs: number): Promise<CheckResult<T>> => {
-      const seen = await check(this.#connection, { timeoutMs: Math.min(timeoutMs, this.#defaultRequestMs) });
+      const seen = await check(this.#openConnection(), { timeoutMs: Math.min(timeoutMs, this.#defaultRequestMs) });
       // Later requests of the command need time, too.
       if (this.#isDefaultLimit && !seen.done && (seen.showsProgress || seen.extraMs)) this.#startMs = this.#clock.now();
       return seen;
@@ -213,8 +214,15 @@ export class DaemonSession {
     return this.#connection.cluster.nodeStatus({}, { timeoutMs }).then(namesIn, fallBack(new Map(), "UserError"));
   }
 
+  /** Requests and waits that are still being repeated end with their next attempt. */
   close(): void {
+    this.#isClosed = true;
     this.#connection.close();
+  }
+
+  #openConnection(): Connection {
+    if (this.#isClosed) throw new UserError("WRONG_STATE", `the connection to the daemon at ${this.address} is closed`);
+    return this.#connection;
   }
 
   /** Returns the remaining time: the rest of the time limit, which may be 0, or `defaultMs` without one. */
@@ -252,7 +260,7 @@ export class DaemonSession {
     timeoutMs: number,
   ): Promise<T> {
     const attempt = (leftMs: number): Promise<T> =>
-      ask(this.#connection, { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove });
+      ask(this.#openConnection(), { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove });
     const report = this.#newReport();
     const answer = await withRetries(attempt, {
       kind,

@@ -72,12 +72,13 @@ export class MemberWatch {
     const endMs = this.#clock.now() + silenceMs;
     for (; ; await this.#clock.sleep(1_000)) {
       const reason = await this.#ask(member, Math.max(pauseMs, endMs - this.#clock.now()));
-      if (reason === null || this.#isStopped || this.#clock.now() >= endMs) return reason;
+      if (reason === null || this.#clock.now() >= endMs) return reason;
     }
   }
 
-  /** Returns why the member has not answered, or null. */
+  /** Returns why the member has not answered, or null. After `stop`, the connection may be closed. */
   async #ask({ nodeId }: Worker, timeoutMs: number): Promise<string | null> {
+    if (this.#isStopped) return null;
     try {
       await this.#daemon.cluster.probeNode({ nodeId }, { timeoutMs: Math.ceil(timeoutMs) });
       return null;

@@ -39,3 +39,14 @@ test("a member that restarts or is removed is no failure", async () => {
   const errorOf = (node: string, nowMs: number) => (node === "n2" ? "NOT_FOUND" : nowMs < 20_000 && "UNREACHABLE");
   expect(await failuresWith(errorOf)).toEqual([]);
 });
+
+// The command closes its connection when it has stopped the watch.
+test.each(["TIMEOUT", "UNREACHABLE"] as const)("a watch that gets %s asks nothing after its stop", async (code) => {
+  let lateQuestions = 0;
+  await failuresWith((node, nowMs) => {
+    if (nowMs > 45_000) lateQuestions += 1;
+    return node === "n2" && nowMs > 40_000 && code;
+  });
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(lateQuestions).toBe(0);
+});
