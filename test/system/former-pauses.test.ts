@@ -112,6 +112,12 @@ class Guest {
   recorded = (text: string) => eventually(() => eventsIn(this.dir.path).includes(text), waitMs, `QEMU records ${text}`);
   hasEqualCopy = () => readFileSync(`${this.dir.path}/disk.raw`).equals(readFileSync(`${this.#copyDir.path}/disk.raw`));
 
+  /** The former release calls this method `whileStill`. */
+  whilePaused<T>(work: () => Promise<T>): Promise<T> {
+    const { link } = this.control;
+    return this.control instanceof QemuControl ? link.whilePaused(work) : link.whileStill(work);
+  }
+
   async serveCopy() {
     const order = { link: `${since}-${randomUUID()}`, bytes, host: "127.0.0.1", ports: { first: 7300, last: 7999 } };
     return { ...order, ...(await this.server.reopen(order)), since, isEqual: true };
@@ -175,7 +181,7 @@ const cases: Record<Exclude<PauseReason, "lease-end">, (from: Release, to: Relea
     guest.passTo(to);
     expect([await guest.status(), await guest.control.memory.sent()]).toEqual(["paused", expect.anything()]);
     await guest.staysPausedIn(() =>
-      expect(guest.control.link.whilePaused(async () => {})).rejects.toThrow(to === present ? "moves" : "has failed"),
+      expect(guest.whilePaused(async () => {})).rejects.toThrow(to === present ? "moves" : "has failed"),
     );
     await guest.resume();
     await guest.runs();
@@ -189,7 +195,7 @@ const cases: Record<Exclude<PauseReason, "lease-end">, (from: Release, to: Relea
     expect(await guest.status()).toBe("paused");
     await guest.resume();
     await guest.runs();
-    expect(await guest.control.link.whilePaused(async () => guest.hasEqualCopy())).toBe(true);
+    expect(await guest.whilePaused(async () => guest.hasEqualCopy())).toBe(true);
   },
 
   async "awaits-link"(from, to) {
@@ -203,7 +209,7 @@ const cases: Record<Exclude<PauseReason, "lease-end">, (from: Release, to: Relea
 
   async "link-work"(from, to) {
     const guest = await linked(from);
-    await new Promise((onStop) => void guest.control.link.whilePaused(() => new Promise(() => onStop(null))));
+    await new Promise((onStop) => void guest.whilePaused(() => new Promise(() => onStop(null))));
     guest.passTo(to);
     if (to === present) await guest.staysPausedIn(guest.resume);
     expect(await guest.control.link.name()).toBeNull();
