@@ -92,7 +92,16 @@ describe("kills", () => {
   test("each kill of the stories has its reason", () => {
     const kills = [...played.values()].flatMap(linesOf).filter(({ event }) => event === "KillVm");
     expect(new Set(kills.map((line) => line["reason"]))).toEqual(
-      new Set(["requested", "unhealthy", "start-failed", "time-limit", "lease-ended", "move-over", "fence-test"]),
+      new Set([
+        "requested",
+        "unhealthy",
+        "start-failed",
+        "time-limit",
+        "lease-ended",
+        "move-over",
+        "fence-test",
+        "frozen",
+      ]),
     );
   });
 
