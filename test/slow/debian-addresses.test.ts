@@ -134,10 +134,27 @@ step("a VM that is restored in the place of its original keeps the address", asy
   await cli("vm stop shop --force --wait");
 });
 
-step("a guest with a single address reaches a gateway outside of it", async () => {
-  await cli(`vm create hosted ${settings} --network bridge=br0,address=203.0.113.5/32,gateway=198.51.100.1 --wait`);
-  const route = await eventually(() => inGuest("hosted", "ip route | grep default"), bootMs, "the guest has a route");
-  expect(route).toMatch(/^default via 198\.51\.100\.1 /);
-  await inGuest("hosted", "bash -c 'echo >/dev/tcp/10.9.0.1/9' 2>&1 | grep 'Connection refused'");
+step("a guest with a single address reaches a gateway outside of it, with networkd and with netplan", async () => {
+  const nic = "address=203.0.113.5/32,gateway=198.51.100.1,address=2001:db8:1::5/128,gateway=2001:db8:2::1";
+  const defaultRoute = (family: string): Promise<string> =>
+    eventually(() => inGuest("hosted", `ip ${family} route | grep default`), bootMs, "the guest has a route");
+  const expectIpv4 = async (): Promise<void> => {
+    expect(await defaultRoute("-4")).toMatch(/^default via 198\.51\.100\.1 /);
+    await inGuest("hosted", "bash -c 'echo >/dev/tcp/10.9.0.1/9' 2>&1 | grep 'Connection refused'");
+  };
+  await cli(`vm create hosted ${settings} --network bridge=br0,${nic} --wait`);
+  await expectIpv4();
+
+  // cloud-init passes the configuration to netplan as it is.
+  const toNetplan = [
+    "set -e; mount -r LABEL=cidata /mnt; mv /etc/systemd/network/10-cloud-init-* /root",
+    `printf '{"network": %s}' "$(cat /mnt/network-config)" >/etc/netplan/50-seed.yaml`,
+    "systemctl stop systemd-networkd.socket systemd-networkd; ip route flush all; ip -6 route flush proto static",
+    "netplan generate; systemctl start systemd-networkd",
+  ];
+  await inGuest("hosted", toNetplan.join("\n"));
+  await expectIpv4();
+  // Without netplan, cloud-init 22.4 turns `::/0` into `::/64`.
+  expect(await defaultRoute("-6")).toMatch(/^default via 2001:db8:2::1 /);
   await cli("vm stop hosted --force --wait");
 });

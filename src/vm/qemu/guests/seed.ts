@@ -91,17 +91,26 @@ function networkOf(nics: Guest["nics"], asksByMac: boolean): object {
     const found = { match: { macaddress: mac } };
     if (isOverlay(nic)) return [`id${index}`, { ...found, dhcp4: true, nameservers: nameServersOf(nic) }];
     if (addresses.length === 0) return [`id${index}`, { ...found, ...dhcp }];
-    // cloud-init 22.4 does not accept `to: default`.
-    const routes = gateways.map((via) => ({
-      to: via.includes(":") ? "::/0" : "0.0.0.0/0",
-      via,
-      // Hosters give a single address, and a gateway outside of it. Linux refuses such a route without this flag.
-      ...(!addresses.some((address) => isInSubnet(via, address)) && { "on-link": true }),
-    }));
+    const routes = gateways.flatMap((gateway) => routesVia(gateway, addresses));
     const named = dns.length === 0 ? {} : { nameservers: { addresses: dns } };
     return [`id${index}`, { ...found, addresses, ...(routes.length === 0 ? {} : { routes }), ...named }];
   });
   return { version: 2, ethernets: Object.fromEntries(ethernets) };
+}
+
+/**
+ * Hosters give a single address, and a gateway outside of it. Linux refuses such a default route, unless it is marked
+ * `on-link` or another route leads to the gateway. cloud-init 22.4 passes the mark only to netplan, so the guest gets
+ * both. That version also does not accept `to: default`.
+ */
+function routesVia(gateway: string, addresses: readonly string[]): readonly object[] {
+  const [any, bits] = gateway.includes(":") ? ["::", 128] : ["0.0.0.0", 32];
+  const route = { to: `${any}/0`, via: gateway };
+  if (addresses.some((address) => isInSubnet(gateway, address))) return [route];
+  return [
+    { to: `${gateway}/${bits}`, via: any, scope: "link" },
+    { ...route, "on-link": true },
+  ];
 }
 
 /**

@@ -91,7 +91,9 @@ describe("the settings for cloud-init", () => {
     const nics = [{ mac, bridge: "br0", addresses, gateways: ["198.51.100.1", "fe80::1"] }];
     const { files } = filesIn(seedImage({ ...guest, nics }));
     expect(JSON.parse(files["network-config;1"]!).ethernets.id0.routes).toEqual([
+      { to: "198.51.100.1/32", via: "0.0.0.0", scope: "link" },
       { to: "0.0.0.0/0", via: "198.51.100.1", "on-link": true },
+      { to: "fe80::1/128", via: "::", scope: "link" },
       { to: "::/0", via: "fe80::1", "on-link": true },
     ]);
   });
