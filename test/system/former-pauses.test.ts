@@ -115,7 +115,8 @@ class Guest {
   /** The former release calls this method `whileStill`. */
   whilePaused<T>(work: () => Promise<T>): Promise<T> {
     const { link } = this.control;
-    return this.control instanceof QemuControl ? link.whilePaused(work) : link.whileStill(work);
+    if (this.control instanceof QemuControl) return link.whilePaused(work);
+    return (link as unknown as { whileStill: typeof link.whilePaused }).whileStill(work);
   }
 
   async serveCopy() {
