@@ -147,7 +147,8 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
   step("Cluster opens on the members, and a machine has its page", async () => {
     const never = await openAt(wide, "/members/n2");
     await never.sees("It was never validated");
-    await n1.cli(["cluster", "validate", "--worker", "n2"]);
+    // It boots and migrates several guests, which takes minutes without KVM.
+    await run.cli(["cluster", "validate", "--worker", "n2", "--addr", n1.address], { deadlineMs: 900_000 });
     await never.sees(/a run of this worker: \d+ passed/, ".validation");
     await (await openAt(wide, "/members/n3")).sees("It was never validated");
     await eachLook("/", async (tab, look) => {
