@@ -1,6 +1,6 @@
 /**
  * Former programs keep their meaning. Recorded requests and commands go to daemons of `7f81afda`, `8652f09e`,
- * `31489f4a` and the present release, and must have the same effects there.
+ * `31489f4a`, `7072aec3` and the present release, and must have the same effects there.
  * `former-calls.test.ts` compares only the form of answers.
  */
 
@@ -12,7 +12,14 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../src/program/program.ts";
 import { effectOf, type Topic } from "../upgrade/cluster-effects.ts";
-import { formerBuild, level5Commit, level6Commit, level7Commit, level8Commit } from "../upgrade/former-build.ts";
+import {
+  formerBuild,
+  level5Commit,
+  level6Commit,
+  level7Commit,
+  level8Commit,
+  level9Commit,
+} from "../upgrade/former-build.ts";
 import { recordedCommands } from "../upgrade/recorded-commands.ts";
 import { type Call, largeWorker, notReplayed, recordedRequests } from "../upgrade/recorded-requests.ts";
 import { variantsOf } from "../upgrade/request-variants.ts";
@@ -26,6 +33,7 @@ const { directory: former = "", missing } = await formerBuild(level6Commit);
 const reason = missing === undefined ? "" : `: skipped, ${missing}`;
 const seventh = await formerBuild(level7Commit);
 const eighth = await formerBuild(level8Commit);
+const ninth = await formerBuild(level9Commit);
 const protoFile = join(former, "src/transport/blixard.proto");
 
 const mailServer = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
@@ -120,15 +128,17 @@ test.skipIf(missing !== undefined)(`each change of ${level6Commit} is replayed, 
 test.skipIf(missing !== undefined)(
   `requests of ${level6Commit} keep their effects, also with zeros and missing fields${reason}`,
   async () => {
-    const [before, atSeventh, atEighth, present] = await Promise.all([
+    const [before, atSeventh, atEighth, atNinth, present] = await Promise.all([
       replayRequests(former),
       replayRequests(seventh.directory!),
       replayRequests(eighth.directory!),
+      replayRequests(ninth.directory!),
       replayRequests(),
     ]);
     expect(present).toEqual(before);
     expect(present).toEqual(atSeventh);
     expect(present).toEqual(atEighth);
+    expect(present).toEqual(atNinth);
     expect(present[zeroCpus].effect).toMatchObject({ memoryMib: 512, diskMib: "of the machine" });
     // A request that is refused in all variants would compare nothing.
     const methodOf = (title: string): string => title.split(",")[0]!;
@@ -144,6 +154,7 @@ test.skipIf(missing !== undefined)(
     expect(await replayCommands(former)).toEqual(before);
     expect(await replayCommands(seventh.directory!)).toEqual(before);
     expect(await replayCommands(eighth.directory!)).toEqual(before);
+    expect(await replayCommands(ninth.directory!)).toEqual(before);
     expect(await replayCommands(programUnderTest)).toEqual(before);
   },
 );

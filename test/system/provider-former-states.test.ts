@@ -6,7 +6,7 @@
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { formerBuild, level6Commit, level7Commit, level8Commit } from "../upgrade/former-build.ts";
+import { formerBuild, level6Commit, level7Commit, level8Commit, level9Commit } from "../upgrade/former-build.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -20,14 +20,17 @@ const builds = {
   [level6Commit]: await formerBuild(level6Commit),
   [level7Commit]: await formerBuild(level7Commit),
   [level8Commit]: await formerBuild(level8Commit),
+  [level9Commit]: await formerBuild(level9Commit),
 };
 const [withoutBuild = null] = Object.values(builds).flatMap(({ missing }) => missing ?? []);
 const reason = missingForTofu() ?? missingForQemu("qemu-img") ?? withoutBuild;
 const cutAtEnd = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoq";
 /** 0.5.0 refuses the key above. This one has 29 bytes, and a length that says so. */
 const cutAtLength = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAHXkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl";
+/** 0.6.0 refuses both. */
+const wholeKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl";
 
-const configurationIn = (files: string, cutKey: string): string => `
+const configurationIn = (files: string, sshKey: string): string => `
 resource "blixard_image" "golden" {
   name   = "golden"
   source = "${files}/golden.raw"
@@ -46,7 +49,7 @@ resource "blixard_vm" "db" {
   project = blixard_project.shop.name
   memory  = "16MiB"
   disk    = "2MiB"
-  ssh_key = ["${cutKey}"]
+  ssh_key = ["${sshKey}"]
   start   = false
 }
 resource "blixard_backup_schedule" "nightly" {
@@ -62,11 +65,12 @@ resource "blixard_key" "limit" {
   value = "7"
 }`;
 
-test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit] as const)(
+test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit, level9Commit] as const)(
   "the state of %s plans no change, with and without a refresh, and its VM stays valid",
   async (commit) => {
     const program = builds[commit].directory!;
     const cutKey = commit === level8Commit ? cutAtLength : cutAtEnd;
+    const storedKey = commit === level9Commit ? wholeKey : cutKey;
     const files = join(run.directory, commit);
     const file = (name: string, content: string | Buffer): string => (
       writeFileSync(join(files, name), content),
@@ -85,7 +89,7 @@ test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit] as c
         await blixard(["provider", "install"], { directory: user.home, environment: user.environment, ...release }),
       );
       const project = await user.project(`addr = "${node.address}"`);
-      project.write(configurationIn(files, cutKey));
+      project.write(configurationIn(files, storedKey));
       return project;
     };
     const [former, present] = await Promise.all([projectOf({ program }), projectOf({})]);
@@ -110,7 +114,7 @@ test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit] as c
     expect(await present.do("plan", "-refresh=false")).toContain("image golden gets a new version");
 
     const exported = succeeded(await node.cli(["export", "--all"])).stdout;
-    expect(exported).toContain(cutKey);
+    expect(exported).toContain(storedKey);
     const { vms } = (await node.json(["export", "--all"])) as { vms: { db: object } };
     const renamed = { vms: { data: { ...vms.db, "former-name": "db", description: "renamed" } } };
     await node.json(["apply", file("renamed.yaml", JSON.stringify(renamed)), "--yes"]);

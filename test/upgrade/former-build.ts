@@ -35,6 +35,9 @@ export const level7Commit = "8652f09e";
 /** The last program of level 8. */
 export const level8Commit = "31489f4a";
 
+/** The last program of level 9. */
+export const level9Commit = "7072aec3";
+
 /** `missing` is the reason why there is no build. Tests show it when they are skipped. */
 export type FormerBuild =
   | { readonly directory: string; readonly missing?: undefined }
@@ -169,7 +172,8 @@ function run(program: string, args: readonly string[], cwd: string): string {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
-  for (const commit of [level1Commit, level4Commit, level5Commit, level6Commit, level7Commit, level8Commit]) {
+  const commits = [level1Commit, level4Commit, level5Commit, level6Commit, level7Commit, level8Commit, level9Commit];
+  for (const commit of commits) {
     const { missing } = await formerBuild(commit);
     if (missing === undefined) continue;
     console.error(missing);

@@ -371,6 +371,13 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: [],
     entryKinds: [],
   },
+  10: {
+    summary: "stricter rules for the end of a lease",
+    commands: [],
+    fields: [...settingsAddedBy(10)],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
@@ -440,7 +447,7 @@ export const overlayLevel = 5;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 9;
+export const newestLevel: number = 10;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly scalars: { peek(scalar: "level"): number | undefined } }): number {

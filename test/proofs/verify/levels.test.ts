@@ -8,9 +8,9 @@ import { filesOf } from "../../unit/verify/run-files.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { invariantBrokenBy } from "./changed-run.ts";
 
-/** The stories as `8652f09e` and `31489f4a` have recorded them. Never record them again. */
+/** The stories as `8652f09e`, `31489f4a` and `7072aec3` have recorded them. Never record them again. */
 const storiesOf = (level: number): string => join(import.meta.dirname, `../../samples/stories-of-level-${level}`);
-const formerStories = [7, 8].flatMap((level) => readdirSync(storiesOf(level)).map((name) => [name, level] as const));
+const formerStories = [7, 8, 9].flatMap((level) => readdirSync(storiesOf(level)).map((name) => [name, level] as const));
 
 const raised = play(stories["long-lease"]);
 const linesOf = (files: Files): Line[] => [...files.values()].flat();
