@@ -1,4 +1,5 @@
 import { resolve } from "./compile-apply.ts";
+import { FixedPoint } from "./fixed-point.ts";
 import type { Binding, Operator, Scope } from "./scope.ts";
 import { visitPartsIn } from "./surroundings.ts";
 import type { Expression } from "../parse/syntax.ts";
@@ -46,17 +47,13 @@ function bound(binding: Binding, level: Level): boolean {
   }
 }
 
+const levels = { next: new FixedPoint<Operator>(), state: new FixedPoint<Operator>() };
+
 function operatorMentions(operator: Operator, level: Level): boolean {
-  const key = level === "next" ? "mentionsNext" : "mentionsState";
-  const known = operator[key];
-  if (known !== undefined) return known;
-  // Ends the recursion: a recursive call adds nothing to what the rest of the body mentions.
-  operator[key] = false;
   const { definition, home } = operator;
-  const hidden = new Set(definition.parameters.map((parameter) => parameter.name));
-  const result = mentions(definition.body, home, level, hidden);
-  operator[key] = result;
-  return result;
+  return levels[level].of(operator, () =>
+    mentions(definition.body, home, level, new Set(definition.parameters.map(({ name }) => name))),
+  );
 }
 
 /** Whether one of `names` occurs in `node`. A name that is bound again inside counts too, which only costs speed. */
@@ -74,18 +71,18 @@ function isComposition(node: Expression): boolean {
   return node.kind === "apply" && node.name === "\\cdot";
 }
 
-const primed = new WeakMap<Operator, boolean[]>();
+const primed = new FixedPoint<object>();
+/** A key for each parameter of an operator. Each instance of a module has its own operators. */
+const parameterKeys = new WeakMap<Operator, readonly object[]>();
 
 /** Whether the operator uses its parameter at `index` in the next state. The argument must then stay an expression. */
 export function primesParameter(operator: Operator, index: number): boolean {
-  let known = primed.get(operator);
-  if (known === undefined) primed.set(operator, (known = []));
-  if (known[index] !== undefined) return known[index];
-  known[index] = false;
-  const { definition, home } = operator;
-  const name = definition.parameters[index]?.name ?? "";
-  known[index] = primes(definition.body, home, name, false);
-  return known[index];
+  const { parameters, body } = operator.definition;
+  const parameter = parameters[index];
+  if (parameter === undefined) return false;
+  let keys = parameterKeys.get(operator);
+  if (keys === undefined) parameterKeys.set(operator, (keys = parameters.map(() => ({}))));
+  return primed.of(keys[index]!, () => primes(body, operator.home, parameter.name, false));
 }
 
 /**

@@ -30,8 +30,6 @@ export interface Operator {
   readonly home: Scope;
   readonly dependencies: Dependencies;
   compiled?: CompiledOperator;
-  mentionsNext?: boolean;
-  mentionsState?: boolean;
 }
 
 export interface CompiledOperator {
