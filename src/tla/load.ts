@@ -65,6 +65,8 @@ export interface Loaded {
   readonly assumptions: readonly { readonly operator: Operator; readonly at: SourceLocation }[];
   readonly operators: ReadonlyMap<string, Operator>;
   readonly warnings: readonly TlaError[];
+  /** The names to which the configuration gives a value, and that no module has. */
+  readonly unusedValues: readonly string[];
   /** Returns the operator `name`, which may be `M!Op`. If `arity` is given, it must have that many parameters. */
   find(name: string, arity?: number): Operator;
   /** Registers `operator` as `name`. Returns the name. */
@@ -163,7 +165,7 @@ export function loadModules(sources: SpecificationInput): Loaded {
   }));
   for (const { operator } of statements) operatorCode(operator);
   const assumptions = statements.filter(({ kind }) => kind === "assumption");
-  return new LoadedModules(compilation, order, session, scope, root.at, assumptions, operators, loader.warnings);
+  return new LoadedModules(compilation, order, session, scope, root.at, assumptions, operators, loader);
 }
 
 function operatorsOf(scope: Scope): Map<string, Operator> {
@@ -181,6 +183,7 @@ class LoadedModules implements Loaded {
   readonly assumptions: Loaded["assumptions"];
   readonly operators: Map<string, Operator>;
   readonly warnings: Loaded["warnings"];
+  readonly unusedValues: Loaded["unusedValues"];
   readonly #steps = new Map<string, Operator>();
 
   constructor(
@@ -191,7 +194,7 @@ class LoadedModules implements Loaded {
     at: SourceLocation,
     assumptions: Loaded["assumptions"],
     operators: Map<string, Operator>,
-    warnings: Loaded["warnings"],
+    { warnings, unusedValues }: Pick<Loaded, "warnings" | "unusedValues">,
   ) {
     this.compilation = compilation;
     this.textOrder = textOrder;
@@ -201,6 +204,7 @@ class LoadedModules implements Loaded {
     this.assumptions = assumptions;
     this.operators = operators;
     this.warnings = warnings;
+    this.unusedValues = unusedValues;
   }
 
   find(name: string, arity?: number): Operator {

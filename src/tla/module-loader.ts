@@ -5,7 +5,7 @@ import type { Declaration, Definition, Expression, InstanceDefinition, Module, S
 import type { ModuleOverride } from "./parse/configuration.ts";
 import { type FindModule, instanceClashes } from "./instance-clashes.ts";
 import { NameRules } from "./parse/name-rules.ts";
-import type { Value } from "./values/value-kinds.ts";
+import { ModelValue, type Value } from "./values/value-kinds.ts";
 import { printShort } from "./values/value-print.ts";
 
 /** A module that the evaluator implements. */
@@ -97,6 +97,8 @@ export class ModuleLoader {
   readonly statements: { readonly statement: Statement; readonly scope: Scope }[] = [];
   /** What this evaluator accepts, and TLC does not. */
   readonly warnings: TlaError[] = [];
+  /** The names to which the configuration gives a value, and that no module has. */
+  readonly unusedValues: string[] = [];
   readonly #constants: { readonly scope: Scope; readonly declaration: Declaration }[] = [];
   readonly #library: Library;
   readonly #compilation: Compilation;
@@ -117,20 +119,32 @@ export class ModuleLoader {
   loadRoot(name: string): Scope {
     const scope = this.#load(name, this.#root, null, undefined);
     for (const [target, replacement] of this.#library.overrides) {
-      const binding = replacementIn(scope, target, replacement);
-      const first = scope.names.get(target);
-      const known = this.#everywhere(target, first);
-      if (known.length === 0)
+      if (this.#library.constants.has(target))
+        throw new TlaError(`${target} has a value, and is also to be replaced by ${replacement}`, undefined);
+      if (!this.#replace(target, replacementIn(scope, target, replacement), scope))
         throw new TlaError(`${target}, to be replaced by ${replacement}, is not defined`, undefined);
-      for (const other of known) other.names.set(target, binding);
-      if (first !== undefined) this.#compilation.replaced.set(identity(first), { binding, outside: false });
     }
     for (const override of this.#library.moduleOverrides) this.#overrideIn(override, scope);
     for (const [target, value] of this.#library.constants) {
-      const binding: Binding = { kind: "constant", name: target, value };
-      for (const other of this.#root.scopes.values()) if (other.names.has(target)) other.names.set(target, binding);
+      const isUsed = this.#replace(target, { kind: "constant", name: target, value }, scope);
+      // `n1 = n1` only declares a model value.
+      if (!isUsed && value !== ModelValue.of(target)) this.unusedValues.push(target);
     }
     return scope;
+  }
+
+  /**
+   * Puts `binding` in place of `target`: in the root module, in those that it extends, and in each instance of them.
+   * Returns false if none of these modules has that name.
+   */
+  #replace(target: string, binding: Binding, root: Scope): boolean {
+    const first = root.names.get(target);
+    const known = this.#everywhere(target, first);
+    for (const scope of known) scope.names.set(target, binding);
+    // A declared constant has had its value from the beginning.
+    const isSettled = first?.kind === "constant" && first.value !== undefined && binding.kind === "constant";
+    if (first !== undefined && !isSettled) this.#compilation.replaced.set(identity(first), { binding, outside: false });
+    return known.length > 0;
   }
 
   /** Throws if the root module or one that it extends declares a constant that the configuration gives no value. */

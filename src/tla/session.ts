@@ -11,6 +11,12 @@ export interface Statistics {
   readonly diameter: number;
 }
 
+/** What `TLCGet` would have returned at one point of a search. */
+export interface Moment {
+  readonly statistics: Statistics;
+  readonly kept: ReadonlyMap<number, Value>;
+}
+
 const nothing: Statistics = { generated: 0, distinct: 0, queue: 0, diameter: 0 };
 
 /**
@@ -53,6 +59,25 @@ export class Session {
     this.#kept = kept;
     this.exit = exit;
     this.#chance = chance;
+  }
+
+  moment(): Moment {
+    return { statistics: this.statistics(), kept: new Map(this.#kept) };
+  }
+
+  /** Runs `work` with the counters and registers of an earlier moment, if there is one. */
+  at<T>(moment: Moment | undefined, work: () => T): T {
+    if (moment === undefined) return work();
+    const { statistics } = this;
+    const kept = this.#kept;
+    this.statistics = () => moment.statistics;
+    this.#kept = new Map(moment.kept);
+    try {
+      return work();
+    } finally {
+      this.statistics = statistics;
+      this.#kept = kept;
+    }
   }
 
   set(key: Value, value: Value): boolean {

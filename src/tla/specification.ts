@@ -2,7 +2,9 @@ import { ActionCodes, frameFor, type CompiledAction } from "./compile/action-cod
 import { operatorCode } from "./compile/compile-operator.ts";
 import { truth } from "./compile/compile.ts";
 import { GeneratedCode } from "./generated-code.ts";
-import { temporal, type Temporal } from "./compile/temporal.ts";
+import { mentions } from "./compile/mentions.ts";
+import { usesName } from "./compile/reach.ts";
+import { isTemporal, temporal, type Temporal } from "./compile/temporal.ts";
 import { useTextOrder } from "./values/equality.ts";
 import { Fault, located, textAt, TlaError, type SourceLocation } from "./values/fault.ts";
 import { conjunctsOfStep, split } from "./compile/formula.ts";
@@ -55,8 +57,17 @@ export interface Formula {
   readonly steps: readonly string[];
   /** A for each `[][A]_v`. */
   readonly actions: readonly string[];
-  /** The other temporal formulas: liveness and fairness. */
-  readonly liveness: readonly { readonly name: string; readonly text: string; readonly at: SourceLocation }[];
+  /** Fairness, and other formulas that no finite behaviour can violate. */
+  readonly liveness: readonly TemporalPart[];
+  /** All other conjuncts. */
+  readonly others: readonly TemporalPart[];
+}
+
+/** A conjunct of a formula, for `Specification.temporal`. */
+export interface TemporalPart {
+  readonly name: string;
+  readonly text: string;
+  readonly at: SourceLocation;
 }
 
 /** A loaded specification that can be evaluated. */
@@ -68,6 +79,7 @@ export class Specification {
   readonly #labelled = new Map<string, { readonly labels: Labels; readonly compiled: CompiledAction }>();
   readonly #codes = new Map<string, CompiledOperator>();
   readonly #stepCodes = new Map<string, CompiledOperator>();
+  readonly #formulas = new Map<string, Formula>();
   readonly #noValues: readonly (Value | undefined)[];
   #emit: () => boolean = () => false;
 
@@ -82,6 +94,11 @@ export class Specification {
   /** What this evaluator accepts in the modules, and TLC does not. */
   get warnings(): readonly TlaError[] {
     return this.#loaded.warnings;
+  }
+
+  /** The names to which the configuration gives a value, and that no module has. */
+  get unusedValues(): readonly string[] {
+    return this.#loaded.unusedValues;
   }
 
   /** The state of TLC's own operators. */
@@ -215,6 +232,11 @@ export class Specification {
     return found;
   }
 
+  /** Whether `definition` uses the definition or built-in operator `other` in any way. */
+  uses(definition: string, other: string): boolean {
+    return usesName(this.#loaded.find(definition), other);
+  }
+
   /** Whether there is a definition with this name and this number of parameters. */
   defines(name: string, arity = 0): boolean {
     try {
@@ -243,36 +265,41 @@ export class Specification {
     return undefined;
   }
 
-  /**
-   * Splits a temporal formula at its conjunctions. The parts for safety get names that can be used like those of
-   * definitions; `liveness` holds the rest, for `temporal`.
-   */
+  /** Splits a temporal formula at its conjunctions. The parts get names that can be used like those of definitions. */
   formula(definition: string): Formula {
-    const parts = split(this.#loaded.find(definition, 0));
+    let formula = this.#formulas.get(definition);
+    if (formula !== undefined) return formula;
+    const parts = split(this.#loaded.find(definition, 0), (operator) => this.#constant(operator));
     const register = (kind: string, operators: readonly Operator[]): string[] =>
       operators.map((operator, index) => this.#loaded.register(`${definition} ${kind} ${index + 1}`, operator));
-    return {
+    const withTexts = (kind: string, operators: readonly Operator[]): TemporalPart[] =>
+      register(kind, operators).map((name, index) => {
+        const { at } = operators[index]!.definition;
+        return { name, text: textAt(at), at };
+      });
+    formula = {
       initial: register("initial", parts.initial),
       always: register("always", parts.always),
       steps: register("step", parts.steps),
       actions: register("action", parts.actions),
-      liveness: register("liveness", parts.liveness).map((name, index) => {
-        const { at } = parts.liveness[index]!.definition;
-        return { name, text: textAt(at), at };
-      }),
+      liveness: withTexts("liveness", parts.liveness),
+      others: withTexts("other", parts.others),
     };
+    this.#formulas.set(definition, formula);
+    return formula;
   }
 
-  /** Converts a temporal formula, or its negation if `positive` is false. Its predicates get names. */
-  temporal(definition: string, positive: boolean): Temporal {
-    const { definition: formula, home } = this.#loaded.find(definition, 0);
+  /** Converts a temporal formula. Its predicates get names. Throws if it cannot be checked. */
+  temporal(definition: string): Temporal {
     let count = 0;
-    return temporal(formula.body, home, positive, {
-      register: (operator) => this.#loaded.register(`${definition} ${positive} predicate ${++count}`, operator),
-      constant: (operator) => {
-        const { body, layout } = operatorCode(operator);
-        return this.#inStates(undefined, undefined, () => body(newFrame(layout.size)));
+    return temporal(this.#loaded.find(definition, 0), {
+      register: (operator) => {
+        const name = this.#loaded.register(`${definition} predicate ${++count}`, operator);
+        const [refusal] = this.refusals(name);
+        if (refusal !== undefined) throw refusal;
+        return name;
       },
+      constants: (operator) => this.#constant(operator),
     });
   }
 
@@ -314,6 +341,15 @@ export class Specification {
         return value;
       }),
     );
+  }
+
+  /** Returns the value of an expression, or undefined if it depends on the state or on the search. */
+  #constant(operator: Operator): Value | undefined {
+    const { definition, home } = operator;
+    if (isTemporal(definition.body, home) || mentions(definition.body, home, "state")) return undefined;
+    if (usesName(operator, "TLCGet")) return undefined;
+    const { body, layout } = operatorCode(operator);
+    return this.#inStates(undefined, undefined, () => body(newFrame(layout.size)));
   }
 
   #codeOf(definition: string, arity: number): CompiledOperator {

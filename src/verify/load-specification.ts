@@ -11,6 +11,7 @@ import {
   type SyntaxParser,
   TlaError,
 } from "../tla/specification.ts";
+import { behavioursOf } from "../tla/search/checks.ts";
 import type { GeneratedCode } from "../tla/generated-code.ts";
 import { parseModules } from "../tla/parse/parse.ts";
 import type { Module } from "../tla/parse/syntax.ts";
@@ -160,8 +161,7 @@ class LoadedTraceSpecification extends CheckedFormulas implements TraceSpecifica
     this.#dropsHistory = specification.defines(drop);
     this.#step = this.generated.step(step, 1);
     this.module = module;
-    const { init, specification: formula } = configuration;
-    this.#init = init ?? (formula === undefined ? undefined : specification.formula(formula).initial[0]) ?? "Init";
+    this.#init = behavioursOf(specification, configuration).init ?? "Init";
     const parts = configuration.properties.map((name) => ({ name, ...this.#partsOf(name) }));
     const always = parts.flatMap((part) => part.always.map((definition) => ({ name: part.name, definition })));
     this.invariants = [...configuration.invariants.map((name) => ({ name, definition: name })), ...always];
@@ -188,8 +188,11 @@ class LoadedTraceSpecification extends CheckedFormulas implements TraceSpecifica
    * finite and cannot be checked for liveness.
    */
   #partsOf(name: string): { readonly always: readonly string[]; readonly steps: readonly string[] } {
-    const { always, steps, initial, liveness } = this.#specification.formula(name);
-    const [other] = [...liveness.map(({ at }) => at), ...initial.map((part) => this.#specification.locationOf(part))];
+    const { always, steps, initial, liveness, others } = this.#specification.formula(name);
+    const [other] = [
+      ...[...liveness, ...others].map(({ at }) => at),
+      ...initial.map((part) => this.#specification.locationOf(part)),
+    ];
     if (other !== undefined) {
       throw new TlaError(`the property ${name} says more than []P and [][A]_v, which is not checked of traces`, other);
     }

@@ -80,6 +80,11 @@ export async function openModel(
   });
 }
 
+/** A misspelled name would leave a definition as it is. TLC says nothing then. */
+export function unusedValueWarnings({ specification }: Pick<OpenModel, "specification">): readonly string[] {
+  return specification.unusedValues.map((name) => `the value of ${name} is not used: the module has no such name`);
+}
+
 /** Returns the text of an error after its file path in `directory`, line and column. */
 export function mistakeText({ module, line, column, what }: TlaError, directory: string): string {
   return module === "" ? what : `${join(directory, `${module}.tla`)}:${line}:${column}: ${what}`;

@@ -1,12 +1,10 @@
 import { resolve } from "./compile-apply.ts";
-import { behind } from "./assigned.ts";
 import { mentions } from "./mentions.ts";
-import { makeOperator, type Binding, type Operator, type Scope } from "./scope.ts";
-import type { Definition, Expression } from "../parse/syntax.ts";
+import type { Binding, Operator, Scope } from "./scope.ts";
+import type { Bound, Expression } from "../parse/syntax.ts";
 import { visitPartsIn } from "./surroundings.ts";
+import { anonymous, anyInstantiation, type Constants, instantiations, unfolded } from "./unfolding.ts";
 import { textAt, TlaError } from "../values/fault.ts";
-import { Sequence } from "../values/sequence.ts";
-import { SetValue, type Value } from "../values/value-kinds.ts";
 
 /** A temporal formula in which only predicates are negated. */
 export type Temporal =
@@ -25,8 +23,11 @@ export type Temporal =
 export interface TemporalContext {
   /** Registers a predicate. Returns its name. */
   register(predicate: Operator): string;
-  /** Evaluates an expression without variables. */
-  constant(expression: Operator): Value;
+  readonly constants: Constants;
+}
+
+interface Conversion extends TemporalContext {
+  instantiations(bounds: readonly Bound[], scope: Scope): readonly Scope[];
 }
 
 type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
@@ -38,7 +39,8 @@ export function isTemporal(
   hidden: ReadonlySet<string> = new Set(),
   seen = new Set<Expression>(),
 ): boolean {
-  if (node.kind === "temporal" || node.kind === "fairness" || node.kind === "unbounded") return true;
+  if (node.kind === "temporal" || node.kind === "fairness") return true;
+  if (node.kind === "unbounded" && /^\\(AA|EE)$/.test(node.quantifier)) return true;
   if (node.kind === "apply") {
     const name = node.path[0]?.name ?? node.name;
     const isKnown = !hidden.has(name) && scope.lookup(name) !== undefined;
@@ -60,10 +62,42 @@ function standsForTemporal(binding: Binding, seen: Set<Expression>): boolean {
   return isTemporal(definition.body, home, new Set(definition.parameters.map(({ name }) => name)), seen);
 }
 
-/** Converts `node`, or its negation if `positive` is false. Throws for operators that cannot be checked. */
-export function temporal(node: Expression, scope: Scope, positive: boolean, context: TemporalContext): Temporal {
-  if (!isTemporal(node, scope)) return predicate(node, scope, positive, context);
-  const part = (inner: Expression, sign = positive, at = scope): Temporal => temporal(inner, at, sign, context);
+/** Converts a definition. Throws for whatever is not known to be a temporal formula that can be checked. */
+export function temporal({ definition, home }: Operator, context: TemporalContext): Temporal {
+  const conversion: Conversion = {
+    ...context,
+    instantiations: (bounds, scope) => instantiations(bounds, scope, context.constants),
+  };
+  return converted(definition.body, home, true, conversion, 0);
+}
+
+/**
+ * Converts only the operators of a formula, and evaluates nothing: each quantifier has one element, and the predicates
+ * have no names. So the sets may be infinite. Returns undefined if the form alone does not say what the formula is.
+ */
+export function formOf(node: Expression, scope: Scope): Temporal | undefined {
+  const conversion: Conversion = {
+    register: () => "",
+    constants: () => undefined,
+    instantiations: (bounds, outer) => [anyInstantiation(bounds, outer)],
+  };
+  try {
+    return converted(node, scope, true, conversion, 0);
+  } catch (error) {
+    if (error instanceof TlaError) return undefined;
+    throw error;
+  }
+}
+
+/** Converts `node`, or its negation if `positive` is false. */
+function converted(node: Expression, scope: Scope, positive: boolean, context: Conversion, depth: number): Temporal {
+  if (!isTemporal(node, scope)) {
+    const name = context.register(anonymous(node, scope));
+    return { kind: "predicate", name, negated: !positive, ofStep: mentions(node, scope, "next") };
+  }
+  const part: Part = (inner, sign = positive, at = scope) => converted(inner, at, sign, context, depth + 1);
+  const target = unfolded(node, scope, context.constants, depth);
+  if (target !== undefined) return part(target.node, positive, target.scope);
   switch (node.kind) {
     case "junction":
       return { kind: node.and === positive ? "and" : "or", parts: node.items.map((item) => part(item)) };
@@ -72,41 +106,27 @@ export function temporal(node: Expression, scope: Scope, positive: boolean, cont
     case "fairness":
       return fairness(node, part, positive);
     case "apply":
-      return ofName(node, scope, positive, context);
+      return ofConnective(node, part, positive);
     case "quantifier": {
-      const scopes = node.bounds.reduce<Scope[]>(
-        (all, bound) => all.flatMap((at) => bindings(bound, at, context)),
-        [scope],
-      );
-      return { kind: node.every === positive ? "and" : "or", parts: scopes.map((at) => part(node.body, positive, at)) };
+      const parts = context.instantiations(node.bounds, scope).map((at) => part(node.body, positive, at));
+      return { kind: node.every === positive ? "and" : "or", parts };
     }
-    case "if": {
-      const yes = junction("and", [part(node.test, true), part(node.yes)]);
-      return junction("or", [yes, junction("and", [part(node.test, false), part(node.no)])]);
-    }
-    case "let":
-      return part(node.body, positive, withDefinitions(node.definitions, scope));
+    case "if":
+      return junction("and", [
+        junction("or", [part(node.test, false), part(node.yes)]),
+        junction("or", [part(node.test, true), part(node.no)]),
+      ]);
     default:
-      throw new TlaError(`the temporal formula ${textAt(node.at)} cannot be checked`, node.at);
+      throw uncheckable(node);
   }
+}
+
+function uncheckable({ at }: Expression): TlaError {
+  return new TlaError(`the temporal formula ${textAt(at)} cannot be checked`, at);
 }
 
 function junction(kind: "and" | "or", parts: readonly Temporal[]): Temporal {
   return { kind, parts };
-}
-
-function predicate(node: Expression, scope: Scope, positive: boolean, context: TemporalContext): Temporal {
-  const { at } = node;
-  const operator = makeOperator(
-    { kind: "operator", name: textAt(at), parameters: [], body: node, local: true, at },
-    scope,
-  );
-  return {
-    kind: "predicate",
-    name: context.register(operator),
-    negated: !positive,
-    ofStep: mentions(node, scope, "next"),
-  };
 }
 
 type Part = (inner: Expression, sign?: boolean, at?: Scope) => Temporal;
@@ -137,55 +157,22 @@ function fairness({ strong, action, subscript, at }: Kind<"fairness">, part: Par
   ]);
 }
 
-function ofName(node: Kind<"apply">, scope: Scope, positive: boolean, context: TemporalContext): Temporal {
-  const part = (inner: Expression, sign = positive): Temporal => temporal(inner, scope, sign, context);
+function ofConnective(node: Kind<"apply">, part: Part, positive: boolean): Temporal {
   const [left, right] = node.args;
-  if (node.path.length === 0 && left !== undefined) {
-    if (node.name === "~") return part(left, !positive);
-    if (node.name === "=>" && right !== undefined)
+  if (node.path.length > 0 || left === undefined) throw uncheckable(node);
+  if (node.name === "~") return part(left, !positive);
+  if (right === undefined) throw uncheckable(node);
+  switch (node.name) {
+    case "/\\":
+    case "\\/":
+      return junction((node.name === "/\\") === positive ? "and" : "or", [part(left), part(right)]);
+    case "=>":
       return junction(positive ? "or" : "and", [part(left, !positive), part(right)]);
-    if (node.name === "\\equiv" && right !== undefined) {
+    case "\\equiv": {
       const same = junction("and", [part(left, true), part(right, positive)]);
       return junction("or", [same, junction("and", [part(left, false), part(right, !positive)])]);
     }
+    default:
+      throw uncheckable(node);
   }
-  const target = behind(node, scope);
-  if (target !== undefined) return temporal(target.node, target.scope, positive, context);
-  const binding = node.path.length > 0 || scope.lookup(node.name) !== undefined ? resolve(node, scope) : undefined;
-  if (binding?.kind !== "operator" || binding.operator.definition.parameters.length !== node.args.length)
-    throw new TlaError(`the temporal formula ${textAt(node.at)} cannot be checked`, node.at);
-  const { definition, home } = binding.operator;
-  const inner = home.inside();
-  definition.parameters.forEach(({ name }, index) =>
-    inner.names.set(name, { kind: "alias", expression: node.args[index]!, scope }),
-  );
-  return temporal(definition.body, inner, positive, context);
-}
-
-/** Returns a scope for each element of the set of `bound`. */
-function bindings(bound: Kind<"quantifier">["bounds"][number], scope: Scope, context: TemporalContext): Scope[] {
-  const { at } = bound.set;
-  const set = context.constant(
-    makeOperator({ kind: "operator", name: textAt(at), parameters: [], body: bound.set, local: true, at }, scope),
-  );
-  if (!(set instanceof SetValue)) throw new TlaError("a set expected", at);
-  return set.elements().map((element) => {
-    const inner = scope.inside();
-    const values = bound.tuple && element instanceof Sequence ? element.toArray() : [element];
-    bound.names.forEach((name, index) => inner.names.set(name, { kind: "constant", name, value: values[index] }));
-    return inner;
-  });
-}
-
-/** Returns the scope inside a LET around a temporal formula. */
-export function withDefinitions(definitions: readonly Definition[], scope: Scope): Scope {
-  const inner = scope.inside();
-  for (const definition of definitions)
-    inner.names.set(
-      definition.name ?? "",
-      definition.kind === "instance"
-        ? { kind: "instance", definition, scope: inner }
-        : { kind: "operator", operator: makeOperator(definition, inner) },
-    );
-  return inner;
 }

@@ -1,3 +1,4 @@
+import { negation, weakened } from "../compile/temporal-logic.ts";
 import type { Specification } from "../specification.ts";
 import { TlaError } from "../values/fault.ts";
 import { findBehaviour } from "./liveness.ts";
@@ -5,19 +6,34 @@ import type { ModelProgress, Search, Violation } from "./search.ts";
 import type { StateGraph } from "./state-graph.ts";
 import { Tableau, type Predicate, type StepTest } from "./tableau.ts";
 
-/** Checks the liveness properties after `search` has found all states. Returns the progress before each of them. */
+/** Which of the temporal properties are checked. */
+export interface TemporalScope {
+  /** Without this, only what a finite behaviour can violate is checked. */
+  readonly liveness: boolean;
+  /** Whether constraints cut behaviours off. Then none may be fair, which must not hide a violation of safety. */
+  readonly isConstrained: boolean;
+}
+
+/** Checks the temporal properties after `search` has found all states. Returns the progress before each of them. */
 export function* checkLiveness(
   specification: Specification,
   search: Search,
+  { liveness, isConstrained }: TemporalScope,
 ): Generator<ModelProgress, Violation | undefined> {
-  const { assumed, liveness } = search.checks;
+  const { assumed, temporal } = search.checks;
   try {
     const graph = search.graph();
     const tableau = new Tableau((predicate) => stepTest(specification, graph, predicate));
-    const assumptions = assumed.map(({ name }) => specification.temporal(name, true));
-    for (const { name, property } of liveness) {
+    const assumptions = liveness ? assumed.map(({ name }) => specification.temporal(name)) : [];
+    for (const { name, property, isLiveness } of temporal) {
+      if (isLiveness && !liveness) continue;
       yield search.progress();
-      const found = findBehaviour(graph, assumptions, specification.temporal(name, false), tableau);
+      const formula = specification.temporal(name);
+      let found = liveness ? findBehaviour(graph, assumptions, negation(formula), tableau) : undefined;
+      if (!isLiveness && (isConstrained || !liveness)) {
+        const safety = weakened(formula, ({ kind }) => kind === "eventually");
+        found ??= findBehaviour(graph, [], negation(safety), tableau);
+      }
       if (found !== undefined)
         return { kind: "liveness", name: property, trace: search.pathThrough(found.states), back: found.back };
     }
@@ -32,14 +48,15 @@ export function* checkLiveness(
 function stepTest(specification: Specification, graph: StateGraph, { name, ofStep }: Predicate): StepTest {
   const values = new Uint8Array(ofStep ? graph.targets.length : graph.size);
   const { sources } = graph;
+  const { session } = specification;
   return (step) => {
     const index = ofStep ? step : sources[step]!;
     if (values[index] === 0) {
       const source = graph.stateAt(sources[step]!);
-      specification.session.level = graph.levels[sources[step]!]!;
-      const holds = ofStep
-        ? specification.holdsAction(name, source, graph.endOf(step))
-        : specification.holds(name, source);
+      session.level = graph.levels[sources[step]!]!;
+      const holds = session.at(graph.moments[sources[step]!], () =>
+        ofStep ? specification.holdsAction(name, source, graph.endOf(step)) : specification.holds(name, source),
+      );
       values[index] = holds ? 2 : 1;
     }
     return values[index] === 2;

@@ -1,7 +1,9 @@
+import { subformulas } from "../compile/temporal-logic.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { checkLiveness } from "./check-liveness.ts";
-import { Search, type ModelProgress, type Violation } from "./search.ts";
+import type { TemporalCheck } from "./checks.ts";
+import { Search, type ModelProgress, type SearchObserver, type Violation } from "./search.ts";
 import type { SharedStates } from "./shared-states.ts";
 import type { Specification } from "../specification.ts";
 
@@ -12,8 +14,10 @@ export interface ModelResult extends ModelProgress {
   readonly complete: boolean;
   /** Whether the specification ended the search with `TLCSet("exit", TRUE)`, which is no error. */
   readonly ended: boolean;
-  /** Fairness that the specification assumes, and liveness properties, if they were not checked. */
+  /** Fairness that the specification assumes, and temporal parts of properties, if they were not checked. */
   readonly unchecked: readonly string[];
+  /** The properties to which those parts belong. */
+  readonly partlyChecked: readonly string[];
 }
 
 export interface ModelOptions {
@@ -23,8 +27,7 @@ export interface ModelOptions {
   readonly maxStates?: number;
   /** Whether to check liveness properties. */
   readonly liveness?: boolean;
-  /** Replaces `Search.successors`. */
-  readonly successors?: Search["successors"];
+  readonly observer?: SearchObserver;
 }
 
 /**
@@ -38,7 +41,7 @@ export function* checkModel(
 ): Generator<ModelProgress, ModelResult> {
   const { batch = 1000, maxStates = Number.POSITIVE_INFINITY, liveness = false } = options;
   const search = new Search(specification, configuration, liveness);
-  if (options.successors !== undefined) search.successors = options.successors;
+  search.observer = options.observer;
   const assumption = specification.violatedAssumption();
   let violation: Violation | undefined =
     assumption === undefined ? search.begin() : { kind: "error", error: assumption, trace: [] };
@@ -50,13 +53,21 @@ export function* checkModel(
     stopped = specification.session.exit || (progress.distinct > maxStates && search.waiting > 0);
     yield progress;
   }
-  const { assumed, liveness: properties } = search.checks;
-  const isChecked = liveness && properties.length > 0 && violation === undefined && !stopped;
-  if (isChecked) violation = yield* checkLiveness(specification, search);
+  const { assumed, temporal } = search.checks;
+  const isChecked = search.hasGraph && violation === undefined && !stopped;
+  const isConstrained = configuration.constraints.length + configuration.actionConstraints.length > 0;
+  if (isChecked) violation = yield* checkLiveness(specification, search, { liveness, isConstrained });
   violation ??= failedPostcondition(specification, configuration);
-  const unchecked = isChecked ? [] : [...assumed, ...properties].map(({ text }) => text);
+  const left = isChecked && liveness ? [] : temporal.filter((part) => !isChecked || hasLiveness(specification, part));
+  const unchecked = [...new Set([...(isChecked && liveness ? [] : assumed), ...left].map(({ text }) => text))];
+  const partlyChecked = [...new Set(left.map(({ property }) => property))];
   const ended = violation === undefined && specification.session.exit;
-  return { ...search.progress(), violation, complete: violation === undefined && !stopped, ended, unchecked };
+  const complete = violation === undefined && !stopped;
+  return { ...search.progress(), violation, complete, ended, unchecked, partlyChecked };
+}
+
+function hasLiveness(specification: Specification, { name, isLiveness }: TemporalCheck): boolean {
+  return isLiveness || subformulas(specification.temporal(name)).some(({ kind }) => kind === "eventually");
 }
 
 /** Evaluates POSTCONDITION, once and without a state, at the end of the search. */

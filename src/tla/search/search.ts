@@ -3,6 +3,7 @@ import { checksOf, type Checks, type Named } from "./checks.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { FoundStates } from "./found-states.ts";
+import type { Moment } from "../session.ts";
 import type { SharedStates } from "./shared-states.ts";
 import type { StateGraph } from "./state-graph.ts";
 import { StepLog } from "./step-log.ts";
@@ -28,6 +29,15 @@ export interface ModelProgress {
   readonly waiting: number;
 }
 
+/** Watches a search. All that is evaluated between two calls of `expands` belongs to the expansion of that state. */
+export interface SearchObserver {
+  expands(state: State, level: number): void;
+  /** Reports a state that satisfies the constraints, before its invariants are checked. */
+  finds(before: State | undefined, after: State): void;
+  /** Reports that nothing is evaluated for the expanded state any more. */
+  ends(): void;
+}
+
 /** Explores all reachable states breadth first, level by level, so that a counterexample has the minimum length. */
 export class Search {
   readonly checks: Checks;
@@ -50,11 +60,11 @@ export class Search {
   readonly #after: Int32Array;
   #inHand: State | undefined;
   #origin: State | undefined;
-  /** Finds the successors of a state. An observer of the search may put a function around it. */
-  successors: (state: State, next: string) => readonly State[] = (state, next) =>
-    this.#specification.successors(state, next);
+  /** TLC evaluates temporal formulas for a state when it has expanded it, and specifications rely on that. */
+  readonly #moments: Moment[] | undefined;
+  observer: SearchObserver | undefined;
 
-  /** With `liveness`, the search records the steps if there are liveness properties. */
+  /** The search records its steps if a temporal property needs them. With `liveness`, all of these do. */
   constructor(specification: Specification, configuration: Configuration, liveness = false) {
     this.#specification = specification;
     this.#configuration = configuration;
@@ -73,12 +83,20 @@ export class Search {
     }));
     this.#before = new Int32Array(specification.variables.length);
     this.#after = new Int32Array(specification.variables.length);
-    if (liveness && this.checks.liveness.length > 0)
+    const { temporal, assumed } = this.checks;
+    if (temporal.some(({ isLiveness }) => liveness || !isLiveness)) {
       this.#steps = new StepLog(specification.variables.length, this.#states.isReduced);
+      if ([...temporal, ...assumed].some(({ name }) => specification.uses(name, "TLCGet"))) this.#moments = [];
+    }
     specification.session.statistics = () => {
       const { generated, distinct, waiting, depth } = this.progress();
       return { generated, distinct, queue: waiting, diameter: Math.max(depth, 1) };
     };
+  }
+
+  /** Whether `graph` is available at the end. */
+  get hasGraph(): boolean {
+    return this.#steps !== undefined;
   }
 
   /** The number of states of this level and the next one that are not yet explored. */
@@ -94,19 +112,19 @@ export class Search {
 
   /** Finds the initial states. `descend` then starts the first level. */
   begin(): Violation | undefined {
-    const [first, ...others] = this.checks.inits;
-    if (first === undefined) return undefined;
+    const { init } = this.checks;
+    if (init === undefined) return undefined;
     return this.#guarded(-1, () => {
       this.#see(0);
-      for (const state of this.#specification.initialStates(first)) {
-        this.#see(0);
-        if (!others.every((name) => this.#specification.holds(name, state))) continue;
+      for (const state of this.#specification.initialStates(init)) {
         this.#generated += 1;
         this.#states.numbers(state, undefined, this.#before, this.#after);
         const violation = this.#found(state, undefined, -1);
         if (violation !== undefined) return violation;
       }
-      return undefined;
+      if (this.#ownDistinct > 0) return undefined;
+      const reason = this.#generated === 0 ? "" : " that satisfies the constraints";
+      throw new TlaError(`the specification has no initial state${reason}`, this.#specification.locationOf(init));
     });
   }
 
@@ -144,6 +162,8 @@ export class Search {
     const end = Math.min(this.#level.length, this.#index + count);
     while (this.#index < end) {
       const violation = this.#expandOne(this.#level[this.#index++]!);
+      this.#moments?.push(this.#specification.session.moment());
+      this.observer?.ends();
       if (violation !== undefined || this.#specification.session.exit) return violation;
     }
     return undefined;
@@ -158,7 +178,8 @@ export class Search {
     return this.#guarded(index, () => {
       const state = this.#states.stateOf(this.#before, this.#origin!);
       this.#see(this.#depth);
-      const successors = this.successors(state, next);
+      this.observer?.expands(state, this.#depth);
+      const successors = this.#specification.successors(state, next);
       if (successors.length === 0 && this.#configuration.checkDeadlock)
         return { kind: "deadlock", trace: this.#trace(index) };
       for (const successor of successors) {
@@ -184,7 +205,18 @@ export class Search {
         : this.#stateAt(targets[step]!);
     const levels = new Int32Array(size);
     for (let index = 0; index < size; index++) levels[index] = (levels[this.#states.parentOf(index)] ?? 0) + 1;
-    return { size, initial, starts, targets, sources, levels, stateAt: (index) => this.#stateAt(index), endOf };
+    const moments = this.#moments ?? [];
+    return {
+      size,
+      initial,
+      starts,
+      targets,
+      sources,
+      levels,
+      moments,
+      stateAt: (index) => this.#stateAt(index),
+      endOf,
+    };
   }
 
   /** Returns the states at `indexes`. With VIEW or SYMMETRY, each is replaced by one that follows the one before. */
@@ -253,6 +285,7 @@ export class Search {
     this.#origin ??= state;
     this.#inHand = state;
     const isAllowed = this.#isAllowed(state, before);
+    if (isAllowed) this.observer?.finds(before, state);
     this.#see(this.#depth + 1);
     const known = isAllowed ? states.find(after, state) : -1;
     if (known >= 0) {

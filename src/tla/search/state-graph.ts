@@ -1,3 +1,4 @@
+import type { Moment } from "../session.ts";
 import type { State } from "../specification.ts";
 
 /** The states that a search has found, with the steps between them. */
@@ -13,6 +14,8 @@ export interface StateGraph {
   readonly sources: readonly number[];
   /** The number of states on a shortest path to each state. */
   readonly levels: Int32Array;
+  /** For each state, the moment after its expansion. Empty if no temporal formula uses `TLCGet`. */
+  readonly moments: readonly Moment[];
   stateAt(index: number): State;
   /** Returns the state in which a step ends. With VIEW or SYMMETRY it may differ from the state of its target. */
   endOf(step: number): State;

@@ -62,7 +62,7 @@ export class ForeignSpecification extends CheckedFormulas implements StepRules<C
     this.specification = specification;
     this.invariants = checks.invariants;
     this.properties = checks.steps;
-    this.unchecked = [...new Set(checks.liveness.map(({ property }) => property))];
+    this.unchecked = [...new Set(checks.temporal.map(({ property }) => property))];
     this.#directory = source.directory;
     this.#initial = initialStatesOf(specification, checks);
     // An ordinary specification may have an action with the name `Step`.
@@ -161,7 +161,7 @@ export function falseConditions(
   return thorough.error === undefined ? thorough.failures : explain(false).failures;
 }
 
-function initialStatesOf(specification: Specification, { inits: [init], initials }: Checks): readonly State[] {
+function initialStatesOf(specification: Specification, { init, initials }: Checks): readonly State[] {
   const assumption = specification.violatedAssumption();
   if (assumption !== undefined) throw assumption;
   const states = init === undefined ? [] : specification.initialStates(init);

@@ -13,7 +13,7 @@ import { withoutComments } from "../../tla/parse/comments.ts";
 import { parseConfiguration } from "../../tla/parse/configuration.ts";
 import { checksOf } from "../../tla/search/checks.ts";
 import { checkModel } from "../../tla/search/model.ts";
-import type { Violation } from "../../tla/search/search.ts";
+import type { SearchObserver, Violation } from "../../tla/search/search.ts";
 import { type Specification, type State, TlaError } from "../../tla/specification.ts";
 import type { Host } from "../../tla/values/host.ts";
 import { record } from "../../tla/values/values.ts";
@@ -115,22 +115,27 @@ class TlcTraceCheck {
       this.#formulas,
       specification.namedActions(next),
     ));
-    const successors = (state: State): readonly State[] => {
-      const { level } = specification.session;
-      this.#deepest = { state, level };
-      const found = this.#lines.expand({ state, level }, () => specification.successors(state, next));
-      for (const after of found) {
-        coverage.addChange(this.#lines.reached.size || level, state, after);
-        this.#aside(specification, () => coverage.inferAction(state, after, []));
-      }
-      return found;
+    let successors: State[] = [];
+    let ends = (): void => {};
+    const observer: SearchObserver = {
+      expands: (state, level) => {
+        this.#deepest = { state, level };
+        successors = [];
+        const finish = this.#lines.expand({ state, level });
+        ends = () => {
+          finish(successors);
+          specification.session.level = level;
+          for (const after of successors) {
+            coverage.addChange(this.#lines.reached.size || level, state, after);
+            this.#aside(specification, () => coverage.inferAction(state, after, []));
+          }
+        };
+      },
+      finds: (_, after) => successors.push(after),
+      ends: () => ends(),
     };
     // The end of the trace and each wrong explanation are deadlocks. The postcondition decides.
-    const search = checkModel(
-      specification,
-      { ...configuration, checkDeadlock: false },
-      { successors, liveness: true },
-    );
+    const search = checkModel(specification, { ...configuration, checkDeadlock: false }, { observer, liveness: true });
     let step = search.next();
     for (; step.done !== true; step = search.next()) this.#options.progress?.(this.#lines.reached.size);
     this.#isSilent = true;

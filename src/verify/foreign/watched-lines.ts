@@ -95,15 +95,10 @@ export class WatchedLines {
     return Sequence.of(watched);
   }
 
-  /** Runs `search`, which finds the successors of `state`. */
-  expand(state: ExpandedState, search: () => readonly State[]): readonly State[] {
+  /** Begins the expansion of `state`. Returns the function that ends it. */
+  expand(state: ExpandedState): (successors: readonly State[]) => void {
     this.#reads = new Map();
-    let successors: readonly State[] = [];
-    try {
-      return (successors = search());
-    } finally {
-      this.#note(state, mostRead(this.#reads), successors);
-    }
+    return (successors) => this.#note(state, mostRead(this.#reads), successors);
   }
 
   #note(expanded: ExpandedState, line: WrittenLine | undefined, successors: readonly State[]): void {

@@ -29,7 +29,13 @@ export async function runModelApart(
     return await new Promise<ModelReport>((resolve, reject) => {
       const stop = (): void => {
         const seconds = (performance.now() - startedMs) / 1000;
-        const found = { violation: undefined, complete: false, ended: false, unchecked: [] };
+        const found = {
+          violation: undefined,
+          complete: false,
+          ended: false,
+          unchecked: [],
+          partlyChecked: begun.properties,
+        };
         resolve({ ...begun, ...progress, ...found, threads: 1, seconds });
       };
       const receive = (answer: ModelAnswer): void => {

@@ -40,8 +40,8 @@ export function modelJson(report: ModelReport): Record<string, unknown> {
   };
 }
 
-function verdictLine({ complete, ended, invariants, properties }: ModelReport): string {
-  const formulas = [...invariants, ...properties];
+function verdictLine({ complete, ended, invariants, properties, partlyChecked }: ModelReport): string {
+  const formulas = [...invariants, ...properties.filter((name) => !partlyChecked.includes(name))];
   if (ended) {
     const held = formulas.length === 0 ? "no error" : `${formulas.join(", ")} held in every state that was reached`;
     return `ended by the specification: ${held}`;

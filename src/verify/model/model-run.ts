@@ -1,12 +1,20 @@
 import { availableParallelism } from "node:os";
 import { UserError } from "../../base/errors.ts";
-import { checksOf } from "../../tla/search/checks.ts";
+import { type Checks, checksOf } from "../../tla/search/checks.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
 import { checkModel, failedPostcondition, type ModelOptions, type ModelResult } from "../../tla/search/model.ts";
 import { TlaError } from "../../tla/specification.ts";
 import { checkTlcTrace, isTlcTraceSpecification } from "../foreign/tlc-trace-check.ts";
 import type { Finding } from "../verdict.ts";
-import { mistakeText, openModel, readModel, saidWhere, type ModelSource, type OpenModel } from "../model-source.ts";
+import {
+  mistakeText,
+  openModel,
+  readModel,
+  saidWhere,
+  unusedValueWarnings,
+  type ModelSource,
+  type OpenModel,
+} from "../model-source.ts";
 import { exploreInThreads } from "./model-threads.ts";
 import type { ModelProgress } from "../../tla/search/search.ts";
 export type { ModelProgress } from "../../tla/search/search.ts";
@@ -43,6 +51,8 @@ export interface ModelReport extends ModelBegun, ModelProgress {
   readonly ended: boolean;
   /** Fairness assumptions and liveness properties, if they were not checked. */
   readonly unchecked: readonly string[];
+  /** The properties that have such a part. */
+  readonly partlyChecked: readonly string[];
   readonly threads: number;
   readonly seconds: number;
   /** For a trace specification that has failed: the first line that no behaviour explains. */
@@ -95,14 +105,17 @@ async function exploreModel(source: ModelSource, options: ModelRunOptions): Prom
   const seconds = (): number => (performance.now() - startMs) / 1000;
   const onProgress = (progress: ModelProgress): void => options.onProgress?.(progress, seconds());
   const model = await openModel(source, options.print);
-  const liveness = options.safetyOnly !== true && asksForLiveness(source, model);
+  const checks = saidWhere(source, () => modelChecksOf(model));
+  const liveness = options.safetyOnly !== true && checks.temporal.length > 0;
+  if (liveness) refuseUncheckableLiveness(source, model, checks);
+  const needsGraph = liveness || checks.temporal.some(({ isLiveness }) => !isLiveness);
   const { invariants, properties } = model.configuration;
   const clashes = model.specification.warnings.map((warning) => mistakeText(warning, source.directory));
-  const warnings = [...clashes, ...(liveness ? livenessWarnings(model) : [])];
+  const warnings = [...clashes, ...unusedValueWarnings(model), ...(needsGraph ? livenessWarnings(model) : [])];
   const begun: ModelBegun = { module: source.root, invariants, properties, warnings };
   options.onBegin?.(begun);
-  // The liveness check needs all states in one thread.
-  const alone = workers === 1 || liveness || [...source.modules.values()].some((text) => forOneThread.test(text));
+  // The check of temporal properties needs all states in one thread.
+  const alone = workers === 1 || needsGraph || [...source.modules.values()].some((text) => forOneThread.test(text));
   const limit = alone ? maxStates : Math.min(maxStates, fewStates);
   const result = await explore(source, model, { maxStates: limit, liveness }, onProgress);
   const report = { ...begun, threads: 1 };
@@ -126,6 +139,7 @@ async function exploreModel(source: ModelSource, options: ModelRunOptions): Prom
     complete: complete && violation === undefined,
     ended: false,
     unchecked: result.unchecked,
+    partlyChecked: result.partlyChecked,
     threads: workers,
     seconds: seconds(),
   };
@@ -157,23 +171,23 @@ function postcondition(
   return failed && showViolation(specification, configuration, failed);
 }
 
-/**
- * Returns whether there are liveness properties to check. Throws if they cannot be checked, before the search for all
- * states begins.
- */
-function asksForLiveness(source: ModelSource, { specification, configuration }: OpenModel): boolean {
-  const { liveness, assumed } = saidWhere(source, () => checksOf(specification, configuration));
-  if (liveness.length === 0) return false;
+function modelChecksOf({ specification, configuration }: OpenModel): Checks {
+  const checks = checksOf(specification, configuration);
+  if (checks.init !== undefined && checks.next === undefined)
+    throw new TlaError("the configuration names no next-state action", undefined);
+  return checks;
+}
+
+/** Throws before the search for all states begins. */
+function refuseUncheckableLiveness(source: ModelSource, { specification }: OpenModel, checks: Checks): void {
   try {
-    for (const { name } of assumed) specification.temporal(name, true);
-    for (const { name } of liveness) specification.temporal(name, false);
+    for (const { name } of [...checks.assumed, ...checks.temporal]) specification.temporal(name);
   } catch (error) {
     if (!(error instanceof TlaError)) throw error;
     throw new UserError("SPEC_INVALID", mistakeText(error, source.directory), {
       next: "Leave the property out of the configuration, or check what it says about safety with --safety-only.",
     });
   }
-  return true;
 }
 
 /** Warns that states which count as one may differ in what a liveness property or a fairness condition says. */

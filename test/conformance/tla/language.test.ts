@@ -34,13 +34,10 @@ test.each(refused)("the property %s is refused with its place", async (property,
   );
   writeFileSync(join(directory, "N.tla"), "---- MODULE N ----\nVARIABLE y\nSpec == y = 0 /\\ [][y' = y]_y\n====\n");
   writeFileSync(join(directory, "M.cfg"), "INIT Init NEXT Next PROPERTY Asked");
-  const run = runModel({ file: join(directory, "M.tla"), workers: 1 });
-  await expect(run).rejects.toMatchObject({
-    code: "SPEC_INVALID",
-    message: `${join(directory, "M.tla")}:9:3: ${part} cannot be checked`,
-  });
-  expect(await runModel({ file: join(directory, "M.tla"), workers: 1, safetyOnly: true })).toMatchObject({
-    distinct: 2,
-    violation: undefined,
-  });
+  // Such a formula may say something about safety, too.
+  for (const safetyOnly of [false, true])
+    await expect(runModel({ file: join(directory, "M.tla"), workers: 1, safetyOnly })).rejects.toMatchObject({
+      code: "SPEC_INVALID",
+      message: `${join(directory, "M.tla")}:9:3: ${part} cannot be checked`,
+    });
 });

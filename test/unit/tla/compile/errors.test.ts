@@ -108,6 +108,7 @@ test("unsupported expressions are listed, and refused only when they are evaluat
     steps: ["Spec step 1"],
     actions: ["Spec action 1"],
     liveness: [expect.objectContaining({ text: "WF_x(Next)" })],
+    others: [],
   });
 });
 
