@@ -5,6 +5,7 @@
 
 import { createServer, type ListenOptions, type Server } from "node:net";
 import { SerialQueue } from "../../src/base/serial-queue.ts";
+import { eventually } from "./eventually.ts";
 
 const first = 20_000;
 const blockPorts = 50;
@@ -38,6 +39,17 @@ export async function reserveBlock(wanted: number): Promise<readonly number[]> {
     return Array.from({ length: blockPorts }, (_, at) => lowest + at);
   }
   throw new Error(`tests have reserved all ${blocks * blockPorts} ports from ${first} on`);
+}
+
+/** The addresses of the nodes in stored data, which cannot take free ones. They lie below all blocks. */
+export const fixedAddresses = [1, 2, 3, 4].map((at) => `127.0.0.1:${first - blockPorts + at}`);
+
+/** Waits until no other process uses `fixedAddresses`. Returns the function that releases them. */
+export async function reserveFixedAddresses(): Promise<() => void> {
+  const reserve = (): Promise<Server | null> => listen({ path: "\0blixard-test-ports-fixed" });
+  const reservation = await eventually(reserve, 600_000, "another test releases the fixed addresses");
+  reservation.unref();
+  return () => void reservation.close();
 }
 
 async function isFree(port: number): Promise<boolean> {
