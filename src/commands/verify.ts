@@ -116,6 +116,10 @@ export default class Verify extends TraceCommand {
         "With --spec FILE.tla: merge the files of a run by this field of their lines. [default: each file is a run]",
       helpValue: "FIELD",
     }),
+    "trust-file-order": Flags.boolean({
+      description: "With --merge-by: keep the order of a file in which that field goes back. [default: undecided]",
+      dependsOn: ["merge-by"],
+    }),
     metrics: Flags.custom<string>({ parse: async (text) => metricsAddress(text) })({
       description:
         "With --follow: serve the verdict and how far the check is behind at this loopback address, as /metrics for Prometheus. After a violation, the command continues to serve it.",
@@ -188,6 +192,7 @@ export default class Verify extends TraceCommand {
         paths: argv as string[],
         required,
         mergeBy: flags["merge-by"],
+        trustFileOrder: flags["trust-file-order"],
         allowTorn: flags["allow-torn"],
         keepGoing: flags["keep-going"],
       });

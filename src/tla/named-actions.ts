@@ -12,6 +12,7 @@
  * quantifiers stay, and find the arguments that a line leaves out.
  */
 
+import { groupBy } from "../base/lists.ts";
 import { resolve, type Apply } from "./compile/compile-apply.ts";
 import { asSet } from "./compile/compile.ts";
 import { onlyChooses } from "./compile/labels.ts";
@@ -26,6 +27,8 @@ import { elementsLike, fits } from "./values/written-value.ts";
 
 export interface NamedAction {
   readonly name: string;
+  /** The full names of the definitions that it means. `Put` may mean `In!Put` and `Out!Put`. */
+  readonly meant: readonly string[];
   readonly parameters: readonly string[];
   readonly at: SourceLocation;
   /** False for a definition that only chooses among actions, and for one that is a part of an action. */
@@ -78,7 +81,8 @@ export class NamedActions {
     const args = parameters.map(({ name }) => call(name, [], at));
     const caller = (): Operator => defined(operator, loaded.scope, parameters, call(relation, args, at));
     this.#root = loaded.scope.lookup(relation) === undefined ? operator : caller();
-    this.#collect(this.#root, true, [this.#root]);
+    this.#collect(this.#root, true, [this.#root], "");
+    this.#addShortNames();
   }
 
   /**
@@ -90,7 +94,7 @@ export class NamedActions {
     const all = [...parameters, ...givenParameters(given)];
     const args = all.map(({ name }) => call(name, [], at));
     const scope = this.#root.home.inside();
-    const items = this.#cuts(this.#root, { action, given }, [this.#root]).map(({ operator }, index) => {
+    const items = this.#cuts(this.#root, { action, given }, [this.#root], "").map(({ operator }, index) => {
       scope.names.set(` route ${index}`, { kind: "operator", operator });
       return call(` route ${index}`, args, at);
     });
@@ -99,22 +103,42 @@ export class NamedActions {
     return this.#loaded.register(name, defined(this.#root, scope, all, body));
   }
 
-  /** `isChoice`: `operator` and its callers only choose among actions. */
-  #collect(operator: Operator, isChoice: boolean, callers: readonly Operator[]): void {
+  /**
+   * `isChoice`: `operator` and its callers only choose among actions. `instances` is the path to the module of
+   * `operator`, such as `In!`.
+   */
+  #collect(operator: Operator, isChoice: boolean, callers: readonly Operator[], instances: string): void {
     for (const route of this.#routesOf(operator)) {
       const { callee } = route;
-      const { name, parameters, at } = callee.definition;
+      const { parameters, at } = callee.definition;
+      const path = pathOf(route, instances);
+      const name = path + callee.definition.name;
       const isOpen = canEnter(route, callers) && this.#routesOf(callee).length > 0;
       const isRelation = operator === this.#root && this.#routesOf(operator).length === 1 && parameters.length === 0;
       const chooses = isOpen && (isRelation || name === this.#relation || onlyChooses(callee));
       const known = this.all.get(name);
       const isMain = known?.isMain === true || (isChoice && !chooses);
-      this.all.set(name, { name, parameters: parameters.map((parameter) => parameter.name), at, ...known, isMain });
-      if (isOpen && (known === undefined || isChoice)) this.#collect(callee, isChoice && chooses, [...callers, callee]);
+      const names = parameters.map((parameter) => parameter.name);
+      this.all.set(name, { name, meant: [name], parameters: names, at, ...known, isMain });
+      if (isOpen && (known === undefined || isChoice))
+        this.#collect(callee, isChoice && chooses, [...callers, callee], path);
     }
   }
 
-  #cuts(operator: Operator, target: Target, callers: readonly Operator[]): readonly Cut[] {
+  /** A line may leave the instance out, unless the root module has an action of that name. */
+  #addShortNames(): void {
+    const groups = groupBy([...this.all.values()], ({ name }) => name.slice(name.lastIndexOf("!") + 1));
+    for (const [name, [first, ...others]] of groups) {
+      if (first === undefined || this.all.has(name)) continue;
+      // Reports use the short name if it is unambiguous.
+      const isOnly = others.length === 0;
+      const meant = [first, ...others].map((action) => action.name);
+      this.all.set(name, { ...first, name, meant, isMain: isOnly && first.isMain });
+      if (isOnly) this.all.set(first.name, { ...first, isMain: false });
+    }
+  }
+
+  #cuts(operator: Operator, target: Target, callers: readonly Operator[], instances: string): readonly Cut[] {
     const { action, given } = target;
     const added = givenParameters(given);
     const cut = (route: Route, end: Expression, pins: Pins, inner?: Operator): Cut => {
@@ -127,14 +151,15 @@ export class NamedActions {
     return this.#routesOf(operator).flatMap((route): readonly Cut[] => {
       const { args, at } = route.call;
       const { name, parameters } = route.callee.definition;
-      if (name === action.name && parameters.length === action.parameters.length) {
+      const path = pathOf(route, instances);
+      if (action.meant.includes(path + name) && parameters.length === action.parameters.length) {
         const written = args.map((_, index) => (given.includes(index) ? givenArgument(action, index, at) : undefined));
         const tests = args.flatMap((arg, index) => (written[index] === undefined ? [] : sameAs(written[index], arg)));
         const end: Expression = { kind: "junction", and: true, items: [...tests, route.call], at };
         return [cut(route, end, pinsOf(args, written))];
       }
       if (!canEnter(route, callers)) return [];
-      return this.#cuts(route.callee, target, [...callers, route.callee]).map((inner) => {
+      return this.#cuts(route.callee, target, [...callers, route.callee], path).map((inner) => {
         const end = call(`${route.call.name} `, [...args, ...added.map((one) => call(one.name, [], at))], at);
         const written = parameters.map((parameter) => inner.pins.get(parameter.name));
         return cut(route, end, pinsOf(args, written), inner.operator);
@@ -149,6 +174,10 @@ export class NamedActions {
     this.#routes.set(operator, routes);
     return routes;
   }
+}
+
+function pathOf(route: Route, instances: string): string {
+  return instances + route.call.path.map(({ name }) => `${name}!`).join("");
 }
 
 /** A recursive action is not unfolded, nor is one of an instance with arguments, whose scope depends on the caller. */

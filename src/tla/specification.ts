@@ -1,6 +1,7 @@
 import { ActionCodes, frameFor, type CompiledAction } from "./compile/action-code.ts";
 import { operatorCode } from "./compile/compile-operator.ts";
 import { truth } from "./compile/compile.ts";
+import { type DataUse, dataUseOf } from "./compile/data-use.ts";
 import { GeneratedCode } from "./generated-code.ts";
 import { mentions } from "./compile/mentions.ts";
 import { usesName } from "./compile/reach.ts";
@@ -41,6 +42,8 @@ export interface Explanation {
 export interface Outcome {
   /** Values by the index of their variable. The search only tests them, so `x' \in Nat` needs no enumeration. */
   readonly values?: readonly (Value | undefined)[];
+  /** Values as a line has written them. Of a large set, the search tries only the elements that they fit. */
+  readonly logged?: readonly (Value | undefined)[];
   readonly accepts?: (after: State) => boolean;
 }
 
@@ -130,8 +133,12 @@ export class Specification {
     );
   }
 
-  /** Returns the initial states. A state that satisfies `definition` in several ways occurs several times. */
-  initialStates(definition: string): readonly State[] {
+  /** Returns up to `most` initial states. A state that satisfies `definition` in several ways occurs several times. */
+  initialStates(
+    definition: string,
+    most = Number.POSITIVE_INFINITY,
+    outcome?: Omit<Outcome, "values">,
+  ): readonly State[] {
     const action = this.#actions.get(definition, 0, "state");
     const { registers } = this.#loaded.compilation;
     const states: State[] = [];
@@ -140,9 +147,11 @@ export class Specification {
       registers.now = values;
       registers.next = cells<Value | undefined>(values.length);
       registers.stable = false;
+      registers.logged = outcome?.logged && { cells: values, values: outcome.logged };
       this.#emit = () => {
-        states.push(this.#stateOf(values, definition, ""));
-        return false;
+        const state = this.#stateOf(values, definition, "");
+        if (outcome?.accepts?.(state) !== false) states.push(state);
+        return states.length >= most;
       };
       return action.run(newFrame(action.layout.size));
     });
@@ -171,6 +180,8 @@ export class Specification {
   isStep(before: State, after: State, action: string, args: readonly Value[] = []): boolean {
     const compiled = this.#actions.get(action, args.length, "next");
     return this.#inStates(before, after, () => {
+      const { registers } = this.#loaded.compilation;
+      registers.logged = { cells: registers.next, values: after.values };
       this.#emit = () => true;
       return compiled.run(frameFor(compiled, args));
     });
@@ -235,6 +246,20 @@ export class Specification {
   /** Whether `definition` uses the definition or built-in operator `other` in any way. */
   uses(definition: string, other: string): boolean {
     return usesName(this.#loaded.find(definition), other);
+  }
+
+  /** Says how these definitions use the data of JSON files. */
+  dataUse(definitions: readonly string[]): DataUse {
+    return dataUseOf(definitions.map((name) => this.#loaded.find(name)));
+  }
+
+  /** Whether a definition refers to the next state. */
+  isAction(definition: string): boolean {
+    const {
+      definition: { body, parameters },
+      home,
+    } = this.#loaded.find(definition);
+    return mentions(body, home, "next", new Set(parameters.map(({ name }) => name)));
   }
 
   /** Whether there is a definition with this name and this number of parameters. */
@@ -371,6 +396,7 @@ export class Specification {
     const { registers } = this.#loaded.compilation;
     this.#inStates(state, undefined, () => {
       registers.next = outcome?.values?.slice() ?? cells<Value | undefined>(this.variables.length);
+      registers.logged = outcome?.logged && { cells: registers.next, values: outcome.logged };
       this.#emit = () => {
         const after = this.#stateOf(registers.next, action, "'");
         if (outcome?.accepts?.(after) !== false) states.push(after);
@@ -397,6 +423,7 @@ export class Specification {
     // A search assigns only variables without a value, and has its own array for them.
     registers.now = (before?.values ?? this.#noValues) as Value[];
     registers.next = (after?.values ?? this.#noValues) as Value[];
+    registers.logged = undefined;
     registers.stable = true;
     registers.primed = false;
     registers.elsewhere = false;

@@ -4,9 +4,12 @@ import { uninterrupted } from "../system/start-thread.ts";
 import { Fault } from "../tla/values/fault.ts";
 import type { Host } from "../tla/values/host.ts";
 import { fromJson, record, sequenceOf, type Value } from "../tla/values/values.ts";
+import { largeInteger } from "../tla/values/value-kinds.ts";
+import { writtenNull } from "../tla/values/written-value.ts";
 import { isGzip } from "../trace/reading/gunzip.ts";
 import { decodeText } from "../system/text-file.ts";
 import { inEitherForm } from "../trace/reading/trace-bytes.ts";
+import { parseWithNumbers } from "./exact-numbers.ts";
 import type { WrittenLine } from "./verdict.ts";
 
 /**
@@ -16,12 +19,17 @@ import type { WrittenLine } from "./verdict.ts";
 export function diskHost(print?: (text: string) => void): Host {
   return {
     ndJsonDeserialize: (file) => sequenceOf(readJsonLines(file).map(({ value }) => value)),
-    jsonDeserialize: (file) => parsed(readText(file), (what) => new Fault(`${file}: ${what}`)),
+    jsonDeserialize: readJson,
     readLines: (file) => (existsSync(file) ? linesOf(readText(file)) : undefined),
     appendLine,
     environment: record(process.env as Readonly<Record<string, string>>),
     ...(print === undefined ? {} : { print }),
   };
+}
+
+/** `fault` makes the error for a file that has no value. */
+export function readJson(file: string, fault = (what: string): Error => new Fault(`${file}: ${what}`)): Value {
+  return parsed(readText(file), fault);
 }
 
 export interface ReadLine extends WrittenLine {
@@ -67,22 +75,40 @@ function readText(file: string): string {
 
 function parsed(text: string, fault: (what: string) => Error): Value {
   try {
-    return fromJson(withoutFractions(JSON.parse(text)));
+    const json: unknown = JSON.parse(text);
+    return fromJson(representable(/\d{16}/.test(text) ? parseWithNumbers(text, exactly) : json));
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof Fault) throw fault(error.message);
     throw error;
   }
 }
 
-/** Truncates the decimals in `json`, in place: TLA+ values have no fractions, and TLC truncates them too. */
-function withoutFractions(json: unknown): unknown {
-  if (typeof json === "number") return Math.trunc(json);
-  if (typeof json !== "object" || json === null) return json;
+const digitsKey = "\u0000digits";
+
+function exactly(text: string): unknown {
+  const [digits] = /^-?\d+(?=(\.\d+)?$)/.exec(text) ?? [];
+  return digits === undefined || Number.isSafeInteger(Number(digits))
+    ? Number(digits ?? text)
+    : { [digitsKey]: digits };
+}
+
+/**
+ * Replaces in `json` what TLA+ has no value for, because the specification may never read it. Fractions are truncated,
+ * as by TLC. `null` and an integer beyond 53 bits become values that equal only themselves.
+ */
+function representable(json: unknown): unknown {
+  if (json === null) return writtenNull;
+  if (typeof json === "number") {
+    const whole = Math.trunc(json);
+    return Number.isSafeInteger(whole) ? whole : Number.isFinite(whole) ? largeInteger(String(BigInt(whole))) : whole;
+  }
+  if (typeof json !== "object") return json;
   const entries = json as Record<string, unknown>;
+  if (digitsKey in entries) return largeInteger(String(entries[digitsKey]));
   for (const key in entries) {
     const value = entries[key];
-    if (typeof value === "object" || (typeof value === "number" && !Number.isInteger(value)))
-      entries[key] = withoutFractions(value);
+    if (typeof value === "object" || (typeof value === "number" && !Number.isSafeInteger(value)))
+      entries[key] = representable(value);
   }
   return json;
 }

@@ -48,13 +48,17 @@ const fewestWays = 4096;
 /** Number of lines after which history is dropped, so that the memory does not grow with the length of a trace. */
 const linesBetweenDrops = 8192;
 
+/** Returns the maximum number of ways to take one step, whether they lead to the same state or to different ones. */
+export function waysFor(bound: number): number {
+  return Math.max(fewestWays, bound * 64);
+}
+
 /** Follows the states that explain the lines of one group, at most `bound` at a time. */
 export class GroupChecker<Line = Value> {
   widest = 1;
   readonly #rules: StepRules<Line>;
   readonly #invariants: Invariants;
   readonly #bound: number;
-  /** Maximum number of ways to take one step, whether they lead to the same state or to different ones. */
   readonly #ways: number;
   #frontier: readonly State[] = [];
   #begun = false;
@@ -65,7 +69,7 @@ export class GroupChecker<Line = Value> {
     this.#rules = rules;
     this.#invariants = invariants;
     this.#bound = bound;
-    this.#ways = Math.max(fewestWays, bound * 64);
+    this.#ways = waysFor(bound);
     if (from !== undefined) {
       this.#frontier = from;
       this.#begun = true;

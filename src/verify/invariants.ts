@@ -75,11 +75,11 @@ export class Invariants {
   }
 
   get invariants(): readonly string[] {
-    return this.#invariants.map(({ name }) => name);
+    return [...new Set(this.#invariants.map(({ name }) => name))];
   }
 
   get properties(): readonly string[] {
-    return this.#properties.map(({ name }) => name);
+    return [...new Set(this.#properties.map(({ name }) => name))];
   }
 
   /**

@@ -83,6 +83,8 @@ export interface Examined {
 
 export interface ForeignSystem {
   readonly module: string;
+  /** What has given the lines their meaning: their fields `action`, `args` and `state`, `Step(line)`, or the module. */
+  readonly reading: "plain" | "step" | "own-trace";
   /** The actions of the specification that no step has taken. */
   readonly untaken: readonly string[];
 }

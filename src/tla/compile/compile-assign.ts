@@ -1,15 +1,16 @@
 import { assignedVariable, namedVariable, unchangedParts, type Free, type Variable } from "./assigned.ts";
 import { inOrder } from "./bounds.ts";
 import { compileGuard, type Run } from "./compile-action.ts";
-import { asSet, compileExpression } from "./compile.ts";
+import { asSet, compileExpression, placed } from "./compile.ts";
 import { sameValue } from "./compile-language.ts";
 import type { Procedure } from "./compile-procedure.ts";
 import { equal } from "../values/equality.ts";
 import { settled } from "../values/lazy-function.ts";
 import type { Labels } from "./labels.ts";
+import { choicesFrom } from "./logged-choice.ts";
 import type { Level } from "./mentions.ts";
 import type { Registers } from "./registers.ts";
-import type { Scope } from "./scope.ts";
+import type { Operator, Scope } from "./scope.ts";
 import type { Expression, OperatorDefinition } from "../parse/syntax.ts";
 import type { Value } from "../values/value-kinds.ts";
 import type { Watch } from "./watch.ts";
@@ -25,8 +26,8 @@ export interface ActionPlan {
   readonly labels: Labels | null;
   /** The operators whose bodies are being inlined, to detect recursion. */
   readonly inlining: readonly OperatorDefinition[];
-  /** Recursive actions that are already compiled, by the variables that they get as arguments. */
-  readonly procedures: Map<OperatorDefinition, Map<string, Procedure>>;
+  /** Recursive actions that are already compiled, for each instance, by the variables that they get as arguments. */
+  readonly procedures: Map<Operator, Map<string, Procedure>>;
 }
 
 type Apply = Extract<Expression, { kind: "apply" }>;
@@ -95,7 +96,10 @@ function compileChoosing(
       if (from.contains(known)) return then(frame);
       return watch !== null && probe !== undefined && watch.failed(probe, frame);
     }
-    for (const element of inOrder(from, set.at)) {
+    const choices =
+      registers.logged === undefined ? from : placed(set.at, () => choicesFrom(from, index, plan.mode, registers));
+    if (choices !== from && choices.isEmpty) return watch !== null && probe !== undefined && watch.failed(probe, frame);
+    for (const element of inOrder(choices, set.at)) {
       cells[index] = element;
       const stop = then(frame);
       cells[index] = undefined;

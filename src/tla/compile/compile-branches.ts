@@ -2,6 +2,7 @@ import { compileBounds, inOrder, type CompiledBound } from "./bounds.ts";
 import { compileAction, compileGuard, type Run } from "./compile-action.ts";
 import type { ActionPlan } from "./compile-assign.ts";
 import { compileExpression, placed } from "./compile.ts";
+import { choicesFrom, variableSetTo } from "./logged-choice.ts";
 import { mentions, mentionsName } from "./mentions.ts";
 import type { Frame } from "./registers.ts";
 import type { Scope } from "./scope.ts";
@@ -48,7 +49,9 @@ function soleValue(
 export function compileSome(node: Quantifier, scope: Scope, then: Run, plan: ActionPlan): Run {
   const { before, value, body } = partsOf(node, scope, plan);
   const inside = scope.inside();
-  const bounds = compileBounds(node.bounds, scope, inside);
+  const bounds = compileBounds(node.bounds, scope, inside).map((bound, index) =>
+    withLoggedChoice(bound, node, index, inside, plan),
+  );
   const branch = compileAction(body, inside, then, plan);
   const [only] = bounds;
   const search =
@@ -64,6 +67,28 @@ export function compileSome(node: Quantifier, scope: Scope, then: Run, plan: Act
     for (const bound of bounds) if (bound.set(frame).isEmpty) return probe !== undefined && watch!.failed(probe, frame);
     return guarded(frame);
   };
+}
+
+/** Narrows the set of the bound at `index` to the logged value, if the body assigns its name to a variable. */
+function withLoggedChoice(
+  bound: CompiledBound,
+  { bounds, body }: Quantifier,
+  index: number,
+  inside: Scope,
+  { mode }: ActionPlan,
+): CompiledBound {
+  const { names, tuple } = bounds[index]!;
+  const name = tuple ? undefined : inside.lookup(names[0]!);
+  if (name === undefined) return bound;
+  const { registers } = inside.compilation;
+  let target: { readonly variable: number | undefined } | undefined;
+  const set = (frame: Frame): SetValue => {
+    const all = bound.set(frame);
+    if (registers.logged === undefined) return all;
+    const { variable } = (target ??= { variable: variableSetTo(name, body, inside, mode) });
+    return placed(bound.at, () => choicesFrom(all, variable, mode, registers));
+  };
+  return { ...bound, set };
 }
 
 function oneValue(bound: CompiledBound, value: (frame: Frame) => Value, branch: Run): Run {

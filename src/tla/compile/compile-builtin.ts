@@ -5,7 +5,7 @@ import { compileCallable } from "./compile-operator.ts";
 import { located, TlaError, type SourceLocation } from "../values/fault.ts";
 import type { Code, Frame } from "./registers.ts";
 import type { Builtin, Scope } from "./scope.ts";
-import type { Value } from "../values/value-kinds.ts";
+import { FunctionValue, type Value } from "../values/value-kinds.ts";
 
 type Argument = (frame: Frame) => unknown;
 
@@ -24,6 +24,13 @@ export function compileBuiltin(builtin: Builtin, node: Apply, scope: Scope): Cod
   const { at } = node;
   const [first, second] = args;
   if (first === undefined) return faulty(() => apply(), node.at);
+  const watch = builtin.name === "Head" ? scope.compilation.host.watchAt?.(at) : undefined;
+  if (watch !== undefined)
+    return faulty((frame) => {
+      const target = first(frame);
+      if (target instanceof FunctionValue) watch.selects?.(target, 1);
+      return apply(target);
+    }, at);
   if (second === undefined) return faulty((frame) => apply(first(frame)), node.at);
   if (args.length === 2) {
     const quick =

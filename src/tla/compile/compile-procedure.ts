@@ -45,7 +45,7 @@ export function compileProcedureCall(
   );
   const passed = node.args.map((arg) => passedVariable(arg, scope));
   const key = passed.map((one) => (one === undefined ? "" : `${one.variable.index}${one.primed ? "'" : ""}`)).join();
-  const procedure = plan.procedures.get(definition)?.get(key) ?? compileProcedure(operator, passed, key, plan);
+  const procedure = plan.procedures.get(operator)?.get(key) ?? compileProcedure(operator, passed, key, plan);
   const steps = home.frame === null ? -1 : distance(scope.layout, home.frame);
   return (frame) => {
     const inner = newFrame(procedure.layout.size);
@@ -89,8 +89,8 @@ function compileProcedure(
   });
   const next = layout.allocate();
   const procedure: Procedure = { layout, next, run: () => false };
-  const others = plan.procedures.get(definition);
-  if (others === undefined) plan.procedures.set(definition, new Map([[key, procedure]]));
+  const others = plan.procedures.get(operator);
+  if (others === undefined) plan.procedures.set(operator, new Map([[key, procedure]]));
   else others.set(key, procedure);
   procedure.run = compileAction(definition.body, scope, (frame) => (frame[next] as () => boolean)(), {
     ...plan,

@@ -114,10 +114,12 @@ export function compileCall(node: Kind<"call">, scope: Scope): Code {
     node.args.length === 1 && first !== undefined
       ? compileExpression(first, scope)
       : compileTuple({ kind: "tuple", items: node.args, at }, scope);
+  const watch = scope.compilation.host.watchAt?.(at);
   return (frame) => {
     const target = fn(frame);
     const key = argument(frame);
     if (target instanceof FunctionValue) {
+      watch?.selects?.(target, key);
       const value = target.get(key);
       if (value !== undefined) return value;
     }

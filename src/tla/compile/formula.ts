@@ -5,7 +5,7 @@ import type { Operator, Scope } from "./scope.ts";
 import { formOf, isTemporal } from "./temporal.ts";
 import { anonymous, type Constants, instantiations, unfolded } from "./unfolding.ts";
 import type { Expression } from "../parse/syntax.ts";
-import { argumentsOf } from "../parse/walk.ts";
+import { argumentsOf, nameOf } from "../parse/walk.ts";
 
 /** The conjuncts of a temporal formula, by their kind. */
 export interface FormulaParts {
@@ -78,7 +78,7 @@ function collectAlways(body: Expression, scope: Scope, parts: Collected): void {
   const target = behind(body, scope);
   if (body.kind === "step" && body.stutter) {
     parts.steps.push(anonymous(body, scope));
-    parts.actions.push(anonymous(body.action, scope));
+    parts.actions.push(argumentBehind(body.action, scope));
   } else if (target !== undefined) {
     collectAlways(target.node, target.scope, parts);
   } else if (mentions(body, scope, "next")) {
@@ -86,6 +86,12 @@ function collectAlways(body: Expression, scope: Scope, parts: Collected): void {
   } else {
     parts.always.push(anonymous(body, scope));
   }
+}
+
+/** Follows parameters to their argument, so that a line can name the actions in it. */
+function argumentBehind(node: Expression, scope: Scope): Operator {
+  const target = scope.lookup(nameOf(node) ?? "")?.kind === "alias" ? behind(node, scope) : undefined;
+  return target === undefined ? anonymous(node, scope) : argumentBehind(target.node, target.scope);
 }
 
 /** Returns the conjuncts of A if the operator is `[A]_v`, also behind names. If all of them are true, so is `[A]_v`. */

@@ -7,6 +7,8 @@ import type { Value } from "../values/value-kinds.ts";
 export class Registers {
   now: (Value | undefined)[] = [];
   next: (Value | undefined)[] = [];
+  /** What a line has written about the variables that the search assigns in `cells`; see `logged-choice.ts`. */
+  logged: { readonly cells: readonly unknown[]; readonly values: readonly (Value | undefined)[] } | undefined;
   /** False while `now` may change during an evaluation: under a prime, and during the search for initial states. */
   stable = true;
   /** True under a prime, where variables have their next values. */

@@ -2,7 +2,7 @@
 
 import type { Temporal } from "./temporal.ts";
 
-export const alwaysTrue: Temporal = { kind: "and", parts: [] };
+const alwaysTrue: Temporal = { kind: "and", parts: [] };
 
 export function negation(formula: Temporal): Temporal {
   switch (formula.kind) {
@@ -17,7 +17,7 @@ export function negation(formula: Temporal): Temporal {
   }
 }
 
-/** Whether each finite behaviour can put the formula off, because it demands something only of an unknown later step. */
+/** Whether each finite behaviour can put the formula off, because it demands something only of a later step. */
 export function isLiveness(formula: Temporal): boolean {
   switch (formula.kind) {
     case "predicate":

@@ -9,6 +9,7 @@ import { asSet, placed, truth } from "./compile.ts";
 import { makeOperator, type Operator, type Scope } from "./scope.ts";
 import type { Bound, Definition, Expression, Parameter } from "../parse/syntax.ts";
 import { textAt, TlaError } from "../values/fault.ts";
+import { boundOf } from "../values/lazy-set.ts";
 import { Sequence } from "../values/sequence.ts";
 import type { Value } from "../values/value-kinds.ts";
 
@@ -17,6 +18,8 @@ export type Constants = (expression: Operator) => Value | undefined;
 
 /** Temporal formulas that are nested more deeply are taken for a recursion without an end. */
 const deepest = 400;
+/** Each element of a quantifier gets a formula of its own. */
+const mostElements = 100_000;
 
 /** Makes a definition whose name is its text. */
 export function anonymous(body: Expression, scope: Scope): Operator {
@@ -24,7 +27,7 @@ export function anonymous(body: Expression, scope: Scope): Operator {
   return makeOperator({ kind: "operator", name: textAt(at), parameters: [], body, local: true, at }, scope);
 }
 
-/** Returns the formula for which `node` stands, or undefined if it is no abbreviation. `depth` counts the unfoldings. */
+/** Returns the formula for which `node` stands, if it is an abbreviation. `depth` counts the unfoldings. */
 export function unfolded(node: Expression, scope: Scope, constants: Constants, depth: number): Located | undefined {
   if (depth > deepest)
     throw new TlaError("the temporal formula is nested too deeply (an unbounded recursion?)", node.at);
@@ -91,7 +94,10 @@ function elementsOf({ set, names, tuple }: Bound, scope: Scope, constants: Const
   const value = constants(anonymous(set, scope));
   if (value === undefined)
     throw new TlaError(`a quantifier around a temporal formula needs a constant set, not ${textAt(set.at)}`, set.at);
-  const elements = placed(set.at, () => asSet(value, set.at).elements());
+  const all = asSet(value, set.at);
+  if (all.finite && boundOf(all) > mostElements)
+    throw new TlaError(`a quantifier around a temporal formula may have at most ${mostElements} elements`, set.at);
+  const elements = placed(set.at, () => all.elements());
   if (tuple && !elements.every((one) => one instanceof Sequence && one.size === names.length))
     throw new TlaError(`a set of tuples with ${names.length} items expected`, set.at);
   return elements;

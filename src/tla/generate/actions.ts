@@ -9,7 +9,7 @@ import type { Expression } from "../parse/syntax.ts";
 import { type Context, namesIn } from "./context.ts";
 import { cases } from "./expressions.ts";
 import { areInOrder, call, defined, withDefinitions } from "./names.ts";
-import { assign, asSet, keep, onlyBranch } from "./runtime.ts";
+import { assign, branchesOf, keep, onlyBranch } from "./runtime.ts";
 
 type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
 
@@ -59,7 +59,7 @@ function some({ every, bounds, body }: Kind<"quantifier">, context: Context): st
   const [bound] = bounds;
   if (every || bounds.length !== 1 || bound?.tuple !== false) return context.unsupported;
   const take = source.arrow(1, (text) => actionOf(body, context.with(bound.names[0]!, { kind: "value", text })));
-  return source.call(onlyBranch, registers, `${source.call(asSet, context.value(bound.set))}.iterate()`, take);
+  return source.call(onlyBranch, registers, source.call(branchesOf, context.value(bound.set)), take);
 }
 
 function applied(node: Kind<"apply">, context: Context): string {

@@ -10,7 +10,7 @@ import { Fault } from "../values/fault.ts";
 import { FiniteSet, Interval } from "../values/finite-set.ts";
 import { checkComparable } from "../values/kinds.ts";
 import { settled } from "../values/lazy-function.ts";
-import { DescribedSet } from "../values/lazy-set.ts";
+import { boundOf, DescribedSet } from "../values/lazy-set.ts";
 import { functionOver, type Shape, SmallFunction } from "../values/mapping.ts";
 import { Sequence } from "../values/sequence.ts";
 import { filterSet, isVast, SetBuilder, setOf } from "../values/set-algebra.ts";
@@ -204,6 +204,14 @@ export function keep({ now, next }: Registers, indexes: readonly number[]): bool
     else if (!equal(known, now[index]!)) return false;
   }
   return true;
+}
+
+/** Of a larger set, the interpreter may have to try only the element that a line has logged. */
+const mostBranches = 100_000;
+
+export function branchesOf(value: Value): Iterable<Value> {
+  const set = asSet(value);
+  return set.finite && boundOf(set) <= mostBranches ? set.iterate() : giveUp();
 }
 
 /** Takes the only branch of an action that is possible. If there are several, the interpreter must search. */

@@ -29,6 +29,8 @@ export interface Configuration {
   alias: string | undefined;
   postcondition: string | undefined;
   checkDeadlock: boolean;
+  /** False if `checkDeadlock` has its default. */
+  hasDeadlockEntry: boolean;
 }
 
 interface Token {
@@ -99,6 +101,7 @@ class ConfigurationReader {
     alias: undefined,
     postcondition: undefined,
     checkDeadlock: true,
+    hasDeadlockEntry: false,
   };
 
   constructor(tokens: readonly Token[]) {
@@ -137,6 +140,7 @@ class ConfigurationReader {
         return;
       case "CHECK_DEADLOCK":
         result.checkDeadlock = this.#truth();
+        result.hasDeadlockEntry = true;
         return;
       default:
         this.#names(this.#list(keyword));

@@ -54,12 +54,14 @@ export function* checkModel(
     yield progress;
   }
   const { assumed, temporal } = search.checks;
-  const isChecked = search.hasGraph && violation === undefined && !stopped;
+  // If the specification has ended the search, the states so far can still violate safety.
+  const isChecked = search.hasGraph && violation === undefined && (!stopped || specification.session.exit);
+  const isWhole = isChecked && liveness && !stopped;
   const isConstrained = configuration.constraints.length + configuration.actionConstraints.length > 0;
-  if (isChecked) violation = yield* checkLiveness(specification, search, { liveness, isConstrained });
+  if (isChecked) violation = yield* checkLiveness(specification, search, { liveness: isWhole, isConstrained });
   violation ??= failedPostcondition(specification, configuration);
-  const left = isChecked && liveness ? [] : temporal.filter((part) => !isChecked || hasLiveness(specification, part));
-  const unchecked = [...new Set([...(isChecked && liveness ? [] : assumed), ...left].map(({ text }) => text))];
+  const left = isWhole ? [] : temporal.filter((part) => !isChecked || hasLiveness(specification, part));
+  const unchecked = [...new Set([...(isWhole ? [] : assumed), ...left].map(({ text }) => text))];
   const partlyChecked = [...new Set(left.map(({ property }) => property))];
   const ended = violation === undefined && specification.session.exit;
   const complete = violation === undefined && !stopped;

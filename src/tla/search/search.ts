@@ -192,11 +192,15 @@ export class Search {
     });
   }
 
-  /** Returns all states with the steps between them. The search must be complete. */
+  /** Returns all states with the steps between them. States that were not explored only repeat. */
   graph(): StateGraph {
     const steps = present(this.#steps, "a search for liveness records its steps");
     const { starts, targets, sources } = steps;
     const { size } = this.#states;
+    for (let index = starts.length - 1; index < size; index++) {
+      this.#states.read(index, this.#before);
+      steps.add(index, index, this.#before);
+    }
     const initial: number[] = [];
     while (initial.length < size && this.#states.parentOf(initial.length) < 0) initial.push(initial.length);
     const endOf = (step: number): State =>

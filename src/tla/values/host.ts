@@ -1,4 +1,10 @@
-import type { Value } from "./value-kinds.ts";
+import type { SourceLocation } from "./fault.ts";
+import type { FunctionValue, Value } from "./value-kinds.ts";
+
+/** Watches one `f[x]` or `Head(f)`. The host may set `selects` after the expression was compiled. */
+export interface SelectionWatch {
+  selects?: (target: FunctionValue, key: Value) => unknown;
+}
 
 /**
  * Functions of the environment for a specification. All are optional; an operator whose function is missing throws an
@@ -17,6 +23,8 @@ export interface Host {
   readonly environment?: Value;
   /** `TLCGet(name)`, for "level", "config" and the like. */
   readonly tlcGet?: (key: Value) => Value | undefined;
+  /** Returns the watch for the expression at this location. */
+  readonly watchAt?: (at: SourceLocation) => SelectionWatch;
   /** `Print` and `PrintT`. */
   readonly print?: (text: string) => void;
 }

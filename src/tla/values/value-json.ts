@@ -59,6 +59,7 @@ export function fromJson(json: unknown): Value {
       return json === 0 ? 0 : json;
     case "object":
       if (json === null) throw new Fault("null has no counterpart in TLA+");
+      if (json instanceof ModelValue) return json;
       return Array.isArray(json)
         ? Sequence.of(json.map(fromJson))
         : fromObject(json as Readonly<Record<string, unknown>>);

@@ -26,6 +26,17 @@ export class ModelValue {
   }
 }
 
+const beyondRange = " (beyond 2^53)";
+
+/** Stands for an integer of a JSON file that is too large. Only its equality is known. */
+export function largeInteger(digits: string): ModelValue {
+  return ModelValue.of(digits + beyondRange);
+}
+
+export function isLargeInteger(value: Value): boolean {
+  return value instanceof ModelValue && value.name.endsWith(beyondRange);
+}
+
 /** A set. Sets that cannot be enumerated, such as `Nat`, only support `contains`; other operations throw a `Fault`. */
 export abstract class SetValue {
   /** Data of `mapping.ts` that all functions over this set share. A separate map would burden the garbage collector. */

@@ -7,6 +7,8 @@ import { longSize } from "./run-list.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, ModelValue, type Value } from "./value-kinds.ts";
 
+/** A larger set is not enumerated only to print it. */
+const mostPrinted = 1_000_000;
 const identifier = /^[A-Za-z0-9_]*[A-Za-z][A-Za-z0-9_]*$/;
 
 /** Prints `value` in TLA+ syntax on one line. Equal values give the same text. */
@@ -18,6 +20,8 @@ export function printValue(value: Value): string {
   if (value instanceof FunctionValue) return printFunction(value);
   if (value instanceof Interval && value.size > 3) return `${value.low}..${value.high}`;
   if (value instanceof DescribedSet && !value.finite) return value.describe();
+  if (value instanceof DescribedSet && !value.isBuilt && value.bound > mostPrinted)
+    return `a set of up to ${value.bound} elements`;
   return `{${value.elements().map(printValue).join(", ")}}`;
 }
 

@@ -6,11 +6,12 @@
  * written value *fits* each value of which it is a possible spelling.
  */
 
+import { compare } from "./equality.ts";
 import { Fault } from "./fault.ts";
 import { FiniteSet } from "./finite-set.ts";
 import { settled } from "./lazy-function.ts";
-import { boundOf, DescribedSet } from "./lazy-set.ts";
-import { functionOf } from "./mapping.ts";
+import { boundOf, DescribedSet, FunctionSet } from "./lazy-set.ts";
+import { functionOf, functionOver } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
 import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
 import { printShort } from "./value-print.ts";
@@ -48,6 +49,7 @@ export function imageAt(f: FunctionValue, key: Value): Value | undefined {
 export function elementsLike(written: Value, set: SetValue): readonly Value[] {
   if (set.contains(written)) return [written];
   const isSmall = set.finite && (!(set instanceof DescribedSet) || boundOf(set) <= mostEnumerated);
+  if (set instanceof FunctionSet && set.from.finite) return functionsLike(written, set);
   if (set instanceof DescribedSet) {
     let tried = 0;
     for (const reading of readingsOf(written)) {
@@ -59,6 +61,25 @@ export function elementsLike(written: Value, set: SetValue): readonly Value[] {
   }
   const hasOtherSpellings = typeof written === "object";
   return isSmall && hasOtherSpellings ? set.elements().filter((element) => fits(written, element)) : [];
+}
+
+/** Reads each image by itself, so that the readings of the arrays in `written` do not multiply. */
+function functionsLike(written: Value, { from, to }: FunctionSet): readonly Value[] {
+  if (!(written instanceof FunctionValue) || written.size !== from.size) return [];
+  const byKeys = written.keys().map((key) => [key, written.get(key)!]);
+  const byPairs =
+    written instanceof Sequence ? [written.toArray().map((one) => (one instanceof Sequence ? one.toArray() : []))] : [];
+  return [byKeys, ...byPairs].flatMap((entries) => {
+    const found = entries.flatMap(([key, image, ...more]) => {
+      if (key === undefined || image === undefined || more.length > 0) return [];
+      const [element] = [...elementsLike(key, from), ...elementsLike(nameOf(key) ?? String(key), from)];
+      const [value] = elementsLike(image, to);
+      return element === undefined || value === undefined ? [] : [[element, value] as const];
+    });
+    if (FiniteSet.of(found.map(([key]) => key)).size !== from.size) return [];
+    const images = found.toSorted(([one], [other]) => compare(one, other)).map(([, image]) => image);
+    return [functionOver(FiniteSet.of(from.elements()), images)];
+  });
 }
 
 function nameOf(value: Value): string | undefined {

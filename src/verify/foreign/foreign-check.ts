@@ -1,18 +1,22 @@
 /** Checks one run of another system, with the `GroupChecker` that also checks the traces of blixard. */
 
 import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
 import type { State } from "../../tla/specification.ts";
 import { TraceFault } from "../../trace/fault.ts";
 import { contextLines, Ring } from "../explanations/examination.ts";
 import { mostCharactersOfMany, type Reason, stateText, undecided } from "../explanations/finding.ts";
-import { defaultBound, GroupChecker, type Objection } from "../group-checker.ts";
+import { defaultBound, GroupChecker, type Objection, type StepRules, waysFor } from "../group-checker.ts";
 import { type Breach, Invariants } from "../invariants.ts";
 import type { Examined, Finding, RejectionCode, Verdict } from "../verdict.ts";
+import { EvaluationError } from "./attempt.ts";
 import { refusal, stepText, violation } from "./foreign-finding.ts";
-import { EvaluationError, type ForeignSpecification } from "./foreign-specification.ts";
-import { type ForeignRun, type JsonLine, MergedLines, type ReadingOptions } from "./json-lines.ts";
+import type { ForeignSpecification } from "./foreign-specification.ts";
+import { type JsonLine, MergedLines, type ReadingOptions, UnknownOrder } from "./json-lines.ts";
 import { type Claim, plainFields } from "./line-claims.ts";
+import type { ForeignRun } from "./run-files.ts";
 import { StepCoverage } from "./step-coverage.ts";
+import { unloggedBreach } from "./unlogged-breach.ts";
 
 export interface ForeignCheckOptions extends ReadingOptions {
   readonly bound?: number | undefined;
@@ -47,6 +51,7 @@ export function checkForeignRun(
     for (let isFollowed = options.follow === true; ; lines.refresh()) {
       for (let line = lines.next(); line !== undefined; line = lines.next()) {
         const verdict = check.take(line);
+        if (verdict?.kind === "rejected") lines.checkRest();
         if (verdict !== undefined) return verdict;
         if (check.steps % linesBetweenReports === 0) control.progress(check.steps);
       }
@@ -59,7 +64,9 @@ export function checkForeignRun(
     throw emptyTrace(run.root);
   } catch (error) {
     if (error instanceof TraceFault) return faultOf(error, check.examined());
-    throw error;
+    if (!(error instanceof UnknownOrder)) throw error;
+    const { at, message: what, next } = error;
+    return { kind: "undecided", ...check.examined(), ...nowhere, ...noState, file: at.file, line: at.line, what, next };
   } finally {
     lines.close();
   }
@@ -72,19 +79,27 @@ export function emptyTrace(path: string): TraceFault {
 }
 
 export function faultOf({ code, file, line, what, place: { next } }: TraceFault, examined: Examined): Verdict {
-  const reason = { what, ...(next !== undefined && { next }), differences: [], stateBefore: [], stateAfter: [] };
+  const reason = { what, ...(next !== undefined && { next }), ...noState };
   return { kind: "rejected", code: code as RejectionCode, ...examined, ...nowhere, file, line, ...reason };
 }
+
+const noState = { differences: [], stateBefore: [], stateAfter: [] };
 
 /** The parts of a finding that only the traces of blixard have, or that the caller adds. */
 export const nowhere: Pick<Finding, "context" | "after" | "states"> = { context: [], after: [], states: [] };
 
-/** Shows the check each explanation that the checker considers. */
+/** Adds the temporal properties, and shows the check each explanation that the checker considers. */
 class ObservedInvariants extends Invariants {
   observe: (before: State | undefined, after: State, breach: Breach | undefined) => void = () => {};
+  readonly #specification: ForeignSpecification;
+
+  constructor(specification: ForeignSpecification) {
+    super(specification, specification.invariants, specification.properties);
+    this.#specification = specification;
+  }
 
   override breach(before: State | undefined, after: State): Breach | undefined {
-    const breach = super.breach(before, after);
+    const breach = super.breach(before, after) ?? this.#specification.monitor.breach(after);
     this.observe(before, after, breach);
     return breach;
   }
@@ -97,6 +112,7 @@ class RunCheck {
   readonly #lines: MergedLines;
   readonly #options: ForeignCheckOptions;
   readonly #invariants: ObservedInvariants;
+  readonly #rules: StepRules<Claim>;
   readonly #checker: GroupChecker<Claim>;
   readonly #coverage: StepCoverage;
   readonly #recent: Ring<{ readonly line: JsonLine; readonly before: State | undefined }>;
@@ -105,16 +121,20 @@ class RunCheck {
   /** For each invariant, the first line at which an explanation was given up because of it. */
   readonly #dropped = new Map<string, JsonLine>();
   #line: JsonLine | undefined;
+  #initial: readonly State[] = [];
+  /** True if the first line had to be taken for the initial state. */
+  #isFirstLineInitial = false;
 
   constructor(specification: ForeignSpecification, lines: MergedLines, options: ForeignCheckOptions) {
-    const { invariants, properties, actions, hasPlainLines } = specification;
+    const { invariants, actions, hasPlainLines, monitor, unlogged } = specification;
+    const properties = [...specification.properties, ...monitor.predicates];
     const coverage = new StepCoverage(specification.specification, { invariants, properties }, actions);
     this.#specification = specification;
     this.#lines = lines;
     this.#options = options;
     this.#coverage = coverage;
     this.#recent = new Ring(1 + Math.max(contextLines, options.states ?? 0));
-    this.#invariants = new ObservedInvariants(specification, invariants, properties);
+    this.#invariants = new ObservedInvariants(specification);
     this.#invariants.observe = (before, after, breach) => {
       if (breach === undefined && before !== undefined) coverage.addChange(this.steps, before, after);
       if (breach !== undefined && !this.#dropped.has(breach.law))
@@ -123,11 +143,17 @@ class RunCheck {
     const successors = (state: State, claim: Claim, most?: number): Iterable<State> => {
       const found = specification.successors(state, claim, most);
       if (claim.action?.isMain === true) coverage.addAction(claim.action);
-      else for (const after of found) coverage.inferAction(state, after, hasPlainLines ? [] : claim.args);
-      return found;
+      else
+        for (const after of found)
+          if (after !== state) coverage.inferAction(state, after, hasPlainLines ? [] : claim.args);
+      return found.map((after) => monitor.follow(state, after));
     };
-    const rules = { initialStates: () => specification.initialStates(), successors, unlogged: specification.unlogged };
-    this.#checker = new GroupChecker(rules, this.#invariants, options.bound ?? defaultBound);
+    this.#rules = {
+      initialStates: () => this.#initial.map((state) => monitor.follow(undefined, state)),
+      successors,
+      unlogged: unlogged && ((state, most) => [...unlogged(state, most)].map((after) => monitor.follow(state, after))),
+    };
+    this.#checker = new GroupChecker(this.#rules, this.#invariants, options.bound ?? defaultBound);
   }
 
   /** Checks the next line. Returns the verdict if it is not accepted. */
@@ -135,11 +161,12 @@ class RunCheck {
     const claim = this.#specification.claimOf(line);
     this.#line = line;
     if (this.#specification.hasPlainLines) this.#noteIgnoredFields(line);
+    if (this.steps === 0) this.#findInitialStates(claim);
     const ofBeginning = this.#checker.begin();
     this.#recent.add({ line, before: this.#checker.frontier[0] });
     try {
       const objection = ofBeginning ?? this.#checker.check(claim);
-      if (objection !== undefined) return this.#verdict(line, this.#judge(objection, claim));
+      if (objection !== undefined) return this.#verdict(line, this.#doubted(this.#judge(objection, claim)));
     } catch (error) {
       if (!(error instanceof EvaluationError)) throw error;
       return this.#verdict(line, unevaluated(error.message, this.#checker.frontier[0]));
@@ -151,15 +178,24 @@ class RunCheck {
   }
 
   acceptance(): Verdict {
-    return { kind: "accepted", ...this.examined(), exercised: this.#coverage.exercised };
+    const { monitor, invariants, properties } = this.#specification;
+    const open = monitor.atEnd(this.#checker.frontier);
+    const examined = this.examined();
+    // Of a property that is only about liveness, nothing has held while something of it is open.
+    const withSafety = new Set([...monitor.safety, ...[...invariants, ...properties].map(({ name }) => name)]);
+    const hasHeld = ([name]: readonly [string, number]): boolean =>
+      withSafety.has(name) || !open.some(({ property }) => property === name);
+    const exercised = Object.fromEntries(Object.entries(this.#coverage.exercised).filter(hasHeld));
+    const warnings = [...examined.warnings, ...open.map(({ warning }) => warning)];
+    return { kind: "accepted", ...examined, warnings, exercised };
   }
 
-  /** `at` is the line of the finding. */
-  examined(at?: JsonLine): Examined {
-    const { module, unchecked } = this.#specification;
+  /** `law` is the invariant that the finding names. */
+  examined(law?: string): Examined {
+    const { module, monitor, hasPlainLines } = this.#specification;
     const { counts } = this.#lines;
     const ignored = [...this.#ignored].join(", ");
-    const dropped = [...this.#dropped].filter(([, line]) => line !== at);
+    const dropped = [...this.#dropped].filter(([name, line]) => name !== law || line !== this.#line);
     return {
       runs: 1,
       lines: counts.reduce((total, { lines }) => total + lines, 0),
@@ -168,18 +204,31 @@ class RunCheck {
       groups: { [module]: this.steps },
       events: Object.fromEntries(this.#events),
       invariants: this.#invariants.invariants,
-      properties: this.#invariants.properties,
+      properties: [...new Set([...this.#invariants.properties, ...monitor.safety])],
       evaluations: this.#invariants.evaluations,
       widest: this.#checker.widest,
       warnings: [
         ...this.#lines.warnings,
         ...(ignored === "" ? [] : [`these fields of the lines were not checked: ${ignored}`]),
-        ...unchecked.map((name) => `the liveness in ${name} was not checked, because a trace is finite`),
-        ...dropped.map(([law, { file, line }]) => `${file}:${line}: an explanation that breaks ${law} was given up`),
+        ...this.#specification.warnings,
+        ...dropped.map(([name, { file, line }]) => `${file}:${line}: an explanation that breaks ${name} was given up`),
       ],
       seconds: (performance.now() - this.#startedMs) / 1000,
-      foreign: { module, untaken: this.#coverage.untaken },
+      foreign: { module, reading: hasPlainLines ? "plain" : "step", untaken: this.#coverage.untaken },
     };
+  }
+
+  /** If there are too many initial states to follow, a first line without an action may say which one it was. */
+  #findInitialStates(first: Claim): void {
+    const bound = this.#options.bound ?? defaultBound;
+    const most = waysFor(bound);
+    const all = this.#specification.initialStates(most);
+    const isFew = !(all instanceof UserError) && all.length <= bound;
+    const given = isFew ? [] : this.#specification.initialStatesAt(first, most);
+    this.#isFirstLineInitial = given.length > 0;
+    if (this.#isFirstLineInitial) this.#initial = given;
+    else if (all instanceof UserError) throw all;
+    else this.#initial = all;
   }
 
   /** A misspelled `state` would silently weaken the check. */
@@ -196,13 +245,17 @@ class RunCheck {
         const next = "Put more arguments or variables into the lines, or follow more explanations with --bound.";
         return { kind: "undecided", ...undecided(objection.found), next, stateBefore: stateText(objection.states[0]) };
       }
-      case "broken":
-        return {
-          kind: "rejected",
-          code: "INVARIANT_VIOLATED",
-          ...violation(objection, specification.specification, specification),
-        };
+      case "broken": {
+        const temporal = specification.monitor.differences(objection.after);
+        const reason = violation(objection, specification.specification, specification, temporal);
+        return { kind: "rejected", code: "INVARIANT_VIOLATED", ...reason };
+      }
       case "refused": {
+        const broken = unloggedBreach(this.#rules, this.#invariants, objection.states, claim);
+        if (broken !== undefined) {
+          const what = `the line needs a step of Unlogged, after which ${broken.law} does not hold`;
+          return { ...this.#judge(broken, claim), what };
+        }
         const explain = (state: State) => specification.explain(state, claim);
         const { tie } = this.#lines;
         const next = `A line of ${tie} has the same ${this.#options.mergeBy}. If their order matters, merge by a logical clock.`;
@@ -211,6 +264,15 @@ class RunCheck {
         return { kind: "rejected", code: "TRACE_REFUSED", ...reason, ...(isTied && { next }) };
       }
     }
+  }
+
+  /** A rejection is certain only if all explanations were followed. */
+  #doubted(judgement: Judgement): Judgement {
+    if (judgement.kind !== "rejected" || !this.#isFirstLineInitial) return judgement;
+    const { code: _code, ...reason } = judgement;
+    const next =
+      "The first line was taken for the initial state, because there are more initial states than --bound. If that is what it is, the run is wrong.";
+    return { ...reason, kind: "undecided", next };
   }
 
   #verdict(at: JsonLine, judgement: Judgement): Verdict {
@@ -224,7 +286,7 @@ class RunCheck {
             line,
             state: stateText(before, undefined, mostCharactersOfMany),
           }));
-    return { ...judgement, ...this.examined(at), ...nowhere, file: at.file, line: at.line, excerpt, states };
+    return { ...judgement, ...this.examined(judgement.law), ...nowhere, file: at.file, line: at.line, excerpt, states };
   }
 }
 

@@ -7,6 +7,7 @@ import { brokenState, difference, mostDifferences, type Reason, stateText } from
 import type { Objection } from "../group-checker.ts";
 import type { Formula, Formulas } from "../invariants.ts";
 import type { Difference, Explanation } from "../verdict.ts";
+import { attempt } from "./attempt.ts";
 import { falseConditions } from "./foreign-specification.ts";
 import type { Claim } from "./line-claims.ts";
 
@@ -31,12 +32,12 @@ export function refusal(
   explain: (state: State) => readonly Failure[],
 ): Reason {
   const progress = (failures: readonly Failure[]): number => failures[0]?.progress ?? -1;
-  const { state, failures } = states
+  const [{ state, failures } = { state: undefined, failures: [] }] = states
     .slice(0, mostExamined)
     .map((one) => ({ state: one, failures: explain(one) }))
-    .reduce((best, one) => (progress(one.failures) > progress(best.failures) ? one : best));
+    .sort((one, other) => progress(other.failures) - progress(one.failures));
   const differences = differencesOf(failures);
-  const where = states.length === 1 ? "" : ` in any of the ${states.length} states that explain the lines before it`;
+  const where = states.length <= 1 ? "" : ` in any of the ${states.length} states that explain the lines before it`;
   const law = differences[0]?.within.at(-1) ?? module;
   return {
     what: `${module} does not allow ${step}${where}`,
@@ -47,21 +48,28 @@ export function refusal(
   };
 }
 
+/** `temporal` has the broken conjunct if a temporal property is broken. */
 export function violation(
   objection: Extract<Objection, { kind: "broken" }>,
   specification: Specification,
   formulas: Formulas,
+  temporal: readonly Difference[] = [],
 ): Reason {
   const { law, before, after } = objection;
-  const named = (list: readonly Formula[]): readonly Formula[] => list.filter(({ name }) => name === law);
-  const differences = differencesOf([
-    ...named(formulas.invariants).flatMap(({ definition }) => falseConditions(specification, after, definition)),
-    ...named(formulas.properties).flatMap(({ definition }) =>
-      before === undefined || specification.holdsAction(definition, before, after)
-        ? []
-        : falseConditions(specification, before, definition, [], after.values),
+  // A property has a part for each element of its quantifiers.
+  const broken = (list: readonly Formula[], holds: (definition: string) => boolean): readonly Formula[] =>
+    list.filter(({ name, definition }) => name === law && attempt(() => holds(definition)) !== true);
+  const found = differencesOf([
+    ...broken(formulas.invariants, (definition) => specification.holds(definition, after)).flatMap(({ definition }) =>
+      falseConditions(specification, after, definition),
     ),
+    ...(before === undefined
+      ? []
+      : broken(formulas.properties, (definition) => specification.holdsAction(definition, before, after)).flatMap(
+          ({ definition }) => falseConditions(specification, before, definition, [], { values: after.values }),
+        )),
   ]);
+  const differences = found.length > 0 ? found : temporal;
   const initially = before === undefined && { what: `${law} does not hold in the initial state` };
   return { ...brokenState(objection), ...initially, ...explanationOf(law, differences), differences };
 }

@@ -10,8 +10,8 @@ import { startThread } from "../start-thread.ts";
 import { type RunVerdict, summed } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
 import { emptyTrace, type ForeignCheckOptions } from "./foreign-check.ts";
-import { type ForeignRun, foreignRuns } from "./json-lines.ts";
-import { isTlcTraceSpecification } from "./tlc-trace-check.ts";
+import { type ForeignRun, foreignRuns } from "./run-files.ts";
+import { readsOwnTrace } from "./own-trace.ts";
 
 export interface ForeignOptions extends ForeignCheckOptions {
   /** The `.tla` file. */
@@ -59,7 +59,7 @@ export async function verifyForeignRuns(
 ): Promise<VerifyResult> {
   const startedMs = performance.now();
   const source = readModel(options.spec, options.config);
-  const isForTlc = isTlcTraceSpecification(source);
+  const isForTlc = await readsOwnTrace(source, options.paths);
   const found = runsOf(options, isForTlc);
   const stop = new Int32Array(new SharedArrayBuffer(4));
   const { runs, isComplete } = await checkInThread({ source, runs: found, isForTlc, options, stop }, listeners);
@@ -90,6 +90,11 @@ function runsOf({ spec, paths, mergeBy, follow = false }: ForeignOptions, isForT
   // Without a file, such a specification would read its default trace.
   const empty = isForTlc ? runs.find(({ files }) => files.length === 0) : undefined;
   if (empty !== undefined) throw emptyTrace(empty.root);
+  const rotated = isForTlc ? runs.find(({ isUnordered }) => isUnordered === true) : undefined;
+  if (rotated !== undefined)
+    throw new UserError("INVALID_ARGUMENT", `${rotated.root} was rotated, and ${spec} reads only one file`, {
+      next: `Join ${rotated.files.join(", ")} into one file, the oldest first.`,
+    });
   if (!follow || runs.length === 1) return runs;
   throw new UserError("INVALID_ARGUMENT", `--follow checks one run, and the paths have ${runs.length}`, {
     next: "Name one file, or with --merge-by the files or the directory of one run.",

@@ -11,21 +11,27 @@ import { fits, imageAt } from "../../tla/values/written-value.ts";
 import { CheckedFormulas, remembered } from "../checked-formulas.ts";
 import type { StepRules } from "../group-checker.ts";
 import type { Formula } from "../invariants.ts";
-import { mistakeText, type ModelSource, openModel, type OpenModel, saidWhere } from "../model-source.ts";
+import {
+  mistakeText,
+  type ModelSource,
+  openModel,
+  type OpenModel,
+  saidWhere,
+  unusedValueWarnings,
+} from "../model-source.ts";
+import { attempt, EvaluationError } from "./attempt.ts";
 import type { JsonLine } from "./json-lines.ts";
 import { JsonValues } from "./json-values.ts";
 import { type Claim, LineClaims, type StateClaim } from "./line-claims.ts";
+import { PropertyMonitor } from "./property-monitor.ts";
 
 /** The definitions with which a user says what a line means, and which steps have no line. */
 const step = "Step";
 const unlogged = "Unlogged";
 /** The number of steps among which a rejection searches for the one that is closest to the line. */
 const mostCompared = 4096;
-
-/** The specification cannot be evaluated for a line. The trace may be right, so this is no rejection. */
-export class EvaluationError extends Error {
-  override readonly name = "EvaluationError";
-}
+/** The number of steps that are tried for one line and one state. The search could otherwise take years. */
+const mostTried = 2_000_000;
 
 /** Throws `SPEC_INVALID`. Unlike in a model, integers have 53 bits, and the configuration's bounds do not count. */
 export async function loadForeignSpecification(
@@ -37,7 +43,7 @@ export async function loadForeignSpecification(
   return saidWhere(source, () => new ForeignSpecification(source, model, interpret));
 }
 
-export class ForeignSpecification extends CheckedFormulas implements StepRules<Claim> {
+export class ForeignSpecification extends CheckedFormulas {
   readonly module: string;
   readonly specification: Specification;
   readonly invariants: readonly Formula[];
@@ -45,28 +51,36 @@ export class ForeignSpecification extends CheckedFormulas implements StepRules<C
   readonly actions: NamedActions;
   /** False if `Step(line)` says what a line means. */
   readonly hasPlainLines: boolean;
-  /** The properties that a finite trace cannot violate. */
-  readonly unchecked: readonly string[];
+  readonly monitor: PropertyMonitor;
+  /** Names what the configuration has, and no trace is checked for. */
+  readonly warnings: readonly string[];
   readonly unlogged: StepRules["unlogged"];
   readonly claimOf: (line: JsonLine) => Claim;
-  readonly #directory: string;
-  readonly #initial: readonly State[];
+  readonly #source: ModelSource;
+  readonly #init: string;
   readonly #step = remembered((name) => this.generated.step(name, this.specification.arityOf(name)));
+  #initial: readonly State[] | TlaError = [];
+  /** The limit of the search for `#initial`. */
+  #mostInitial = 0;
 
-  constructor(source: ModelSource, { specification, configuration }: OpenModel, interpret: boolean) {
+  constructor(source: ModelSource, model: OpenModel, interpret: boolean) {
+    const { specification, configuration } = model;
     super(specification, interpret);
     const checks = checksOf(specification, configuration);
     const ofNext = checks.next === undefined ? undefined : specification.namedActions(checks.next);
     const values = new JsonValues(configuration);
+    const assumption = specification.violatedAssumption();
+    if (assumption !== undefined) throw assumption;
+    if (checks.init === undefined) throw new TlaError("the specification has no initial state", undefined);
     this.module = source.root;
     this.specification = specification;
     this.invariants = checks.invariants;
     this.properties = checks.steps;
-    this.unchecked = [...new Set(checks.temporal.map(({ property }) => property))];
-    this.#directory = source.directory;
-    this.#initial = initialStatesOf(specification, checks);
-    // An ordinary specification may have an action with the name `Step`.
-    this.hasPlainLines = !specification.defines(step, 1) || ofNext?.all.has(step) === true;
+    this.monitor = new PropertyMonitor(specification, this, checks);
+    this.warnings = uncheckedEntries(model, checks);
+    this.#source = source;
+    this.#init = checks.init;
+    this.hasPlainLines = !definesStep(specification, checks.next);
     if (!this.hasPlainLines) {
       refuseUnsupported(specification, step);
       this.actions = specification.namedActions(step);
@@ -84,46 +98,71 @@ export class ForeignSpecification extends CheckedFormulas implements StepRules<C
     this.unlogged = (state, most) => this.successors(state, { definition: unlogged, args: [], state: [] }, most);
   }
 
-  initialStates(): Iterable<State> {
+  /** Returns up to `most` initial states, or the error of their search. Throws `SPEC_INVALID` if there is none. */
+  initialStates(most: number): readonly State[] | UserError {
+    if (this.#mostInitial !== most) this.#initial = attempt(() => this.specification.initialStates(this.#init, most));
+    this.#mostInitial = most;
+    const none = new TlaError("the specification has no initial state", this.specification.locationOf(this.#init));
+    if (this.#initial instanceof TlaError) return this.#invalid(this.#initial);
+    if (this.#initial.length === 0) throw this.#invalid(none);
     return this.#initial;
   }
 
+  /** Returns the initial states that a line without an action gives, or none if they cannot be found. */
+  initialStatesAt(claim: Claim, most: number): readonly State[] {
+    const outcome = { logged: loggedValues(claim, this.variables), accepts: acceptance(claim) };
+    const found =
+      claim.mayStutter === true ? attempt(() => this.specification.initialStates(this.#init, most, outcome)) : [];
+    return found instanceof TlaError ? [] : found;
+  }
+
   /** Throws `EvaluationError`. */
-  successors(state: State, claim: Claim, most?: number): Iterable<State> {
+  successors(state: State, claim: Claim, most?: number): readonly State[] {
+    const steps = this.#steps(state, claim, most);
+    return claim.mayStutter === true && claim.state.every((part) => isTrue(part, state)) ? [state, ...steps] : steps;
+  }
+
+  #steps(state: State, claim: Claim, most: number | undefined): readonly State[] {
     const { definition, args } = claim;
-    const accepts = (after: State): boolean => claim.state.every((part) => isTrue(part, after));
     const only = this.#step(definition)(state, args);
-    if (only !== undefined) return accepts(only) ? [only] : [];
+    if (only !== undefined) return claim.state.every((part) => isTrue(part, only)) ? [only] : [];
+    const logged = loggedValues(claim, this.variables);
     const search = (outcome: Outcome) =>
-      attempt(() => this.specification.successors(state, definition, args, most, outcome));
+      attempt(() =>
+        this.specification.successors(state, definition, args, most, { ...outcome, accepts: acceptance(claim) }),
+      );
     const values = knownValues(claim, state);
     // A known value may be of another kind than the one that the action assigns. Then their comparison is an error.
-    const quick = values === undefined ? undefined : search({ values, accepts });
-    const found = quick === undefined || quick instanceof TlaError ? search({ accepts }) : quick;
-    if (found instanceof TlaError) throw new EvaluationError(mistakeText(found, this.#directory));
+    const quick = values === undefined ? undefined : search({ values, logged });
+    const found = quick === undefined || quick instanceof TlaError ? search({ logged }) : quick;
+    if (found instanceof TlaError) throw new EvaluationError(mistakeText(found, this.#source.directory));
     return found;
   }
 
   /** Returns why the claim is false in `state`: conditions of the action, or else what the action makes differently. */
   explain(state: State, claim: Claim): readonly Failure[] {
     const { definition, args } = claim;
-    const possible = attempt(() => this.specification.successors(state, definition, args, mostCompared));
+    const logged = loggedValues(claim, this.variables);
+    const stepsWith = (outcome: Outcome) =>
+      attempt(() => this.specification.successors(state, definition, args, mostCompared, outcome));
+    const possible = stepsWith({ logged });
     const values = knownValues(claim, state);
-    const isKnownNeeded = possible instanceof TlaError || possible.length >= mostCompared;
+    const isKnownNeeded = possible instanceof TlaError || possible.length === 0 || possible.length >= mostCompared;
     if (isKnownNeeded && values !== undefined) {
-      const failures = falseConditions(this.specification, state, definition, args, values);
+      const failures = falseConditions(this.specification, state, definition, args, { values, logged });
       if (failures.length > 0) return failures;
     }
-    const steps =
-      possible instanceof TlaError
-        ? attempt(() => this.specification.successors(state, definition, args, mostCompared, values && { values }))
-        : possible;
+    const steps = possible instanceof TlaError && values !== undefined ? stepsWith({ values, logged }) : possible;
     if (steps instanceof TlaError || steps.length === 0)
-      return falseConditions(this.specification, state, definition, args);
+      return falseConditions(this.specification, state, definition, args, { logged });
     const { after, wrong } = steps
       .map((one) => ({ after: one, wrong: claim.state.filter((part) => !isTrue(part, one)) }))
       .reduce((best, one) => (one.wrong.length < best.wrong.length ? one : best));
     return wrong.map((part) => this.#mismatch(part, after, claim, wrong.length));
+  }
+
+  #invalid(error: TlaError): UserError {
+    return new UserError("SPEC_INVALID", mistakeText(error, this.#source.directory));
   }
 
   #mismatch({ place, written }: StateClaim, after: State, { action, definition }: Claim, count: number): Failure {
@@ -152,30 +191,49 @@ export function falseConditions(
   state: State,
   definition: string,
   args: readonly Value[] = [],
-  values?: Outcome["values"],
+  outcome: Outcome = {},
 ): readonly Failure[] {
-  const explain = (isThorough: boolean) =>
-    specification.explain(state, definition, args, { isThorough, ...(values && { values }) });
+  const explain = (isThorough: boolean) => specification.explain(state, definition, args, { isThorough, ...outcome });
   const thorough = explain(true);
   // A `\A` over thousands of elements is too deep for the thorough search.
   return thorough.error === undefined ? thorough.failures : explain(false).failures;
 }
 
-function initialStatesOf(specification: Specification, { init, initials }: Checks): readonly State[] {
-  const assumption = specification.violatedAssumption();
-  if (assumption !== undefined) throw assumption;
-  const states = init === undefined ? [] : specification.initialStates(init);
-  if (states.length === 0)
-    throw new TlaError(
-      "the specification has no initial state",
-      init === undefined ? init : specification.locationOf(init),
-    );
-  const broken = initials.find(({ definition }) => !states.every((state) => specification.holds(definition, state)));
-  if (broken === undefined) return states;
-  throw new TlaError(
-    `the property ${broken.name} is false in an initial state`,
-    specification.locationOf(broken.definition),
-  );
+/** Whether `Step(line)` says what a line means. An ordinary specification may have an operator of that name, too. */
+export function definesStep(specification: Specification, next: string | undefined): boolean {
+  if (!specification.defines(step, 1) || !specification.isAction(step)) return false;
+  return next === undefined || !specification.uses(next, step);
+}
+
+function uncheckedEntries(model: OpenModel, { assumed, invariants, steps, temporal }: Checks): readonly string[] {
+  const { specification, configuration } = model;
+  const entries = Object.entries({
+    CONSTRAINT: configuration.constraints,
+    ACTION_CONSTRAINT: configuration.actionConstraints,
+    SYMMETRY: configuration.symmetry,
+    VIEW: configuration.view ?? [],
+    ALIAS: configuration.alias ?? [],
+    POSTCONDITION: configuration.postcondition ?? [],
+    CHECK_DEADLOCK: configuration.checkDeadlock && configuration.hasDeadlockEntry ? "TRUE" : [],
+  }).flatMap(([keyword, names]) => [names].flat().map((name) => `${keyword} ${name}`));
+  const formulas = [
+    ...invariants,
+    ...steps,
+    ...temporal.map(({ name, property }) => ({ name: property, definition: name })),
+  ];
+  const ofSearch = formulas
+    .filter(({ definition }) => specification.uses(definition, "TLCGet"))
+    .map(({ name }) => name);
+  return [
+    ...unusedValueWarnings(model),
+    ...(entries.length === 0
+      ? []
+      : [`these entries only steer a model checker, and were not checked: ${entries.join(", ")}`]),
+    ...(assumed.length === 0
+      ? []
+      : [`the fairness in ${configuration.specification} was not checked, because a trace is finite`]),
+    ...[...new Set(ofSearch)].map((name) => `${name} uses TLCGet, whose counters are 0 without a search`),
+  ];
 }
 
 function refuseUnsupported(specification: Specification, definition: string): void {
@@ -183,14 +241,20 @@ function refuseUnsupported(specification: Specification, definition: string): vo
   if (refusal !== undefined) throw refusal;
 }
 
-/** Returns the result of an evaluation, or its error. */
-export function attempt<T>(evaluate: () => T): T | TlaError {
-  try {
-    return evaluate();
-  } catch (error) {
-    if (error instanceof TlaError) return error;
-    throw error;
-  }
+/** Returns the test for the states that a search finds. It throws if the search does not end. */
+function acceptance({ state: parts }: Claim): (after: State) => boolean {
+  let tried = 0;
+  return (after) => {
+    if (++tried > mostTried) throw new TlaError(`it has more than ${mostTried} outcomes`, undefined);
+    return parts.every((part) => isTrue(part, after));
+  };
+}
+
+/** Returns the variables after the step that the line gives whole. */
+function loggedValues({ state: parts }: Claim, variables: readonly string[]): readonly (Value | undefined)[] {
+  return variables.map(
+    (_, index) => parts.find(({ place }) => place.variable === index && place.keys.length === 0)?.written,
+  );
 }
 
 /** Returns the variables after the step that the line gives whole, and in the only spelling of their kind. */

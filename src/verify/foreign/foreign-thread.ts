@@ -10,7 +10,7 @@ import type { Verdict } from "../verdict.ts";
 import { type CheckControl, checkForeignRun } from "./foreign-check.ts";
 import type { ForeignAnswer, ForeignTask } from "./foreign-runs.ts";
 import { loadForeignSpecification } from "./foreign-specification.ts";
-import type { ForeignRun } from "./json-lines.ts";
+import { type ForeignRun, skippedWarnings } from "./run-files.ts";
 import { checkTlcTrace } from "./tlc-trace-check.ts";
 
 /** Interval at which followed files are read. */
@@ -35,7 +35,11 @@ const control: CheckControl = {
 
 async function checker(): Promise<(run: ForeignRun) => Promise<Verdict> | Verdict> {
   const { progress } = control;
-  if (isForTlc) return ({ files: [file] }) => checkTlcTrace(source, { file, states: options.states, print, progress });
+  if (isForTlc)
+    return async (run) => {
+      const verdict = await checkTlcTrace(source, { file: run.files[0], states: options.states, print, progress });
+      return { ...verdict, warnings: [...skippedWarnings(run), ...verdict.warnings] };
+    };
   const specification = await loadForeignSpecification(source, options.interpret === true, print);
   return (run) => checkForeignRun(specification, run, options, control);
 }

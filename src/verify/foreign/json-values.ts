@@ -17,7 +17,7 @@ export function isJsonObject(json: unknown): json is JsonObject {
   return typeof json === "object" && json !== null && !Array.isArray(json);
 }
 
-export const inexactNumber = {
+const inexactNumber = {
   what: "is beyond 2^53 - 1, up to which integers are exact",
   next: "Use a coarser unit, such as milliseconds, or write the number as a string.",
 };

@@ -15,6 +15,8 @@ export interface Claim {
   readonly state: readonly StateClaim[];
   /** Undefined if the line names none, or if the specification interprets the line. */
   readonly action?: NamedAction;
+  /** True if the line names no action, so that it may repeat the state before it. */
+  readonly mayStutter?: boolean;
   /** The position of each of `args` among the parameters of `action`. */
   readonly given?: readonly number[];
 }
@@ -63,7 +65,7 @@ export class LineClaims {
       written: this.#values.valueOf(known[text], line),
     }));
     if (name === undefined && args === undefined && state.length > 0)
-      return { definition: this.#next, args: [], state };
+      return { definition: this.#next, args: [], state, mayStutter: true };
     if (typeof name !== "string") throw wrongForm(line, "the line has no field `action` with the name of an action");
     const action = this.#actions.all.get(name);
     if (action === undefined)

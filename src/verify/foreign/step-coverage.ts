@@ -6,7 +6,7 @@ import { equal, type Value } from "../../tla/values/values.ts";
 import { variablesOf } from "../coverage.ts";
 import type { Formulas } from "../invariants.ts";
 import type { Exercised } from "../verdict.ts";
-import { attempt } from "./foreign-specification.ts";
+import { attempt } from "./attempt.ts";
 
 /** If a line has several explanations, it counts for everything that one of them exercises. */
 export class StepCoverage {

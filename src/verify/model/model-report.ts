@@ -9,7 +9,10 @@ export function modelText(report: ModelReport): string {
   const lines =
     violation === undefined
       ? [verdictLine(report)]
-      : [headline(violation), ...violation.trace.flatMap(stateLines), ...endLines(violation)];
+      : report.unexplained === undefined
+        ? [headline(violation), ...violation.trace.flatMap(stateLines), ...endLines(violation)]
+        : // The line says more than a state for each line before it. JSON has the states.
+          [summaryOf(violation)];
   lines.push(...unexplainedLines(report));
   const rate = seconds > 0 ? Math.round(distinct / seconds) : distinct;
   const rest = complete || waiting === 0 ? "" : `, ${waiting} still to explore`;
@@ -55,6 +58,11 @@ function headline(violation: ShownViolation): string {
   return violation.trace.length === 0 || violation.kind === "error"
     ? violationLine(violation)
     : `${violationLine(violation)} this trace:`;
+}
+
+function summaryOf(violation: ShownViolation): string {
+  const { length } = violation.trace;
+  return length === 0 ? violationLine(violation) : `${violationLine(violation)} a trace of ${length} states`;
 }
 
 /** Returns the error in one sentence. */
@@ -115,10 +123,7 @@ function stateJson({ action, at, values }: ShownState): Record<string, unknown> 
 /** Returns the error with which the command ends, or undefined if no error was found. */
 export function modelError({ violation, complete, ended, module, distinct }: ModelReport): UserError | undefined {
   if (violation?.kind === "error") return new UserError("SPEC_INVALID", violation.error ?? "");
-  if (violation !== undefined) {
-    const steps = violation.trace.length === 0 ? "" : ` a trace of ${violation.trace.length} states`;
-    return new UserError("INVARIANT_VIOLATED", `${module}: ${violationLine(violation)}${steps}`);
-  }
+  if (violation !== undefined) return new UserError("INVARIANT_VIOLATED", `${module}: ${summaryOf(violation)}`);
   if (complete || ended) return undefined;
   return new UserError("UNDECIDED", `${module}: the search ended after ${distinct} states, before all were explored`, {
     next: "Raise --max-states, or make the instance smaller.",

@@ -4,7 +4,8 @@ import { type Checks, checksOf } from "../../tla/search/checks.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
 import { checkModel, failedPostcondition, type ModelOptions, type ModelResult } from "../../tla/search/model.ts";
 import { TlaError } from "../../tla/specification.ts";
-import { checkTlcTrace, isTlcTraceSpecification } from "../foreign/tlc-trace-check.ts";
+import { readsOwnTrace } from "../foreign/own-trace.ts";
+import { checkTlcTrace } from "../foreign/tlc-trace-check.ts";
 import type { Finding } from "../verdict.ts";
 import {
   mistakeText,
@@ -86,7 +87,8 @@ async function unexplainedLine(source: ModelSource, report: ModelReport): Promis
   const { violation, waiting, distinct } = report;
   // An error without a trace may be an `Assert` in the postcondition.
   const isAtEnd = violation !== undefined && violation.trace.length === 0 && waiting === 0 && distinct > 0;
-  if (!isAtEnd || !isTlcTraceSpecification(source)) return {};
+  const mayBeStuck = isAtEnd || violation?.kind === "deadlock" || violation?.kind === "liveness";
+  if (!mayBeStuck || !(await readsOwnTrace(source))) return {};
   try {
     const verdict = await checkTlcTrace(source, { isRepetition: true });
     if (verdict.kind !== "rejected" || verdict.code !== "TRACE_REFUSED" || verdict.excerpt === undefined) return {};

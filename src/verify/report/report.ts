@@ -117,7 +117,12 @@ export function partialText(runs: readonly RunVerdict[], unjudged: readonly stri
 function acceptedText(verdict: AcceptedVerdict, names: Names, hasDetails: boolean): string[] {
   const { from, checkpoint, foreign } = verdict;
   if (foreign !== undefined)
-    return [summaryText(verdict), ...(hasDetails ? countsText(verdict, names) : []), ...foreignCoverageText(verdict)];
+    return [
+      summaryText(verdict),
+      ...readingText(verdict),
+      ...(hasDetails ? countsText(verdict, names) : []),
+      ...foreignCoverageText(verdict),
+    ];
   const checkpoints = [
     ...(from === undefined ? [] : [`  begin   ${checkpointText(from)}`]),
     ...(checkpoint === undefined ? [] : [`  end     ${checkpointText(checkpoint)}`]),
@@ -202,7 +207,21 @@ function stateText(variables: readonly VariableText[], node: string, names: Name
 }
 
 function checkedText(examined: Examined): string[] {
-  return ["", `  ${counted(examined.steps, "step")} before it accepted, in ${examined.seconds.toFixed(2)} s.`];
+  return [
+    "",
+    `  ${counted(examined.steps, "step")} before it accepted, in ${examined.seconds.toFixed(2)} s.`,
+    ...readingText(examined),
+  ];
+}
+
+const readings = {
+  plain: "by their fields action, args and state",
+  step: "by Step(line), in place of the next-state action",
+  "own-trace": "by the specification itself",
+} as const;
+
+function readingText({ foreign }: Examined): string[] {
+  return foreign === undefined ? [] : [`  the lines were read ${readings[foreign.reading]}`];
 }
 
 function warningText(examined: Examined): string[] {

@@ -20,7 +20,10 @@ test("decimals in JSON files are truncated, as by TLC", () => {
   );
 });
 
-test("numbers that cannot be represented exactly, and null, are refused", () => {
-  expect(() => read('{"n":1e400}')).toThrow(/data\.ndjson:1: Infinity is not an integer/);
-  expect(() => read('1\n{"n":null}')).toThrow(/data\.ndjson:2: null has no counterpart/);
+test("integers beyond 53 bits keep their digits, and null is a value of its own", () => {
+  expect(read('{"ns":1767261600123456789,"s":"1767261600123456789","f":-1767261600123456789.5,"e":1e20}\n[null]')).toBe(
+    "<<[e |-> 100000000000000000000 (beyond 2^53), f |-> -1767261600123456789 (beyond 2^53), " +
+      'ns |-> 1767261600123456789 (beyond 2^53), s |-> "1767261600123456789"], <<null>>>>',
+  );
+  expect(() => read('1\n{"n":1e400}')).toThrow(/data\.ndjson:2: Infinity is not an integer/);
 });

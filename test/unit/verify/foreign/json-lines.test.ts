@@ -3,7 +3,8 @@ import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { fc, test as property } from "@fast-check/vitest";
 import { describe, expect, test } from "vitest";
-import { foreignRuns, MergedLines } from "../../../../src/verify/foreign/json-lines.ts";
+import { MergedLines } from "../../../../src/verify/foreign/json-lines.ts";
+import { foreignRuns } from "../../../../src/verify/foreign/run-files.ts";
 import { acquire, grant, jsonLines, useForeignFiles } from "./foreign-files.ts";
 
 const { checkerOf, directoryWith, lock } = useForeignFiles();
@@ -44,19 +45,22 @@ describe("merging", () => {
       code: "TRACE_INVALID",
       what: expect.stringContaining("cannot be ordered"),
     });
-    expect(withFirst(1.7e18)).toMatchObject({ code: "TRACE_INVALID", what: expect.stringContaining("beyond 2^53") });
+    expect(withFirst(true)).toMatchObject({ code: "TRACE_INVALID" });
   });
 
   const root = directoryWith();
   property.prop([fc.array(fc.array(fc.nat(5)), { minLength: 1, maxLength: 4 })])(
-    "each file keeps its order, and sorted files give a sorted run",
+    "each trusted file keeps its order, and sorted files give a sorted run",
     (clocks) => {
       const merged = (all: readonly (readonly number[])[]) => {
         const files = all.map((own, file) => {
           writeFileSync(join(root, `${file}`), jsonLines(own.map((at) => ({ at, file }))));
           return join(root, `${file}`);
         });
-        return rest(new MergedLines({ root, files }, { mergeBy })) as readonly { at: number; file: number }[];
+        return rest(new MergedLines({ root, files }, { mergeBy, trustFileOrder: true })) as readonly {
+          at: number;
+          file: number;
+        }[];
       };
       const lines = merged(clocks);
       expect(clocks.map((_, own) => lines.filter(({ file }) => file === own).map(({ at }) => at))).toEqual(clocks);

@@ -117,7 +117,11 @@ Small == x < 3`,
       ).toMatchObject({
         kind: "accepted",
         foreign: { untaken: ["Start", "Step"] },
-        warnings: ["the liveness in Grows was not checked, because a trace is finite"],
+        exercised: { Grows: 2 },
+        warnings: [
+          "these entries only steer a model checker, and were not checked: CONSTRAINT Small",
+          "the fairness in Spec was not checked, because a trace is finite",
+        ],
       });
     });
 
@@ -224,7 +228,11 @@ describe("Step(line) and Unlogged, as the manual has them", async () => {
         "Never == holders = {} => Cardinality({r \\in Replicas : vote[r] # Nil}) # 1",
       ),
     );
-    expect(strict([line("lock", "c1")]).kind).toBe("rejected");
+    expect(strict([line("lock", "c1")])).toMatchObject({
+      code: "INVARIANT_VIOLATED",
+      what: "the line needs a step of Unlogged, after which Never does not hold",
+    });
+    expect(strict([line("unlock", "c1")])).toMatchObject({ code: "TRACE_REFUSED" });
   });
 });
 

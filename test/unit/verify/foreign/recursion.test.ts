@@ -41,3 +41,16 @@ Up == [][Rises(n, 0) /\\ Again(n, 1)]_n`;
     expect(await check(units, [next, next], "PROPERTY Up")).toMatchObject({ kind: "accepted" });
   });
 });
+
+test("a recursive action of an instance assigns the variables of that instance", async () => {
+  const counter = `---- MODULE Counter ----
+EXTENDS Naturals
+VARIABLES n, other
+RECURSIVE Add(_)
+Add(k) == IF k > 0 THEN Add(k - 1) ELSE n' = n + 1 /\\ UNCHANGED other
+====\n`;
+  const units =
+    "EXTENDS Counter\nO == INSTANCE Counter WITH n <- other, other <- n\nInit == n = 0 /\\ other = 0\nNext == Add(1) \\/ O!Add(1)";
+  const check = await checkerOf(moduleOf(units, "INIT Init NEXT Next", { "Counter.tla": counter }));
+  expect(check([{ state: { n: 0, other: 1 } }, { state: { n: 1, other: 1 } }]).kind).toBe("accepted");
+});

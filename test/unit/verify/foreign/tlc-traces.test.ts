@@ -1,6 +1,7 @@
 import { dirname, join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { checkTlcTrace, isTlcTraceSpecification } from "../../../../src/verify/foreign/tlc-trace-check.ts";
+import { readsOwnTrace } from "../../../../src/verify/foreign/own-trace.ts";
+import { checkTlcTrace } from "../../../../src/verify/foreign/tlc-trace-check.ts";
 import { readModel } from "../../../../src/verify/model-source.ts";
 import { modelText } from "../../../../src/verify/model/model-report.ts";
 import { runModel } from "../../../../src/verify/model/model-run.ts";
@@ -67,14 +68,14 @@ test("the line is that of the file, although the specification filters lines and
   expect(await prepared(filtered, trace).verify()).toMatchObject({ line: 11 });
 });
 
-test("lines that were copied give the step and the conditions", async () => {
+test("lines that were copied give the item and the conditions", async () => {
   const copied = usual.replace(
     "Log == All",
     "Log == TLCEval([i \\in DOMAIN All |-> [op |-> All[i].op, c |-> All[i].c]])",
   );
   expect(await prepared(copied, bad).verify()).toMatchObject({
     line: 0,
-    what: "Accepted is false, and the search ends after 4 steps",
+    what: expect.stringContaining("M does not allow item 5 of its trace"),
     differences: [{ at: "Lock:13" }],
   });
 });
@@ -103,8 +104,8 @@ test("an empty, damaged or other trace is not accepted", async () => {
   await expect(prepared(fixed, bad).verify()).rejects.toThrow(`M reads ${other}, and not`);
 });
 
-test("an ordinary specification beside such a one stays ordinary", () => {
+test("an ordinary specification beside such a one stays ordinary", async () => {
   const { spec } = prepared(usual, good);
-  const kinds = [spec, join(dirname(spec), "Lock.tla"), lock].map((file) => isTlcTraceSpecification(readModel(file)));
-  expect(kinds).toEqual([true, false, false]);
+  const kinds = [spec, join(dirname(spec), "Lock.tla"), lock].map((file) => readsOwnTrace(readModel(file)));
+  expect(await Promise.all(kinds)).toEqual([true, false, false]);
 });
