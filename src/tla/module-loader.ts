@@ -44,6 +44,8 @@ class Universe {
   readonly declared = new Set<string>();
   /** The variables of this instance and of those around it that may stand for expressions. */
   readonly mapped: Set<Binding>;
+  /** The variables of this instance. */
+  readonly variables: Binding[] = [];
   readonly substitution: Substitution | null;
   readonly frame: FrameLayout | null;
 
@@ -305,8 +307,9 @@ export class ModuleLoader {
     const { substitution } = universe;
     if (substitution !== null) {
       universe.declared.add(name);
-      const binding = this.#substituted(declaration, substitution);
+      const binding = this.#substituted(declaration, substitution, universe.variables);
       scope.names.set(name, binding);
+      if (declaration.kind === "variable") universe.variables.push(binding);
       if (binding.kind === "alias" && binding.mapped !== undefined) universe.mapped.add(binding);
     } else if (declaration.kind === "constant") {
       scope.names.set(name, { kind: "constant", name, value: this.#library.constants.get(name) });
@@ -318,11 +321,11 @@ export class ModuleLoader {
     }
   }
 
-  #substituted(declaration: Declaration, substitution: Substitution): Binding {
+  #substituted(declaration: Declaration, substitution: Substitution, siblings: readonly Binding[]): Binding {
     const { name, kind, at } = declaration;
     const { scope } = substitution;
     const expression = substitution.names.get(name);
-    const mapped = kind === "variable" ? { mapped: { name, number: this.#mappedCount++ } } : {};
+    const mapped = kind === "variable" ? { mapped: { name, number: this.#mappedCount++, siblings } } : {};
     if (expression !== undefined) return { kind: "alias", expression, scope, ...mapped };
     const same = scope.lookup(name);
     if (same !== undefined && (kind === "constant" || same.kind === "variable")) return same;

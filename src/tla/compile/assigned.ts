@@ -36,13 +36,25 @@ export function namedVariable(node: Expression, scope: Scope, free?: Free): Vari
 /**
  * Returns the register for a variable of an instance that stands for an expression, as in a refinement. `ENABLED A` in
  * the instantiated module asks whether A allows some next value of that variable, whatever the expression is
- * (Specifying Systems, 17.8). The search keeps this value behind those of the real variables.
+ * (Specifying Systems, 17.8). The search keeps this value behind those of the real variables. If the expression is a
+ * real variable, its register serves, but only for one variable of the instance.
  */
 export function mappedVariable(binding: Binding): Variable | undefined {
   if (binding.kind !== "alias" || binding.mapped === undefined) return undefined;
   const { expression, scope, mapped } = binding;
-  if (namedVariable(expression, scope) !== undefined) return undefined;
+  const real = namedVariable(expression, scope);
+  const takesRegister = (other: Binding): boolean =>
+    other.kind === "alias"
+      ? other.mapped!.number < mapped.number && namedVariable(other.expression, other.scope)?.index === real?.index
+      : other.kind === "variable" && other.index === real?.index;
+  if (real !== undefined && !mapped.siblings.some(takesRegister)) return undefined;
   return { name: mapped.name, index: scope.compilation.variables.length + mapped.number };
+}
+
+/** Returns the variable that `node` names, unless that is one with a register of its own in `free`. */
+export function realVariable(node: Expression, scope: Scope, free: Free): Variable | undefined {
+  const variable = namedVariable(node, scope, free);
+  return variable !== undefined && variable.index < scope.compilation.variables.length ? variable : undefined;
 }
 
 /** Returns the expression for which a name without arguments stands, or undefined if `node` is no such name. */

@@ -1,9 +1,11 @@
+import { assert } from "../../base/assert.ts";
 import { mappedVariable } from "./assigned.ts";
 import { compileExpression } from "./compile.ts";
 import { compileBuiltin } from "./compile-builtin.ts";
 import { compileLanguageOperator } from "./compile-language.ts";
 import { compileOperatorCall } from "./compile-operator.ts";
 import { TlaError } from "../values/fault.ts";
+import { enablesArgument } from "./mentions.ts";
 import { Thunk, type Callable, type Code, type Frame } from "./registers.ts";
 import { distance, outer, type Binding, type Scope } from "./scope.ts";
 import { selectPart } from "./selection.ts";
@@ -12,17 +14,24 @@ import type { Value } from "../values/value-kinds.ts";
 
 export type Apply = Extract<Expression, { kind: "apply" }>;
 
-/** Returns the binding of the name of `node`. Throws if the name is not defined. */
-export function resolve(node: Apply, scope: Scope): Binding {
+const temporalSymbols = new Set(["[]", "<>", "~>", "-+->"]);
+
+/**
+ * Returns the binding of the name of `node`. Throws if the name is not defined. With `isFresh`, the instances on its
+ * path share no variables with other uses of them.
+ */
+export function resolve(node: Apply, scope: Scope, isFresh = false): Binding {
   let home = scope;
   for (const [index, step] of node.path.entries()) {
     const target = home.lookup(step.name, index > 0);
     if (target === undefined) throw new TlaError(`${step.name} is not defined`, node.at);
     if (target.kind !== "instance") return selectPart(target, node, index, scope);
-    home = instanceScope(target, step, scope, node);
+    home = instanceScope(isFresh ? { ...target, resolved: undefined } : target, step, scope, node);
   }
   const binding = home.lookup(node.name, node.path.length > 0);
   if (binding !== undefined) return binding;
+  if (temporalSymbols.has(node.name))
+    throw new TlaError(`the temporal operator ${node.name} is supported only with its operands around it`, node.at);
   const hint = /^[A-Za-z]/.test(node.name) ? "" : " (is the module that defines it extended?)";
   throw new TlaError(`${node.name} is not defined${hint}`, node.at);
 }
@@ -57,7 +66,20 @@ export function compileApply(node: Apply, scope: Scope): Code {
     const code = compileLanguageOperator(node, scope);
     if (code !== undefined) return code;
   }
-  return compileBinding(resolve(node, scope), node, scope);
+  const binding = resolve(node, scope);
+  const isSubstituted = binding.kind === "operator" && enablesArgument(binding.operator, node, scope);
+  return isSubstituted ? compileSubstituted(node, scope) : compileBinding(binding, node, scope);
+}
+
+/**
+ * Compiles the body of an operator in place of its call, so that ENABLED can assign the variables in the arguments.
+ * These belong to the caller, even if an argument uses the same instance as the call.
+ */
+function compileSubstituted(node: Apply, scope: Scope): Code {
+  const binding = resolve(node, scope, true);
+  assert(binding.kind === "operator", "a name has the same kind in each instance");
+  const { definition, home } = binding.operator;
+  return compileInline({ ...definition, kind: "lambda" }, home.within(scope.layout), node, scope);
 }
 
 /** Compiles the use of `binding` with the arguments of `node`, which are evaluated in `scope`. */

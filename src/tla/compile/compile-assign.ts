@@ -1,4 +1,4 @@
-import { assignedVariable, namedVariable, unchangedParts, type Free, type Variable } from "./assigned.ts";
+import { assignedVariable, namedVariable, realVariable, unchangedParts, type Free, type Variable } from "./assigned.ts";
 import { inOrder } from "./bounds.ts";
 import { compileGuard, type Run } from "./compile-action.ts";
 import { asSet, compileExpression, placed } from "./compile.ts";
@@ -119,7 +119,7 @@ export function compileKept(
   const { registers } = scope.compilation;
   const parts = unchangedParts(node.body, scope, plan.free).map((part) => ({
     ...part,
-    variable: namedVariable(part.node, part.scope),
+    variable: realVariable(part.node, part.scope, plan.free),
   }));
   let rest = then;
   for (let end = parts.length; end > 0;) {

@@ -5,7 +5,7 @@ import { cells, type Code } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
 import { equal } from "../values/equality.ts";
-import { assignedVariable, namedVariable, unchangedParts } from "./assigned.ts";
+import { namedVariable, realVariable, unchangedParts } from "./assigned.ts";
 import type { Value } from "../values/value-kinds.ts";
 
 type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
@@ -13,7 +13,7 @@ type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
 /** Compiles `e'`: the next value of a variable, otherwise `e` with all variables in the next state. */
 export function compilePrime(node: Kind<"prime">, scope: Scope): Code {
   const { registers, dependencies } = scope.compilation;
-  const variable = assignedVariable(node, scope);
+  const variable = realVariable(node.body, scope, scope.mapped);
   if (variable !== undefined) {
     const { name, index } = variable;
     dependencies.variables.add(name);

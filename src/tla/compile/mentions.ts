@@ -1,4 +1,4 @@
-import { resolve } from "./compile-apply.ts";
+import { resolve, type Apply } from "./compile-apply.ts";
 import { FixedPoint } from "./fixed-point.ts";
 import type { Binding, Operator, Scope } from "./scope.ts";
 import { visitPartsIn } from "./surroundings.ts";
@@ -18,8 +18,12 @@ export function mentions(node: Expression, scope: Scope, level: Level, hidden: R
   if (node.kind === "prime" || node.kind === "unchanged" || node.kind === "step") return true;
   // ENABLED A depends on the current state only.
   if (node.kind === "enabled" && level === "next") return false;
-  if (node.kind === "apply" && !hidden.has(node.path[0]?.name ?? node.name) && bindingMentions(node, scope, level))
-    return true;
+  if (node.kind === "apply" && !hidden.has(node.path[0]?.name ?? node.name) && isDefined(node, scope)) {
+    const binding = resolve(node, scope);
+    if (bound(binding, level)) return true;
+    if (level === "next" && binding.kind === "operator" && enablesArgument(binding.operator, node, scope))
+      return callMentionsNext(binding.operator, node, scope);
+  }
   let found = false;
   visitPartsIn(node, scope, hidden, (part, inner, names) => {
     found ||= mentions(part, inner, level, names);
@@ -27,9 +31,17 @@ export function mentions(node: Expression, scope: Scope, level: Level, hidden: R
   return found;
 }
 
-function bindingMentions(node: Extract<Expression, { kind: "apply" }>, scope: Scope, level: Level): boolean {
-  if (node.path.length === 0 && scope.lookup(node.name) === undefined) return false;
-  return bound(resolve(node, scope), level);
+function isDefined(node: Apply, scope: Scope): boolean {
+  return node.path.length > 0 || scope.lookup(node.name) !== undefined;
+}
+
+/** An action as an argument does not make the call an action, if the operator uses it only under ENABLED. */
+function callMentionsNext({ definition, home }: Operator, { args }: Apply, scope: Scope): boolean {
+  const inner = home.inside();
+  definition.parameters.forEach(({ name }, index) =>
+    inner.names.set(name, { kind: "alias", expression: args[index]!, scope }),
+  );
+  return mentions(definition.body, inner, "next");
 }
 
 function bound(binding: Binding, level: Level): boolean {
@@ -71,41 +83,65 @@ function isComposition(node: Expression): boolean {
   return node.kind === "apply" && node.name === "\\cdot";
 }
 
-const primed = new FixedPoint<object>();
-/** A key for each parameter of an operator. Each instance of a module has its own operators. */
-const parameterKeys = new WeakMap<Operator, readonly object[]>();
+/** Finds the parameters that an operator uses inside of certain expressions, also through other operators. */
+class ParameterUses {
+  readonly #encloses: (node: Expression) => boolean;
+  readonly #answers = new FixedPoint<object>();
+  /** A key for each parameter of an operator. Each instance of a module has its own operators. */
+  readonly #keys = new WeakMap<Operator, readonly object[]>();
 
-/** Whether the operator uses its parameter at `index` in the next state. The argument must then stay an expression. */
-export function primesParameter(operator: Operator, index: number): boolean {
-  const { parameters, body } = operator.definition;
-  const parameter = parameters[index];
-  if (parameter === undefined) return false;
-  let keys = parameterKeys.get(operator);
-  if (keys === undefined) parameterKeys.set(operator, (keys = parameters.map(() => ({}))));
-  return primed.of(keys[index]!, () => primes(body, operator.home, parameter.name, false));
+  constructor(encloses: (node: Expression) => boolean) {
+    this.#encloses = encloses;
+  }
+
+  has(operator: Operator, index: number): boolean {
+    const { parameters, body } = operator.definition;
+    const parameter = parameters[index];
+    if (parameter === undefined) return false;
+    let keys = this.#keys.get(operator);
+    if (keys === undefined) this.#keys.set(operator, (keys = parameters.map(() => ({}))));
+    return this.#answers.of(keys[index]!, () => this.#occurs(body, operator.home, parameter.name, false));
+  }
+
+  /** It ignores that a name may be bound again inside, so it may return true without need, which only costs time. */
+  #occurs(node: Expression, scope: Scope, name: string, under: boolean): boolean {
+    if (node.kind === "apply" && node.name === name && under) return true;
+    const isInside = under || this.#encloses(node);
+    const binding = node.kind === "apply" && node.path.length === 0 ? scope.lookup(node.name) : undefined;
+    const callee = binding?.kind === "operator" ? binding.operator : undefined;
+    let found = false;
+    let index = 0;
+    visitParts(node, (part) => {
+      const passed = callee !== undefined && this.has(callee, index++);
+      found ||= this.#occurs(part, scope, name, isInside || passed);
+    });
+    return found;
+  }
 }
 
-/**
- * Whether `name` is used in the next state. It ignores that a name may be bound again inside, so it may return true
- * without need, which only costs time.
- */
-function primes(node: Expression, scope: Scope, name: string, under: boolean): boolean {
-  if (node.kind === "apply" && node.name === name && under) return true;
-  const next =
-    under ||
+const primed = new ParameterUses(
+  (node) =>
     node.kind === "prime" ||
     node.kind === "unchanged" ||
     node.kind === "step" ||
     node.kind === "enabled" ||
-    isComposition(node);
-  const binding = node.kind === "apply" && node.path.length === 0 ? scope.lookup(node.name) : undefined;
-  const callee = binding?.kind === "operator" ? binding.operator : undefined;
-  const indirect = node.kind === "apply" && node.path.length > 0;
-  let found = false;
-  let index = 0;
-  visitParts(node, (part) => {
-    const passed = callee !== undefined && primesParameter(callee, index++);
-    found ||= primes(part, scope, name, next || passed || indirect);
-  });
-  return found;
+    isComposition(node) ||
+    // An operator of an instance may do anything with its arguments.
+    (node.kind === "apply" && node.path.length > 0),
+);
+const enabled = new ParameterUses((node) => node.kind === "enabled");
+
+/** Whether the operator uses its parameter at `index` in the next state. The argument must then stay an expression. */
+export function primesParameter(operator: Operator, index: number): boolean {
+  return primed.has(operator, index);
+}
+
+/**
+ * Whether the call has an argument that the operator uses under ENABLED, and that may be an action or a variable. Its
+ * body must then stand in place of the call, which is impossible for a recursive operator.
+ */
+export function enablesArgument(operator: Operator, { args }: Apply, scope: Scope): boolean {
+  const { announced, parameters } = operator.definition;
+  if (announced !== undefined || parameters.length !== args.length) return false;
+  return args.some((arg, index) => enabled.has(operator, index) && mentions(arg, scope, "state"));
 }

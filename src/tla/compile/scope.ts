@@ -58,11 +58,24 @@ export type Binding =
       readonly kind: "alias";
       readonly expression: Expression;
       readonly scope: Scope;
-      /** For a variable of an instance: its name, and its number among all such variables. */
-      readonly mapped?: { readonly name: string; readonly number: number };
+      readonly mapped?: MappedVariable;
     }
   | { readonly kind: "builtin"; readonly builtin: Builtin }
-  | { readonly kind: "instance"; readonly definition: InstanceDefinition; readonly scope: Scope; resolved?: Scope };
+  | {
+      readonly kind: "instance";
+      readonly definition: InstanceDefinition;
+      readonly scope: Scope;
+      resolved?: Scope | undefined;
+    };
+
+/** A variable of an instance that has a substitution. */
+export interface MappedVariable {
+  readonly name: string;
+  /** Its number among all such variables. */
+  readonly number: number;
+  /** All variables of the same instance. */
+  readonly siblings: readonly Binding[];
+}
 
 export interface Replacement {
   readonly binding: Binding;
