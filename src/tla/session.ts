@@ -1,7 +1,9 @@
 import { FiniteSet } from "./values/finite-set.ts";
 import { recordOf } from "./values/mapping.ts";
+import { Sequence } from "./values/sequence.ts";
 import type { Registers } from "./compile/registers.ts";
 import type { Value } from "./values/value-kinds.ts";
+import { functionFrom } from "./values/values.ts";
 
 /** The progress of a search, for `TLCGet`. */
 export interface Statistics {
@@ -14,10 +16,16 @@ export interface Statistics {
 /** What `TLCGet` would have returned at one point of a search. */
 export interface Moment {
   readonly statistics: Statistics;
-  readonly kept: ReadonlyMap<number, Value>;
+  readonly kept: ReadonlyMap<Register, Value>;
 }
 
 const nothing: Statistics = { generated: 0, distinct: 0, queue: 0, diameter: 0 };
+
+type Register = number | `s:${string}`;
+
+function isRegister(key: Value): key is Register {
+  return typeof key === "number" ? key >= 0 : typeof key === "string" && key.startsWith("s:");
+}
 
 /**
  * State of TLC's operators beside the variables: the registers of `TLCSet`, the level and the counters of the search,
@@ -35,7 +43,7 @@ export class Session {
   /** Counts the operators that had an effect or read something else than variables. */
   effects = 0;
   readonly #registers: Registers;
-  #kept = new Map<number, Value>();
+  #kept = new Map<Register, Value>();
   #chance: number;
 
   constructor(registers: Registers, seed: number) {
@@ -83,14 +91,14 @@ export class Session {
   set(key: Value, value: Value): boolean {
     this.touch();
     if (key === "exit") this.exit ||= value === true;
-    else if (typeof key === "number" && key >= 0) this.#kept.set(key, value);
+    else if (isRegister(key)) this.#kept.set(key, value);
     else return false;
     return true;
   }
 
   get(key: Value): Value | undefined {
     this.touch();
-    if (typeof key === "number") return this.#kept.get(key);
+    if (isRegister(key)) return this.#kept.get(key);
     // As in TLC, an unset Java option has its own name as value. The option for action composition is always on here.
     if (typeof key === "string" && key.startsWith("-D")) return key === "-Dtlc2.tool.impl.Tool.cdot" ? "true" : key;
     const statistics = this.statistics();
@@ -115,6 +123,10 @@ export class Session {
           fingerprint: 0,
           install: "",
         });
+      case "all":
+        return this.#allRegisters("number");
+      case "all:named":
+        return this.#allRegisters("string");
       case "named":
         return FiniteSet.empty;
       default:
@@ -122,9 +134,16 @@ export class Session {
     }
   }
 
+  /** Returns a function from each register to its values in all threads. A search with registers has one thread. */
+  #allRegisters(kind: "number" | "string"): Value {
+    const registers = [...this.#kept].filter(([key]) => typeof key === kind);
+    return functionFrom(registers.map(([key, value]) => [key, Sequence.of([value])]));
+  }
+
   /** Returns a random number in 0 .. `below` - 1 (mulberry32). */
   random(below: number): number {
     this.effects += 1;
+    this.#registers.draws += 1;
     this.#chance = (this.#chance + 0x6d2b79f5) | 0;
     let h = Math.imul(this.#chance ^ (this.#chance >>> 15), 1 | this.#chance);
     h = (h + Math.imul(h ^ (h >>> 7), 61 | h)) ^ h;

@@ -182,6 +182,12 @@ const more: readonly Builtin[] = [
   },
 ];
 
+function cardinality(value: Value): number {
+  const { size } = set(value);
+  if (Number.isSafeInteger(size)) return size;
+  throw new Fault("the number of elements is beyond 2^53");
+}
+
 function isFinite(value: Value): boolean {
   return set(value).finite;
 }
@@ -189,10 +195,10 @@ function isFinite(value: Value): boolean {
 export const setModules: Readonly<Record<string, BuiltinModule>> = {
   FiniteSets: {
     extends: [],
-    operators: [plain("Cardinality", 1, (s: Value) => set(s).size), plain("IsFiniteSet", 1, isFinite)],
+    operators: [plain("Cardinality", 1, cardinality), plain("IsFiniteSet", 1, isFinite)],
   },
   FiniteSetsExt: { extends: ["Functions"], operators: [...more, ...moreOfSets] },
   Folds: { extends: [], operators: more.filter(({ name }) => name === "MapThenFoldSet") },
-  Bags: { extends: [], operators: bags },
+  Bags: { extends: ["TLC"], operators: bags },
   BagsExt: { extends: [], operators: [...bagsMore, ...moreOfBags] },
 };

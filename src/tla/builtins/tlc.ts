@@ -1,16 +1,16 @@
 import { plain, integer } from "./arithmetic.ts";
-import { fn, sequence, set, test } from "./sequences.ts";
+import { field, fn, sequence, set, test } from "./sequences.ts";
 import { Fault } from "../values/fault.ts";
 import { FiniteSet } from "../values/finite-set.ts";
 import type { Host } from "../values/host.ts";
 import { settled } from "../values/lazy-function.ts";
 import { RuleSet } from "../values/lazy-set.ts";
-import { functionOver, merge } from "../values/mapping.ts";
+import { functionOver, merge, recordOf } from "../values/mapping.ts";
 import type { BuiltinModule } from "../module-loader.ts";
 import type { Builtin } from "../compile/scope.ts";
 import { Sequence } from "../values/sequence.ts";
 import type { Session } from "../session.ts";
-import type { FunctionValue, SetValue, Value } from "../values/value-kinds.ts";
+import { ModelValue, type FunctionValue, type SetValue, type Value } from "../values/value-kinds.ts";
 import { printShort, printValue } from "../values/value-print.ts";
 import { toJson } from "../values/value-json.ts";
 
@@ -67,6 +67,31 @@ function exchange(
   return session.set(key, op(old, value)) ? old : absent(`TLCGetAndSet(${printShort(key)}, …)`);
 }
 
+/**
+ * Makes one use of `TLCCache`. It keeps only the values of evaluations with an effect, which must not be repeated. So a
+ * key that lacks something cannot change the value of any other expression.
+ */
+function cache(session: Session): (evaluate: () => Value, key: Value) => Value {
+  let known: FunctionValue = Sequence.empty;
+  return (evaluate, key) => {
+    const { effects } = session;
+    const value = known.get(key) ?? evaluate();
+    if (session.effects !== effects) known = merge(known, single(key, value));
+    return value;
+  };
+}
+
+/** Returns the sequence of the states of a counterexample, which has them as pairs of a position and a state. */
+function toTrace(counterexample: Value): Sequence {
+  const pairs = set(field(counterexample, "state")).elements();
+  return Sequence.of(pairs.map((pair) => sequence(pair).at(1)));
+}
+
+function modelValue(name: Value): ModelValue {
+  if (typeof name === "string") return ModelValue.of(name);
+  throw new Fault(`TLCModelValue needs a string, but it is ${printShort(name)}`);
+}
+
 function tlc(host: Host, session: Session): readonly Builtin[] {
   const print = (text: string): true => {
     session.effects += 1;
@@ -92,7 +117,6 @@ function tlc(host: Host, session: Session): readonly Builtin[] {
     plain("RandomElement", 1, (s: Value) => {
       const elements = set(s).elements();
       if (elements.length === 0) throw new Fault("RandomElement({}) has no value");
-      session.touch();
       return elements[session.random(elements.length)]!;
     }),
     plain("JavaTime", 0, () => {
@@ -142,9 +166,9 @@ function io(host: Host): readonly Builtin[] {
 /** The modules TLC, Json and IOUtils. They use the functions that the host provides. */
 export function tlcModules(host: Host, session: Session): Readonly<Record<string, BuiltinModule>> {
   return {
-    TLC: { extends: ["Naturals", "Sequences", "FiniteSets"], operators: tlc(host, session) },
+    TLC: { extends: [], operators: tlc(host, session) },
     TLCExt: {
-      extends: ["TLC"],
+      extends: [],
       operators: [
         plain("AssertEq", 2, (a: Value, b: Value) =>
           check(printValue(a) === printValue(b), `${printShort(a)} # ${printShort(b)}`),
@@ -157,13 +181,16 @@ export function tlcModules(host: Host, session: Session): Readonly<Record<string
             exchange(session, key, op, value, otherwise),
         },
         plain("TLCNoOp", 1, (value: Value) => value),
-        plain("TLCCache", 2, (value: Value) => value),
+        { ...plain("TLCCache", 2, (value: Value) => value), forOneUse: () => cache(session) },
         plain("TLCFP", 1, () => absent("TLCFP")),
         plain("TLCDefer", 1, () => absent("TLCDefer")),
         plain("PickSuccessor", 1, () => absent("PickSuccessor")),
         plain("AssertError", 2, () => absent("AssertError")),
-        plain("TLCModelValue", 1, () => absent("TLCModelValue")),
-        plain("CounterExample", 0, () => absent("CounterExample")),
+        plain("TLCModelValue", 1, modelValue),
+        plain("TLCEvalDefinition", 1, () => absent("TLCEvalDefinition")),
+        // Only a postcondition may use it, and that is not evaluated after a violation.
+        plain("CounterExample", 0, () => recordOf({ state: FiniteSet.empty, action: FiniteSet.empty })),
+        plain("ToTrace", 1, toTrace),
         plain("Trace", 0, () => absent("Trace")),
       ],
     },

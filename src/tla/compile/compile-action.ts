@@ -119,6 +119,11 @@ function compileActionCall(node: Kind<"apply">, scope: Scope, then: Run, plan: A
   if (node.path.length === 0 && left !== undefined && right !== undefined) {
     if (node.name === "=" || node.name === "\\in")
       return compileAssignment(node, scope, then, plan) ?? compileGuard(node, scope, then, plan);
+    if (node.name === "\\subseteq") {
+      const subsets: Expression = { kind: "apply", path: [], name: "SUBSET", args: [right], at: right.at };
+      const choice = { ...node, name: "\\in", args: [left, subsets] };
+      return compileAssignment(choice, scope, then, plan) ?? compileGuard(node, scope, then, plan);
+    }
     if (node.name === "\\cdot") return compileComposition(left, right, node.at, scope, then, plan);
     if (node.name === "=>") return compileConditional(left, right, scope, then, plan);
   }

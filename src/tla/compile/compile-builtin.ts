@@ -32,10 +32,14 @@ export function compileBuiltin(builtin: Builtin, node: Apply, scope: Scope): Cod
       return apply(target);
     }, at);
   if (second === undefined) return faulty((frame) => apply(first(frame)), node.at);
+  if (builtin.forOneUse !== undefined) {
+    const lazily = builtin.forOneUse();
+    return faulty((frame) => lazily(() => first(frame) as Value, second(frame) as Value), at);
+  }
   if (args.length === 2) {
     const quick =
-      Object.hasOwn(ofNumbers, node.name) && parameters.every((arity) => arity === 0)
-        ? ofNumbers[node.name]
+      Object.hasOwn(ofNumbers, builtin.name) && parameters.every((arity) => arity === 0)
+        ? ofNumbers[builtin.name]
         : undefined;
     if (quick !== undefined) return compileNumeric(quick, first as Code, second as Code, apply, at);
     return (frame) => {

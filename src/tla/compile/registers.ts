@@ -21,6 +21,8 @@ export class Registers {
    * Counts reads of values that may change later in the same evaluation. If it changes, the result must not be cached.
    */
   unstableReads = 0;
+  /** Counts random numbers. As in TLC, a definition or an argument keeps the value that it has drawn. */
+  draws = 0;
 }
 
 /** The states in which an expression is evaluated. */

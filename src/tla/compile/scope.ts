@@ -14,6 +14,8 @@ export interface Builtin {
   readonly parameters: readonly number[];
   // `parameters` defines the types of the arguments, so one type for all operators must leave them open.
   readonly apply: (...args: never[]) => Value;
+  /** Makes the function for one use in the text, if it has a state, or may not evaluate its first argument. */
+  readonly forOneUse?: () => (first: () => Value, second: Value) => Value;
 }
 
 /** The variables and operators that a definition uses. They are collected while it is compiled. */

@@ -35,12 +35,12 @@ export function compileStretches(
   const codes = tables?.map((table) => compileExpression(table, scope));
   return (frame, set) => {
     if (codes === undefined || !isLongInterval(set)) return undefined;
-    const { unstableReads } = registers;
+    const { unstableReads, draws } = registers;
     try {
       const starts = startsOf(set, codes, frame);
       const runs = starts?.map((start, at): Run => [(starts[at + 1] ?? set.high + 1) - start, valueAt(frame, start)]);
       // An operator such as RandomElement has another value for each element.
-      return registers.unstableReads === unstableReads ? runs : undefined;
+      return registers.unstableReads === unstableReads && registers.draws === draws ? runs : undefined;
     } catch (error) {
       // Fall back to the plain evaluation, which may end before it reaches this error.
       if (error instanceof TlaError || error instanceof Fault) return undefined;

@@ -13,7 +13,7 @@ const known = new WeakMap<SyntaxNode, Module[]>();
  */
 export function parseModules(name: string, written: string, parse: SyntaxParser): Module[] {
   const text = withoutTabs(written);
-  const root = parse(text);
+  const root = parse(withoutAlgorithms(text));
   let modules = known.get(root);
   if (modules === undefined) known.set(root, (modules = readModules(name, text, root)));
   return modules;
@@ -31,6 +31,14 @@ function withoutTabs(text: string): string {
       result += part === "\t" ? " ".repeat(8 - (result.length % 8)) : part;
     return result;
   });
+}
+
+/**
+ * Hides the start of each PlusCal algorithm. The grammar would parse the comment that contains it, and knows only some
+ * versions of that language. All positions stay the same, so the contents of strings can come from the original text.
+ */
+function withoutAlgorithms(text: string): string {
+  return text.replace(/(?<!-)--(?=(fair\s+)?algorithm\s)/g, "  ");
 }
 
 function readModules(name: string, text: string, root: SyntaxNode): Module[] {
@@ -83,7 +91,10 @@ function parseUnit(reader: Reader, node: SyntaxNode, units: Units): void {
       return;
     case "assumption":
     case "theorem":
-      units.statements.push(parseStatement(reader, node, node.type));
+      // As in TLC, an axiom is not evaluated.
+      units.statements.push(
+        parseStatement(reader, node, reader.text(node).startsWith("AXIOM") ? "theorem" : node.type),
+      );
       return;
     case "module":
       units.inner.push(parseModule(reader, node));

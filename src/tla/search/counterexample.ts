@@ -1,4 +1,5 @@
 import { checksOf } from "./checks.ts";
+import type { StepName } from "../compile/labels.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { isRecord } from "../values/mapping.ts";
@@ -67,7 +68,7 @@ function actionOf(
   next: string | undefined,
 ): Pick<ShownState, "action" | "at"> {
   if (before === undefined || next === undefined) return { action: "Init", at: undefined };
-  const step = specification.nameStep(before, state, next);
+  const step = stepName(specification, before, state, next);
   if (step === undefined) return { action: "Next", at: undefined };
   const { name = "Next", args, at } = step;
   const location = `${at.source.module}:${at.line}`;
@@ -75,6 +76,16 @@ function actionOf(
     action: args.length === 0 ? name : `${name}(${args.map((arg) => printShort(arg, 80)).join(", ")})`,
     at: location,
   };
+}
+
+/** Finding the name compares next values that the search has only assigned. That fails if their kinds differ. */
+function stepName(specification: Specification, before: State, state: State, next: string): StepName | undefined {
+  try {
+    return specification.nameStep(before, state, next);
+  } catch (error) {
+    if (error instanceof TlaError) return undefined;
+    throw error;
+  }
 }
 
 /**

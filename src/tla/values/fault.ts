@@ -44,7 +44,7 @@ export class Fault extends Error {
 }
 
 /** Adds `location` to an error of the specification that has none. Returns other errors unchanged. */
-export function located(error: unknown, location: SourceLocation): unknown {
+export function located(error: unknown, location: SourceLocation | undefined): unknown {
   if (error instanceof Fault) return new TlaError(error.message, location);
   if (error instanceof RangeError && /call stack/i.test(error.message)) {
     return new TlaError("the evaluation is nested too deeply (an unbounded recursion?)", location);

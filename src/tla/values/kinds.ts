@@ -82,12 +82,12 @@ function checkFunctions(a: FunctionValue, b: FunctionValue): void {
   if (a.size !== b.size || a.size > mostSearched) return;
   const others = b.keys();
   const keys = a.keys();
-  for (let at = 0; at < keys.length; at++) {
-    const key = keys[at]!;
-    const other = others[at]!;
-    if (!equal(key, other)) return checkComparable(key, other);
+  // Functions with different domains differ, whatever their values are.
+  const at = keys.findIndex((key, index) => !equal(key, others[index]!));
+  if (at >= 0) return checkComparable(keys[at]!, others[at]!);
+  for (const key of keys) {
     const left = a.get(key)!;
-    const right = b.get(other)!;
+    const right = b.get(key)!;
     if (!equal(left, right)) return checkComparable(left, right);
   }
 }

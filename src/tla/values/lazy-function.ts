@@ -1,5 +1,5 @@
 import { Fault } from "./fault.ts";
-import { hashOf, sameImages } from "./equality.ts";
+import { equal, hashOf, sameImages } from "./equality.ts";
 import { Entry, find, insert, type TrieNode } from "./hash-trie.ts";
 import { functionOver } from "./mapping.ts";
 import { FunctionValue, type SetValue, type Value } from "./value-kinds.ts";
@@ -49,7 +49,8 @@ export class LazyFunction extends FunctionValue {
   }
 
   override with(key: Value, value: Value): FunctionValue {
-    return this.whole().with(key, value);
+    if (this.#over.finite) return this.whole().with(key, value);
+    return new LazyFunction(this.#over, (other) => (equal(other, key) ? value : this.get(other)!));
   }
 
   override matches(other: FunctionValue): boolean {

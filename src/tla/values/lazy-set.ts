@@ -9,6 +9,9 @@ import { FunctionValue, isLargeInteger, ModelValue, SetValue, type Value } from 
 /** Returns a random number in 0 .. `below` - 1. */
 export type Chance = (below: number) => number;
 
+/** A set whose size needs more bits would exhaust the memory. */
+const mostBits = 24;
+
 /** A set that is defined by a rule. It tests membership directly and is enumerated only on demand. */
 export abstract class DescribedSet extends SetValue {
   #built: FiniteSet | undefined;
@@ -26,8 +29,10 @@ export abstract class DescribedSet extends SetValue {
 
   #build(): FiniteSet {
     if (!this.finite) throw new Fault(`${this.describe()} cannot be enumerated`);
-    this.#built ??= FiniteSet.of(this.generate());
-    return this.#built;
+    if (this.#built !== undefined) return this.#built;
+    if (isDrawable(this) && this.size > 2 ** mostBits)
+      throw new Fault(`a set that has more than 2^${mostBits} elements cannot be kept in memory`);
+    return (this.#built = FiniteSet.of(this.generate()));
   }
 
   abstract describe(): string;

@@ -1,6 +1,6 @@
 import { equal } from "./equality.ts";
 import { enumerated, FiniteSet, FiniteSetBuilder } from "./finite-set.ts";
-import { boundOf, DescribedSet } from "./lazy-set.ts";
+import { boundOf, DescribedSet, PowerSet } from "./lazy-set.ts";
 import { SetValue, type Value } from "./value-kinds.ts";
 
 /** A set with more elements than this is not enumerated for a union, an intersection, a difference or a filter. */
@@ -217,6 +217,7 @@ export function difference(a: SetValue, b: SetValue): SetValue {
 /** Whether `S \subseteq T`. */
 export function isSubset(a: SetValue, b: SetValue): boolean {
   if (a === b) return true;
+  if (a instanceof PowerSet && b instanceof PowerSet) return isSubset(a.base, b.base);
   for (const element of a.iterate()) if (!b.contains(element)) return false;
   return true;
 }

@@ -1,4 +1,6 @@
+import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { type Checks, checksOf } from "../../tla/search/checks.ts";
 import { showViolation, type ShownViolation } from "../../tla/search/counterexample.ts";
@@ -67,7 +69,7 @@ const fewStates = 5_000;
  * Operators that need a single thread. Otherwise each thread would have its own registers and random constants, and
  * would write the first CSV lines again.
  */
-const forOneThread = /\b(TLCSet|RandomSubset|RandomSetOfSubsets|CSVWrite|CSVWriteRecord)\b/;
+const forOneThread = /\b(TLCSet|RandomElement|RandomSubset|RandomSetOfSubsets|CSVWrite|CSVWriteRecord)\b/;
 
 /** Number of states between two progress reports. */
 const statesBetweenReports = 100;
@@ -113,11 +115,20 @@ async function exploreModel(source: ModelSource, options: ModelRunOptions): Prom
   const needsGraph = liveness || checks.temporal.some(({ isLiveness }) => !isLiveness);
   const { invariants, properties } = model.configuration;
   const clashes = model.specification.warnings.map((warning) => mistakeText(warning, source.directory));
-  const warnings = [...clashes, ...unusedValueWarnings(model), ...(needsGraph ? livenessWarnings(model) : [])];
+  const warnings = [
+    ...clashes,
+    ...unusedValueWarnings(model),
+    ...javaWarnings(source),
+    ...(needsGraph ? livenessWarnings(model) : []),
+  ];
   const begun: ModelBegun = { module: source.root, invariants, properties, warnings };
   options.onBegin?.(begun);
-  // The check of temporal properties needs all states in one thread.
-  const alone = workers === 1 || needsGraph || [...source.modules.values()].some((text) => forOneThread.test(text));
+  // The checks of temporal properties and of possibilities need all states in one thread.
+  const alone =
+    workers === 1 ||
+    needsGraph ||
+    model.configuration.possibilities.length > 0 ||
+    [...source.modules.values()].some((text) => forOneThread.test(text));
   const limit = alone ? maxStates : Math.min(maxStates, fewStates);
   const result = await explore(source, model, { maxStates: limit, liveness }, onProgress);
   const report = { ...begun, threads: 1 };
@@ -190,6 +201,13 @@ function refuseUncheckableLiveness(source: ModelSource, { specification }: OpenM
       next: "Leave the property out of the configuration, or check what it says about safety with --safety-only.",
     });
   }
+}
+
+/** TLC takes the methods of `M.class` in place of the definitions of the module M. */
+function javaWarnings({ directory, modules }: ModelSource): readonly string[] {
+  return [...modules.keys()]
+    .filter((name) => existsSync(join(directory, `${name}.class`)))
+    .map((name) => `${name}.class is not loaded; unlike TLC, this check uses only the definitions in ${name}.tla`);
 }
 
 /** Warns that states which count as one may differ in what a liveness property or a fairness condition says. */
