@@ -1,4 +1,5 @@
 import { TlaError, type SourceLocation } from "./values/fault.ts";
+import { mentions } from "./compile/mentions.ts";
 import { FrameLayout } from "./compile/registers.ts";
 import { identity, makeOperator, Scope, type Binding, type Builtin, type Compilation } from "./compile/scope.ts";
 import type { Declaration, Definition, Expression, InstanceDefinition, Module, Statement } from "./parse/syntax.ts";
@@ -149,12 +150,18 @@ export class ModuleLoader {
     return known.length > 0;
   }
 
-  /** Throws if the root module or one that it extends declares a constant that the configuration gives no value. */
+  /** Throws if the root module or one that it extends declares a constant that gets no constant value. */
   refuseMissingConstants(): void {
     for (const { scope, declaration } of this.#constants) {
       const binding = scope.lookup(declaration.name);
       if (binding?.kind === "constant" && binding.value === undefined)
         throw new TlaError(`the configuration gives no value to the constant ${declaration.name}`, declaration.at);
+      if (binding?.kind !== "operator" || declaration.arity > 0) continue;
+      const { definition, home } = binding.operator;
+      if (mentions(definition.body, home, "state")) {
+        const what = `the constant ${declaration.name} is replaced by ${definition.name}, which depends on a variable`;
+        throw new TlaError(what, definition.at);
+      }
     }
   }
 
@@ -184,7 +191,8 @@ export class ModuleLoader {
     if (replaced === undefined && scope?.names.has(target) !== true)
       throw new TlaError(`${target}, to be replaced by ${replacement}, is not defined in ${module}`, undefined);
     scope?.names.set(target, binding);
-    if (written !== undefined) this.#compilation.replaced.set(written, { binding, outside: true });
+    for (const one of [written, builtin])
+      if (one !== undefined) this.#compilation.replaced.set(one, { binding, outside: true });
   }
 
   /** Returns the scope of an instance. It is evaluated in `frame` if its substitutions need one. */

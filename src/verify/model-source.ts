@@ -2,8 +2,14 @@ import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { UserError } from "../base/errors.ts";
 import { readTextFileSync } from "../system/text-file.ts";
-import { type Configuration, ConfigurationError, parseConfiguration } from "../tla/parse/configuration.ts";
+import {
+  type Configuration,
+  ConfigurationError,
+  configurationSection,
+  parseConfiguration,
+} from "../tla/parse/configuration.ts";
 import { loadSpecification, type Specification, type SpecificationInput, TlaError } from "../tla/specification.ts";
+import { located } from "../tla/values/fault.ts";
 import { diskHost } from "./disk-host.ts";
 import { loadGrammar } from "./grammar.ts";
 
@@ -45,10 +51,22 @@ export function readModel(file: string, configurationFile = file.replace(/(\.tla
   return {
     root: basename(path, ".tla"),
     modules,
-    configuration: readTextFileSync(configurationFile),
+    configuration: readConfiguration(configurationFile),
     configurationFile,
     directory,
   };
+}
+
+/** Reads a `.cfg` file, or the configuration in a `.tla` file. */
+function readConfiguration(file: string): string {
+  const text = readTextFileSync(file);
+  if (!file.endsWith(".tla")) return text;
+  const name = basename(file, ".tla");
+  const section = configurationSection(text, name);
+  if (section !== undefined) return section;
+  throw new UserError("INVALID_ARGUMENT", `${file} has no section ---- CONFIG ${name} ----`, {
+    next: "Name a .cfg file with --config.",
+  });
 }
 
 /**
@@ -94,7 +112,8 @@ export function mistakeText({ module, line, column, what }: TlaError, directory:
 export function saidWhere<T>(source: Pick<ModelSource, "configurationFile" | "directory">, work: () => T): T {
   try {
     return work();
-  } catch (error) {
+  } catch (thrown) {
+    const error = located(thrown, undefined);
     if (error instanceof ConfigurationError)
       throw new UserError("SPEC_INVALID", `${source.configurationFile}: ${error.message}`);
     if (error instanceof TlaError) throw new UserError("SPEC_INVALID", mistakeText(error, source.directory));

@@ -1,5 +1,7 @@
 import { brackets, mostNesting, tooDeepLine } from "../../base/nesting.ts";
 import { withoutComments } from "./comments.ts";
+import { infixOperators } from "./operator-table.ts";
+import { equal } from "../values/equality.ts";
 import { FiniteSet } from "../values/finite-set.ts";
 import { ModelValue, type Value } from "../values/value-kinds.ts";
 
@@ -25,6 +27,8 @@ export interface Configuration {
   readonly constraints: string[];
   readonly actionConstraints: string[];
   readonly symmetry: string[];
+  /** `_POSSIBLE`: predicates that must be true in some state, or of some step. */
+  readonly possibilities: string[];
   view: string | undefined;
   alias: string | undefined;
   postcondition: string | undefined;
@@ -49,7 +53,10 @@ export class ConfigurationError extends Error {
   }
 }
 
-const tokenPattern = /"(?:[^"\\\n]|\\.)*"|<-|-?[0-9]+(?![A-Za-z_0-9])|[A-Za-z_0-9]+(?:![A-Za-z_0-9]+)*|[=,{}[\]]|\S/g;
+const tokenPattern =
+  /"(?:[^"\\\n]|\\.)*"|<-|-?[0-9]+(?![A-Za-z_0-9])|[A-Za-z_0-9]+(?:![A-Za-z_0-9]+)*|\\[a-z]+|[-+*/^%&|$#!?@:.>]+|\S/g;
+
+const symbols = new Set([...infixOperators.values()].map(({ symbol }) => symbol));
 
 function tokenize(written: string): Token[] {
   const text = withoutComments(written);
@@ -71,8 +78,24 @@ function newlines(text: string): number {
 
 const keywords = new Set(
   `CONSTANT CONSTANTS SPECIFICATION INIT NEXT INVARIANT INVARIANTS PROPERTY PROPERTIES CONSTRAINT CONSTRAINTS
-   ACTION_CONSTRAINT ACTION_CONSTRAINTS SYMMETRY VIEW ALIAS POSTCONDITION CHECK_DEADLOCK`.split(/\s+/),
+   ACTION_CONSTRAINT ACTION_CONSTRAINTS SYMMETRY VIEW ALIAS POSTCONDITION POSTCONDITIONS CHECK_DEADLOCK
+   _POSSIBLE _PERIODIC _RL_REWARD`.split(/\s+/),
 );
+
+/** Statements that have a single value. A second one would hide the first. */
+const singleKeywords = /^(SPECIFICATION|INIT|NEXT|VIEW|ALIAS|POSTCONDITION|CHECK_DEADLOCK)S?$/;
+
+/**
+ * Returns the section `---- CONFIG name ----` of a `.tla` file, or undefined if there is none. Empty lines before it
+ * keep the line numbers of the file.
+ */
+export function configurationSection(text: string, name: string): string | undefined {
+  const lines = text.split("\n");
+  const start = lines.findIndex((line) => /^-{4,}\s*CONFIG\s+(\w+)\s*-{4,}\s*$/.exec(line)?.[1] === name) + 1;
+  if (start === 0) return undefined;
+  const end = lines.findIndex((line, index) => index >= start && line.startsWith("===="));
+  return "\n".repeat(start) + lines.slice(start, end < 0 ? undefined : end).join("\n");
+}
 
 /** Parses the text of a `.cfg` file as TLC does. Throws `ConfigurationError`. */
 export function parseConfiguration(text: string): Configuration {
@@ -84,6 +107,7 @@ export function parseConfiguration(text: string): Configuration {
 class ConfigurationReader {
   readonly #tokens: readonly Token[];
   #position = 0;
+  readonly #seen = new Set<string>();
   readonly #result: Configuration = {
     constants: new Map(),
     texts: [],
@@ -97,6 +121,7 @@ class ConfigurationReader {
     constraints: [],
     actionConstraints: [],
     symmetry: [],
+    possibilities: [],
     view: undefined,
     alias: undefined,
     postcondition: undefined,
@@ -115,10 +140,11 @@ class ConfigurationReader {
 
   #statement(keyword: Token): void {
     const result = this.#result;
+    this.#refuseRepetition(keyword);
     switch (keyword.text) {
       case "CONSTANT":
       case "CONSTANTS":
-        while (this.#atName()) this.#constant();
+        while (this.#atName() || this.#atSymbol()) this.#constant();
         return;
       case "SPECIFICATION":
         result.specification = this.#name();
@@ -136,8 +162,14 @@ class ConfigurationReader {
         result.alias = this.#name();
         return;
       case "POSTCONDITION":
+      case "POSTCONDITIONS":
         result.postcondition = this.#name();
+        if (this.#atName() || this.#peek() === ",")
+          throw new ConfigurationError("only one postcondition is supported; define their conjunction", keyword.line);
         return;
+      case "_PERIODIC":
+      case "_RL_REWARD":
+        throw new ConfigurationError(`${keyword.text} is not supported; leave it out`, keyword.line);
       case "CHECK_DEADLOCK":
         result.checkDeadlock = this.#truth();
         result.hasDeadlockEntry = true;
@@ -147,8 +179,15 @@ class ConfigurationReader {
     }
   }
 
+  #refuseRepetition({ text, line }: Token): void {
+    const keyword = singleKeywords.exec(text)?.[1];
+    if (keyword === undefined) return;
+    if (this.#seen.has(keyword)) throw new ConfigurationError(`${keyword} occurs twice; keep one of them`, line);
+    this.#seen.add(keyword);
+  }
+
   #list(keyword: Token): string[] {
-    const { invariants, properties, constraints, actionConstraints, symmetry } = this.#result;
+    const { invariants, properties, constraints, actionConstraints, symmetry, possibilities } = this.#result;
     const lists: Readonly<Record<string, string[]>> = {
       INVARIANT: invariants,
       PROPERTY: properties,
@@ -156,6 +195,7 @@ class ConfigurationReader {
       CONSTRAINT: constraints,
       ACTION_CONSTRAINT: actionConstraints,
       SYMMETRY: symmetry,
+      _POSSIBLE: possibilities,
     };
     const list = keywords.has(keyword.text) ? lists[keyword.text.replace(/S$/, "")] : undefined;
     if (list === undefined)
@@ -204,6 +244,14 @@ class ConfigurationReader {
     return this.#next().text;
   }
 
+  #atSymbol(): boolean {
+    return symbols.has(this.#peek() ?? "");
+  }
+
+  #nameOrSymbol(): string {
+    return this.#atSymbol() ? this.#next().text : this.#name();
+  }
+
   #truth(): boolean {
     const token = this.#next();
     if (token.text !== "TRUE" && token.text !== "FALSE")
@@ -212,17 +260,34 @@ class ConfigurationReader {
   }
 
   #constant(): void {
-    const name = this.#name();
+    const { text: name, line } = this.#next();
     const { constants, overrides, moduleOverrides } = this.#result;
+    if (this.#peek() === "(") {
+      const advice = `define an operator, and write ${name} <- ThatOperator`;
+      throw new ConfigurationError(`values of ${name} for single arguments are not supported; ${advice}`, line);
+    }
     const isValue = this.#peek() === "=";
     this.#expect(isValue ? "=" : "<-");
     if (this.#peek() === "[") {
       this.#next();
       const module = this.#name();
       this.#expect("]");
-      moduleOverrides.push({ module, name, ...(isValue ? { value: this.#value() } : { replacement: this.#name() }) });
-    } else if (isValue) constants.set(name, this.#value());
-    else overrides.set(name, this.#name());
+      moduleOverrides.push({
+        module,
+        name,
+        ...(isValue ? { value: this.#value() } : { replacement: this.#nameOrSymbol() }),
+      });
+    } else if (isValue) {
+      const value = this.#value();
+      if (!equal(constants.get(name) ?? value, value))
+        throw new ConfigurationError(`${name} has two different values; keep one of them`, line);
+      constants.set(name, value);
+    } else {
+      const replacement = this.#nameOrSymbol();
+      if ((overrides.get(name) ?? replacement) !== replacement)
+        throw new ConfigurationError(`${name} has two different replacements; keep one of them`, line);
+      overrides.set(name, replacement);
+    }
     if (this.#peek() === ",") this.#next();
   }
 

@@ -12,21 +12,23 @@ export interface TemporalScope {
   readonly liveness: boolean;
   /** Whether constraints cut behaviours off. Then none may be fair, which must not hide a violation of safety. */
   readonly isConstrained: boolean;
+  /** Whether the search goes on. Pure liveness then waits for its end, because each check takes time. */
+  readonly isEarly?: boolean;
 }
 
-/** Checks the temporal properties after `search` has found all states. Returns the progress before each of them. */
+/** Checks the temporal properties on the states that `search` has explored. Yields the progress before each. */
 export function* checkLiveness(
   specification: Specification,
   search: Search,
-  { liveness, isConstrained }: TemporalScope,
+  { liveness, isConstrained, isEarly = false }: TemporalScope,
 ): Generator<ModelProgress, Violation | undefined> {
   const { assumed, temporal } = search.checks;
   try {
-    const graph = search.graph();
+    const graph = search.graph(isEarly);
     const tableau = new Tableau((predicate) => stepTest(specification, graph, predicate));
     const assumptions = liveness ? assumed.map(({ name }) => specification.temporal(name)) : [];
     for (const { name, property, isLiveness } of temporal) {
-      if (isLiveness && !liveness) continue;
+      if (isLiveness && (isEarly || !liveness)) continue;
       yield search.progress();
       const formula = specification.temporal(name);
       let found = liveness ? findBehaviour(graph, assumptions, negation(formula), tableau) : undefined;

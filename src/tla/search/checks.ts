@@ -82,16 +82,17 @@ export function behavioursOf(specification: Specification, configuration: Config
     const advice = "Make it a part of the initial predicate and the next-state action, or list it as a PROPERTY";
     throw new TlaError(`${name} restricts its behaviours by ${textAt(at)}, which cannot be enforced. ${advice}`, at);
   }
-  if (initial.length === 0) throw new TlaError(`${name} has no initial predicate`, specification.locationOf(name));
+  if (initial.length === 0 && specification.variables.length > 0)
+    throw new TlaError(`${name} has no initial predicate`, specification.locationOf(name));
   return { init: initial[0], next: actions[0], assumed: [...liveness, ...others] };
 }
 
 /** Throws before the search begins if a definition cannot be evaluated. */
 function refuseUnsupported(specification: Specification, configuration: Configuration, checks: Checks): void {
-  const { constraints, actionConstraints, view, alias, postcondition } = configuration;
+  const { constraints, actionConstraints, possibilities, view, alias, postcondition } = configuration;
   const formulas = [...checks.invariants, ...checks.initials, ...checks.steps].map(({ definition }) => definition);
   const others = [checks.init, checks.next, view, alias, postcondition].filter((name) => name !== undefined);
-  for (const name of [...others, ...formulas, ...constraints, ...actionConstraints]) {
+  for (const name of [...others, ...formulas, ...constraints, ...actionConstraints, ...possibilities]) {
     const refusal = specification.refusals(name)[0];
     if (refusal !== undefined) throw refusal;
   }

@@ -30,6 +30,9 @@ export interface ModelOptions {
   readonly observer?: SearchObserver;
 }
 
+/** From this number of states on, temporal properties are also checked during the search, which may never end. */
+const firstEarlyCheck = 1000;
+
 /**
  * Explores all reachable states breadth first, so that a counterexample has the minimum length. The caller drives the
  * generator: each `next()` explores about `batch` states and returns the progress; the last one returns the result.
@@ -45,6 +48,9 @@ export function* checkModel(
   const assumption = specification.violatedAssumption();
   let violation: Violation | undefined =
     assumption === undefined ? search.begin() : { kind: "error", error: assumption, trace: [] };
+  const { assumed, temporal } = search.checks;
+  const isConstrained = configuration.constraints.length + configuration.actionConstraints.length > 0;
+  let earlyCheckAt = temporal.every(({ isLiveness }) => isLiveness) ? Number.POSITIVE_INFINITY : firstEarlyCheck;
   let stopped = false;
   while (violation === undefined && search.waiting > 0 && !stopped) {
     if (search.levelDone) search.descend();
@@ -52,20 +58,29 @@ export function* checkModel(
     const progress = search.progress();
     stopped = specification.session.exit || (progress.distinct > maxStates && search.waiting > 0);
     yield progress;
+    if (violation === undefined && search.waiting > 0 && progress.distinct >= earlyCheckAt) {
+      earlyCheckAt = 8 * progress.distinct;
+      violation = yield* checkLiveness(specification, search, { liveness, isConstrained, isEarly: true });
+    }
   }
-  const { assumed, temporal } = search.checks;
   // If the specification has ended the search, the states so far can still violate safety.
   const isChecked = search.hasGraph && violation === undefined && (!stopped || specification.session.exit);
   const isWhole = isChecked && liveness && !stopped;
-  const isConstrained = configuration.constraints.length + configuration.actionConstraints.length > 0;
   if (isChecked) violation = yield* checkLiveness(specification, search, { liveness: isWhole, isConstrained });
-  violation ??= failedPostcondition(specification, configuration);
+  // A limit on the number of states says nothing about the end of the search.
+  if (!stopped || specification.session.exit)
+    violation ??= impossibility(search) ?? failedPostcondition(specification, configuration);
   const left = isWhole ? [] : temporal.filter((part) => !isChecked || hasLiveness(specification, part));
   const unchecked = [...new Set([...(isWhole ? [] : assumed), ...left].map(({ text }) => text))];
   const partlyChecked = [...new Set(left.map(({ property }) => property))];
   const ended = violation === undefined && specification.session.exit;
   const complete = violation === undefined && !stopped;
   return { ...search.progress(), violation, complete, ended, unchecked, partlyChecked };
+}
+
+function impossibility({ possibilities }: Search): Violation | undefined {
+  const name = possibilities.finish();
+  return name === undefined ? undefined : { kind: "impossible", name, trace: [] };
 }
 
 function hasLiveness(specification: Specification, { name, isLiveness }: TemporalCheck): boolean {

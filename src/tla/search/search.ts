@@ -3,6 +3,7 @@ import { checksOf, type Checks, type Named } from "./checks.ts";
 import type { Configuration } from "../parse/configuration.ts";
 import { TlaError } from "../values/fault.ts";
 import { FoundStates } from "./found-states.ts";
+import { Possibilities } from "./possibilities.ts";
 import type { Moment } from "../session.ts";
 import type { SharedStates } from "./shared-states.ts";
 import type { StateGraph } from "./state-graph.ts";
@@ -12,7 +13,7 @@ import { Verdicts } from "./verdicts.ts";
 
 export type Violation =
   | { readonly kind: "invariant" | "property"; readonly name: string; readonly trace: readonly State[] }
-  | { readonly kind: "postcondition"; readonly name: string; readonly trace: readonly State[] }
+  | { readonly kind: "postcondition" | "impossible"; readonly name: string; readonly trace: readonly State[] }
   | { readonly kind: "deadlock"; readonly trace: readonly State[] }
   /** After the last state of the trace, the behaviour goes on with the state at `back`, and so for ever. */
   | { readonly kind: "liveness"; readonly name: string; readonly trace: readonly State[]; readonly back: number }
@@ -41,6 +42,7 @@ export interface SearchObserver {
 /** Explores all reachable states breadth first, level by level, so that a counterexample has the minimum length. */
 export class Search {
   readonly checks: Checks;
+  readonly possibilities: Possibilities;
   readonly #specification: Specification;
   readonly #configuration: Configuration;
   readonly #states: FoundStates;
@@ -69,6 +71,7 @@ export class Search {
     this.#specification = specification;
     this.#configuration = configuration;
     this.checks = checksOf(specification, configuration);
+    this.possibilities = new Possibilities(specification, configuration.possibilities);
     this.#states = new FoundStates(specification, configuration);
     this.#constraints = configuration.constraints.map((name) => new Verdicts(specification, name, "state"));
     this.#invariants = this.checks.invariants.map(({ name, definition }) => ({
@@ -192,15 +195,20 @@ export class Search {
     });
   }
 
-  /** Returns all states with the steps between them. States that were not explored only repeat. */
-  graph(): StateGraph {
+  /**
+   * Returns all states with the steps between them. States that were not explored only repeat. With `isEarly`, the
+   * search may still explore them, and they have no steps.
+   */
+  graph(isEarly = false): StateGraph {
     const steps = present(this.#steps, "a search for liveness records its steps");
-    const { starts, targets, sources } = steps;
+    const { targets, sources } = steps;
     const { size } = this.#states;
-    for (let index = starts.length - 1; index < size; index++) {
+    const firstToRepeat = isEarly ? size : steps.starts.length - 1;
+    for (let index = firstToRepeat; index < size; index++) {
       this.#states.read(index, this.#before);
       steps.add(index, index, this.#before);
     }
+    const starts = Array.from({ length: size + 1 }, (_, index) => steps.starts[index] ?? targets.length);
     const initial: number[] = [];
     while (initial.length < size && this.#states.parentOf(initial.length) < 0) initial.push(initial.length);
     const endOf = (step: number): State =>
@@ -289,6 +297,7 @@ export class Search {
     this.#origin ??= state;
     this.#inHand = state;
     const isAllowed = this.#isAllowed(state, before);
+    if (isAllowed) this.possibilities.count(before, state, this.#depth + 1);
     if (isAllowed) this.observer?.finds(before, state);
     this.#see(this.#depth + 1);
     const known = isAllowed ? states.find(after, state) : -1;

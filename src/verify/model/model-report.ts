@@ -76,6 +76,8 @@ function violationLine({ kind, name, error }: ShownViolation): string {
       return `violated: the property ${name} is false of`;
     case "postcondition":
       return `violated: the postcondition ${name} is false`;
+    case "impossible":
+      return `violated: ${name} should be possible, but is true in no state and of no step`;
     case "deadlock":
       return "deadlock: no action leads on from the last state of";
     case "error":

@@ -144,7 +144,7 @@ async function exploreModel(source: ModelSource, options: ModelRunOptions): Prom
   }
   const threaded = await exploreInThreads(source, { threads: workers, maxStates, onProgress });
   const { progress, complete } = threaded;
-  const violation = threaded.violation ?? postcondition(model, progress);
+  const violation = threaded.violation ?? (complete ? postcondition(model, progress) : undefined);
   return {
     ...report,
     ...progress,
