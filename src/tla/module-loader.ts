@@ -12,6 +12,8 @@ import { printShort } from "./values/value-print.ts";
 /** A module that the evaluator implements. */
 export interface BuiltinModule {
   readonly extends: readonly string[];
+  /** The modules that it uses locally. Their operators fill the names that an extending module leaves undefined. */
+  readonly uses?: readonly string[];
   readonly operators: readonly Builtin[];
 }
 
@@ -221,6 +223,7 @@ export class ModuleLoader {
     if (module === undefined) {
       if (builtin === undefined) throw new TlaError(`there is no module ${name}`, at);
       for (const other of builtin.extends) this.#extend(scope, this.#load(other, universe, null, at), false);
+      for (const other of builtin.uses ?? []) scope.usedModules.add(other);
       for (const operator of builtin.operators) scope.names.set(operator.name, { kind: "builtin", builtin: operator });
       universe.scopes.set(name, scope);
       return scope;
@@ -229,6 +232,7 @@ export class ModuleLoader {
     this.#building.add(name);
     try {
       this.#fill(scope, module, universe);
+      for (const other of scope.usedModules) this.#extend(scope, this.#load(other, universe, null, at), true);
       if (this.#library.standard.has(name)) replaceByBuiltins(scope, builtin?.operators ?? []);
     } finally {
       this.#building.delete(name);
@@ -306,6 +310,7 @@ export class ModuleLoader {
       scope.names.set(name, binding);
       if (local) scope.local.add(name);
     }
+    for (const name of other.usedModules) scope.usedModules.add(name);
     for (const [name, module] of other.innerModules)
       if (!scope.innerModules.has(name)) scope.innerModules.set(name, module);
   }

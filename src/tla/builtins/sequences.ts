@@ -84,6 +84,7 @@ function sequencesOver(elements: SetValue): SetValue {
 export const sequenceModules: Readonly<Record<string, BuiltinModule>> = {
   Sequences: {
     extends: [],
+    uses: ["Naturals"],
     operators: [
       plain("Len", 1, (s: Value) => (typeof s === "string" ? s.length : sequence(s).size)),
       plain("Append", 2, (s: Value, e: Value) => sequence(s).append(e)),

@@ -166,9 +166,10 @@ function io(host: Host): readonly Builtin[] {
 /** The modules TLC, Json and IOUtils. They use the functions that the host provides. */
 export function tlcModules(host: Host, session: Session): Readonly<Record<string, BuiltinModule>> {
   return {
-    TLC: { extends: [], operators: tlc(host, session) },
+    TLC: { extends: [], uses: ["Naturals", "Sequences", "FiniteSets"], operators: tlc(host, session) },
     TLCExt: {
       extends: [],
+      uses: ["TLC"],
       operators: [
         plain("AssertEq", 2, (a: Value, b: Value) =>
           check(printValue(a) === printValue(b), `${printShort(a)} # ${printShort(b)}`),

@@ -113,6 +113,8 @@ export class Scope {
   readonly names = new Map<string, Binding>();
   /** For the scope of a module: the LOCAL names, which modules that extend it cannot use. */
   readonly local = new Set<string>();
+  /** For the scope of a module: `BuiltinModule.uses` of all that it extends. */
+  readonly usedModules = new Set<string>();
   readonly innerModules = new Map<string, Module>();
   /** The variables with a substitution, of the instance that contains this scope and of those around it. */
   mapped: ReadonlySet<Binding> | undefined;

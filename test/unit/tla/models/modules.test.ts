@@ -35,3 +35,11 @@ test("a Java class that TLC would load in place of definitions is named", async 
   const { warnings } = await runModel({ file: moduleOf(counter, run, { "M.class": "", "Other.class": "" }) });
   expect(warnings).toEqual([expect.stringMatching(/^M.class is not loaded/)]);
 });
+
+test.each([
+  ["Sequences", "Len(<<1>>) + 1 = 2"],
+  ["TLC", "Len(<<1>>) + Cardinality({1}) = 2"],
+  ["TLCExt", "(1 :> 2)[1] + 1 = 3"],
+])("a module that extends only %s may use what that module uses", async (name, assumption) => {
+  expect(await outcome(`EXTENDS ${name}\nASSUME ${assumption}`, "")).toBe("complete: 0");
+});
