@@ -23,6 +23,7 @@ import { mistakeText } from "./model-source.ts";
 import { parsedModules } from "./parsed-modules.ts";
 import type { Formula } from "./invariants.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
+import { uncheckedEntries } from "./unchecked-entries.ts";
 
 /** The operator that defines the allowed steps. */
 const step = "Step";
@@ -84,7 +85,7 @@ export async function loadTraceSpecification(
       isTrusted,
       parsed: (name, text) => modulesIn(name, text, parse),
     });
-    const loaded = new LoadedTraceSpecification(specification, interpret, module, configuration);
+    const loaded = new LoadedTraceSpecification(specification, interpret, module, configuration, isTrusted);
     loaded.check(isTrusted);
     return remember(key, loaded);
   } catch (error) {
@@ -150,22 +151,34 @@ class LoadedTraceSpecification extends CheckedFormulas implements TraceSpecifica
   readonly module: string;
   readonly invariants: readonly Formula[];
   readonly properties: readonly Formula[];
+  readonly warnings: readonly string[];
   readonly #specification: Specification;
   readonly #init: string;
   readonly #dropsHistory: boolean;
   readonly #step: ReturnType<GeneratedCode["step"]>;
 
-  constructor(specification: Specification, interpret: boolean, module: string, configuration: Configuration) {
+  constructor(
+    specification: Specification,
+    interpret: boolean,
+    module: string,
+    configuration: Configuration,
+    isTrusted: boolean,
+  ) {
     super(specification, interpret);
     this.#specification = specification;
     this.#dropsHistory = specification.defines(drop);
     this.#step = this.generated.step(step, 1);
     this.module = module;
-    this.#init = behavioursOf(specification, configuration).init ?? "Init";
+    const behaviours = behavioursOf(specification, configuration);
+    this.#init = behaviours.init ?? "Init";
     const parts = configuration.properties.map((name) => ({ name, ...this.#partsOf(name) }));
     const always = parts.flatMap((part) => part.always.map((definition) => ({ name: part.name, definition })));
     this.invariants = [...configuration.invariants.map((name) => ({ name, definition: name })), ...always];
     this.properties = parts.flatMap((part) => part.steps.map((definition) => ({ name: part.name, definition })));
+    const unused = behaviours.next === undefined ? [] : [`${step}(line) was checked in place of the next-state action`];
+    // The search for TLCGet would delay each check with the specification of the program.
+    const formulas = isTrusted ? [] : [...this.invariants, ...this.properties];
+    this.warnings = [...unused, ...uncheckedEntries({ specification, configuration }, behaviours, formulas)];
   }
 
   get dropHistory(): ((state: State) => Iterable<State>) | undefined {

@@ -99,8 +99,10 @@ export async function openModel(
 }
 
 /** A misspelled name would leave a definition as it is. TLC says nothing then. */
-export function unusedValueWarnings({ specification }: Pick<OpenModel, "specification">): readonly string[] {
-  return specification.unusedValues.map((name) => `the value of ${name} is not used: the module has no such name`);
+export function unusedValueWarnings({ specification, configuration }: OpenModel): readonly string[] {
+  return specification.unusedValues
+    .filter((name) => configuration.constants.has(name))
+    .map((name) => `the value of ${name} is not used: the module has no such name`);
 }
 
 /** Returns the text of an error after its file path in `directory`, line and column. */

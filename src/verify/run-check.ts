@@ -117,6 +117,7 @@ export async function checkRun(
       loadTraceSpecification(specDirectory, module, constants(), options.interpret);
     const hasNextCheck = continuation !== undefined && options.isLast !== true;
     const specification = await load();
+    examination.warnings.push(...specification.warnings);
     const shards = new ShardCheck(options, examination);
     const waited = shards.oldest;
     const incomplete = new Set([...named, ...gaps.nodes]);

@@ -95,6 +95,7 @@ export class ShardCheck {
     const { specDirectory, continuation, interpret } = this.#options;
     const specification = await loadTraceSpecification(specDirectory, shardsModule, new Map(), interpret);
     this.#specification = specification;
+    this.#examination.warnings.push(...specification.warnings);
     this.#countStep = this.#examination.coverage.counterFor(specification, true);
     const { values, records = [] } = continuation?.from?.shards ?? {};
     const [initial] = specification.initialStates();

@@ -11,6 +11,8 @@ export interface TraceSpecification extends StepRules, InvariantRules {
   readonly module: string;
   readonly invariants: readonly Formula[];
   readonly properties: readonly Formula[];
+  /** Names the entries of the `.cfg` that are not checked. */
+  readonly warnings: readonly string[];
   /** Returns the conjuncts because of which `Step(line)` is impossible in `state`. */
   explain(state: State, line: Value): readonly Failure[];
 }

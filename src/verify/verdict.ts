@@ -85,6 +85,8 @@ export interface ForeignSystem {
   readonly module: string;
   /** What has given the lines their meaning: their fields `action`, `args` and `state`, `Step(line)`, or the module. */
   readonly reading: "plain" | "step" | "own-trace";
+  /** True if steps of `Unlogged` may come between the lines. */
+  readonly hasUnlogged?: boolean;
   /** The actions of the specification that no step has taken. */
   readonly untaken: readonly string[];
 }

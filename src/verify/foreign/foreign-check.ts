@@ -192,7 +192,7 @@ class RunCheck {
 
   /** `law` is the invariant that the finding names. */
   examined(law?: string): Examined {
-    const { module, monitor, hasPlainLines } = this.#specification;
+    const { module, monitor, hasPlainLines, unlogged } = this.#specification;
     const { counts } = this.#lines;
     const ignored = [...this.#ignored].join(", ");
     const dropped = [...this.#dropped].filter(([name, line]) => name !== law || line !== this.#line);
@@ -214,7 +214,12 @@ class RunCheck {
         ...dropped.map(([name, { file, line }]) => `${file}:${line}: an explanation that breaks ${name} was given up`),
       ],
       seconds: (performance.now() - this.#startedMs) / 1000,
-      foreign: { module, reading: hasPlainLines ? "plain" : "step", untaken: this.#coverage.untaken },
+      foreign: {
+        module,
+        reading: hasPlainLines ? "plain" : "step",
+        ...(unlogged && { hasUnlogged: true }),
+        untaken: this.#coverage.untaken,
+      },
     };
   }
 

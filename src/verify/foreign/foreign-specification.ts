@@ -4,21 +4,15 @@ import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Failure } from "../../tla/compile/watch.ts";
 import type { NamedActions } from "../../tla/named-actions.ts";
-import { type Checks, checksOf } from "../../tla/search/checks.ts";
+import { checksOf } from "../../tla/search/checks.ts";
 import { type Outcome, type Specification, type State, TlaError } from "../../tla/specification.ts";
 import { FunctionValue, printValue, type Value } from "../../tla/values/values.ts";
 import { fits, imageAt } from "../../tla/values/written-value.ts";
 import { CheckedFormulas, remembered } from "../checked-formulas.ts";
 import type { StepRules } from "../group-checker.ts";
 import type { Formula } from "../invariants.ts";
-import {
-  mistakeText,
-  type ModelSource,
-  openModel,
-  type OpenModel,
-  saidWhere,
-  unusedValueWarnings,
-} from "../model-source.ts";
+import { mistakeText, type ModelSource, openModel, type OpenModel, saidWhere } from "../model-source.ts";
+import { uncheckedEntries } from "../unchecked-entries.ts";
 import { attempt, EvaluationError } from "./attempt.ts";
 import type { JsonLine } from "./json-lines.ts";
 import { JsonValues } from "./json-values.ts";
@@ -77,7 +71,11 @@ export class ForeignSpecification extends CheckedFormulas {
     this.invariants = checks.invariants;
     this.properties = checks.steps;
     this.monitor = new PropertyMonitor(specification, this, checks);
-    this.warnings = uncheckedEntries(model, checks);
+    this.warnings = uncheckedEntries(model, checks, [
+      ...checks.invariants,
+      ...checks.steps,
+      ...this.monitor.predicates,
+    ]);
     this.#source = source;
     this.#init = checks.init;
     this.hasPlainLines = !definesStep(specification, checks.next);
@@ -203,37 +201,6 @@ export function falseConditions(
 export function definesStep(specification: Specification, next: string | undefined): boolean {
   if (!specification.defines(step, 1) || !specification.isAction(step)) return false;
   return next === undefined || !specification.uses(next, step);
-}
-
-function uncheckedEntries(model: OpenModel, { assumed, invariants, steps, temporal }: Checks): readonly string[] {
-  const { specification, configuration } = model;
-  const entries = Object.entries({
-    CONSTRAINT: configuration.constraints,
-    ACTION_CONSTRAINT: configuration.actionConstraints,
-    SYMMETRY: configuration.symmetry,
-    VIEW: configuration.view ?? [],
-    ALIAS: configuration.alias ?? [],
-    POSTCONDITION: configuration.postcondition ?? [],
-    CHECK_DEADLOCK: configuration.checkDeadlock && configuration.hasDeadlockEntry ? "TRUE" : [],
-  }).flatMap(([keyword, names]) => [names].flat().map((name) => `${keyword} ${name}`));
-  const formulas = [
-    ...invariants,
-    ...steps,
-    ...temporal.map(({ name, property }) => ({ name: property, definition: name })),
-  ];
-  const ofSearch = formulas
-    .filter(({ definition }) => specification.uses(definition, "TLCGet"))
-    .map(({ name }) => name);
-  return [
-    ...unusedValueWarnings(model),
-    ...(entries.length === 0
-      ? []
-      : [`these entries only steer a model checker, and were not checked: ${entries.join(", ")}`]),
-    ...(assumed.length === 0
-      ? []
-      : [`the fairness in ${configuration.specification} was not checked, because a trace is finite`]),
-    ...[...new Set(ofSearch)].map((name) => `${name} uses TLCGet, whose counters are 0 without a search`),
-  ];
 }
 
 function refuseUnsupported(specification: Specification, definition: string): void {

@@ -13,7 +13,7 @@ import { behavioursOf } from "../../tla/search/checks.ts";
  */
 export async function readsOwnTrace(source: ModelSource, paths: readonly string[] = []): Promise<boolean> {
   if (!/JsonDeserialize\b/.test(usedText(source))) return false;
-  const model = await openModel(source, undefined, { hasLargeIntegers: true });
+  const model = await openModel(source, undefined, { texts: undefined });
   return saidWhere(source, () => {
     const { specification, configuration } = model;
     const { postcondition } = configuration;

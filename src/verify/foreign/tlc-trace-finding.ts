@@ -42,10 +42,11 @@ export function judgeSearch(search: FinishedSearch): Found | undefined {
   const failure = result.violation;
   const stuck = walk.stuck();
   if (failure === undefined) {
-    // A specification that ends its search may leave lines that it could have passed.
-    if (stuck !== undefined && result.waiting === 0 && !(stuck.isDoubtful === true && testsItsEnd(search)))
-      return refused(search, stuck);
-    return walk.isKnown || testsItsEnd(search) ? undefined : unknownEnd(source);
+    if (stuck === undefined) return walk.isKnown || testsItsEnd(search) ? undefined : unknownEnd(source);
+    if (stuck.isDoubtful === true && testsItsEnd(search)) return undefined;
+    if (result.waiting === 0) return refused(search, stuck);
+    // Specifications end their search by `l = Len(Log) => TLCSet("exit", TRUE)`. A warning counts that line.
+    return stuck.isLastAndUntried === true ? undefined : endedEarly(source, stuck);
   }
   const last = failure.trace.at(-1);
   switch (failure.kind) {
@@ -58,6 +59,8 @@ export function judgeSearch(search: FinishedSearch): Found | undefined {
       return brokenInTime(search, failure, result.waiting === 0 ? stuck : undefined);
     case "postcondition":
       return stuck === undefined ? ended(search, `${failure.name} is false`) : refused(search, stuck);
+    case "impossible":
+      return stuck === undefined ? ended(search, `${failure.name} was never true`) : refused(search, stuck);
     case "error":
       if (last !== undefined) {
         const judgement = unevaluated(mistakeText(failure.error, source.directory), last);
@@ -66,6 +69,8 @@ export function judgeSearch(search: FinishedSearch): Found | undefined {
       // A postcondition may fail by `Assert`.
       if (stuck === undefined || deepest === undefined) throw failure.error;
       return refused(search, stuck);
+    default:
+      return failure satisfies never;
   }
 }
 
@@ -76,9 +81,17 @@ function testsItsEnd({ model: { specification, configuration }, checks }: Finish
 }
 
 function unknownEnd({ root }: ModelSource): Found {
-  const what = `nothing shows that ${root} has reached the end of its trace`;
   const next = "Add a POSTCONDITION that compares the progress of the search with the length of the trace.";
-  return { judgement: { kind: "undecided", what, next, differences: [], stateBefore: [], stateAfter: [] } };
+  return { judgement: undecided(`nothing shows that ${root} has reached the end of its trace`, next) };
+}
+
+function endedEarly({ root }: ModelSource, { index, line }: Stuck): Found {
+  const what = `${root} has ended its search before a step for item ${index} of its trace`;
+  return { judgement: undecided(what, 'Let it call TLCSet("exit", TRUE) only at the end of the trace.'), line };
+}
+
+function undecided(what: string, next: string): Judgement {
+  return { kind: "undecided", what, next, differences: [], stateBefore: [], stateAfter: [] };
 }
 
 function refused(search: FinishedSearch, { index, line, states }: Stuck): Found {

@@ -36,6 +36,8 @@ export interface Stuck extends Item {
   readonly states: readonly ExpandedState[];
   /** True if another cursor has passed the end. Then the states may only look back at the item. */
   readonly isDoubtful?: boolean;
+  /** True if it is the last item, and no state has selected it. */
+  readonly isLastAndUntried?: boolean;
 }
 
 interface Cursor {
@@ -165,7 +167,8 @@ export class TraceWalk {
       );
       if (!this.#isPassed(cursor)) return [{ ...this.#itemOf(furthest), states: waiting, isDoubtful: isAtEnd }];
       // The specification may test the state before it reads a line.
-      return isAtEnd ? [] : [{ ...this.#itemOf({ ...furthest, index: furthest.index + advance }), states: moved }];
+      const next = { ...furthest, index: furthest.index + advance };
+      return isAtEnd ? [] : [{ ...this.#itemOf(next), states: moved, isLastAndUntried: remaining(next) === 0 }];
     });
     return all.sort((one, other) => (one.line?.line ?? 0) - (other.line?.line ?? 0))[0];
   }

@@ -221,7 +221,8 @@ const readings = {
 } as const;
 
 function readingText({ foreign }: Examined): string[] {
-  return foreign === undefined ? [] : [`  the lines were read ${readings[foreign.reading]}`];
+  const between = foreign?.hasUnlogged === true ? ", with steps of Unlogged between them" : "";
+  return foreign === undefined ? [] : [`  the lines were read ${readings[foreign.reading]}${between}`];
 }
 
 function warningText(examined: Examined): string[] {

@@ -280,3 +280,18 @@ test("a missing or invalid specification is an error, not a verdict about the tr
     message: expect.stringContaining("NotThere") as string,
   });
 });
+
+test("entries of the configuration that are not checked are named", async () => {
+  const own = ring();
+  for (const file of readdirSync(specDirectory)) {
+    const text = readFileSync(join(specDirectory, file), "utf8");
+    writeFileSync(
+      join(own.root, file),
+      file === "TokenTrace.cfg" ? `${text}\nCONSTRAINT OneToken CONSTANT Limt = 1\n` : text,
+    );
+  }
+  expect((await verify(ring().create("n1"), { specDirectory: own.root })).warnings).toEqual([
+    "the value of Limt is not used: the module has no such name",
+    "these entries only steer a model checker, and were not checked: CONSTRAINT OneToken",
+  ]);
+});

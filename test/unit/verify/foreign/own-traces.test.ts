@@ -139,13 +139,15 @@ test("a temporal property is broken at its line, also if the specification ends 
   }
 });
 
-test("lines that the specification leaves out are counted", async () => {
-  const stops = prepared(
-    'Stops == at = 4 => TLCSet("exit", TRUE)',
-    `${consume} CONSTRAINT Stops ${noDeadlock}`,
-    counting(5),
-  );
-  expect(await stops.verify()).toMatchObject({ kind: "accepted", warnings: [expect.stringMatching(/^2 lines of /)] });
+test("a specification may end its search before the last line, which is named, but no earlier", async () => {
+  const verdictFor = (lines: number) =>
+    prepared(
+      'Stops == at = 4 => TLCSet("exit", TRUE)',
+      `${consume} CONSTRAINT Stops ${noDeadlock}`,
+      counting(lines),
+    ).verify();
+  expect(await verdictFor(4)).toMatchObject({ kind: "accepted", warnings: [expect.stringMatching(/^1 line of /)] });
+  expect(await verdictFor(5)).toMatchObject({ kind: "undecided", line: 4 });
 });
 
 test("a search whose end nothing shows is undecided", async () => {
@@ -188,4 +190,9 @@ Report == TLCGet("stats").distinct > 0`;
       expect(await readsOwnTrace(readModel(spec), ["t.jsonl"])).toBe(false);
     }
   });
+});
+
+test("a predicate that must be possible, and never was, is no acceptance", async () => {
+  const { verify } = prepared("Large == count > 9", `${consume} POSTCONDITION Whole _POSSIBLE Large`, counting(3));
+  expect(await verify()).toMatchObject({ kind: "rejected", what: expect.stringContaining("Large was never true") });
 });

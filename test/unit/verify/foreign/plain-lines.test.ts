@@ -211,6 +211,7 @@ describe("Step(line) and Unlogged, as the manual has them", async () => {
   const line = (op: string, client: string) => ({ op, client });
 
   test("steps without a line are inferred", () => {
+    expect(verdictText(own([line("lock", "c1")]))).toContain("with steps of Unlogged between them");
     expect(own([line("lock", "c1")])).toMatchObject({ kind: "accepted", foreign: { untaken: ["Release"] } });
     expect(own([line("lock", "c1"), line("unlock", "c1"), line("lock", "c2")]).kind).toBe("accepted");
   });

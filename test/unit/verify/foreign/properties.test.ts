@@ -123,3 +123,16 @@ test("a further conjunct of SPECIFICATION is refused", async () => {
   const units = "VARIABLE n\nSpec == n = 0 /\\ [][n' = 1]_n /\\ [](n = 0)";
   await expect(checkerOf(moduleOf(units, "SPECIFICATION Spec"))).rejects.toThrow("restricts its behaviours by n = 0");
 });
+
+test("each entry of the configuration that is not checked is named", async () => {
+  const units =
+    'EXTENDS TLC\nVARIABLE n\nInit == n = 0\nNext == n\' = 1\nSome == n = 0\nShallow == TLCGet("level") # 5';
+  const entries =
+    "CONSTRAINT Some ACTION_CONSTRAINT Next VIEW Some POSTCONDITION Shallow _POSSIBLE Some CHECK_DEADLOCK TRUE";
+  const check = await checkerOf(moduleOf(units, `INIT Init NEXT Next INVARIANT Shallow CONSTANT Lost = 1 ${entries}`));
+  expect(check([{ action: "Next" }]).warnings).toEqual([
+    "the value of Lost is not used: the module has no such name",
+    `these entries only steer a model checker, and were not checked: ${entries.replace(/(?<=[a-z]) /g, ", ")}`,
+    "Shallow uses TLCGet, whose counters are 0 without a search",
+  ]);
+});
