@@ -115,7 +115,7 @@ test.skipIf(former.missing !== undefined)(
     await n3.start();
     await eventually(
       async () =>
-        /the cluster is at level \d since \d+ \w+; this node knows 1\. Install blixard \S+ or newer; its data directory can stay\./.test(
+        /the cluster is at level \d+ since \d+ \w+; this node knows 1\. Install blixard \S+ or newer; its data directory can stay\./.test(
           n3.log,
         ),
       60_000,
