@@ -239,7 +239,13 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     ownAddress: () => network().address,
     isConnected: (node) => network().transport.connected(node),
     pullSnapshot: (...asked) => network().transport.pullSnapshot(...asked),
-    nodeStatus: () => nodeStatus({ ...parts, ...network(), uptimeSeconds: (monotonicClock() - startedMs) / 1000 }),
+    nodeStatus: () =>
+      nodeStatus({
+        ...parts,
+        ...network(),
+        health: leases.duties.health,
+        uptimeSeconds: (monotonicClock() - startedMs) / 1000,
+      }),
     machineUse: () => machineUse(config.dataDir, listVms(parts.groupMember.machine, id), pidOf),
     runDirectory: runs.of,
     localPid: pidOf,

@@ -86,8 +86,11 @@ export class DutyLoop {
   }
 
   /** Returns the health of a worker as this node assesses it while it is the leader. */
-  readonly health = (node: NodeId): ReturnType<LeaderDuties["healthOf"]> =>
-    this.#duties.healthOf(this.#options.groupMember.machine, node, this.#options.clock());
+  readonly health = (node: NodeId): ReturnType<LeaderDuties["healthOf"]> & { readonly suspendsFailovers: boolean } => {
+    const { groupMember, clock } = this.#options;
+    const suspendsFailovers = node === groupMember.raft.self && this.#duties.suspendsFailovers(groupMember);
+    return { ...this.#duties.healthOf(groupMember.machine, node, clock()), suspendsFailovers };
+  };
 
   /** Handles the request of a worker to renew its lease. */
   renew(node: NodeId, epoch: number, timeoutMs: number, done: Done): void {

@@ -107,6 +107,42 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", () 
     expect((await cluster.verifyTraces()).stdout).toContain("no VM runs on two nodes: held");
   });
 
+  test("the leader keeps its quorum through an outage, and guests continue although their workers return late", async () => {
+    const cluster = await run.cluster(1, { flags });
+    const leader = cluster.any;
+    await give(leader, "cluster voters 1");
+    const workers = [await cluster.make("n2"), await cluster.make("n3")];
+    const pids: number[] = [];
+    for (const node of workers) {
+      node.launchOptions = { flags };
+      await node.start();
+      const { token } = await give(leader, `cluster token ${node.name}`);
+      await give(node, `cluster join ${leader.address} --token ${token} --learner`);
+      await give(node, "worker register --cpus 4 --memory 512 --disk 256");
+      pids.push((await create(node, `on-${node.name}`)).pid);
+    }
+    const troubles = async (): Promise<string[]> =>
+      (await leader.json(["node", "status"])).troubles.map(({ kind }: Json) => kind);
+    for (const node of workers) {
+      node.pause();
+      await delay(1_000);
+    }
+    const haveFailed = async (): Promise<boolean> =>
+      (await give(leader, "worker list")).workers.every(({ health }: Json) => health === "failed");
+    await eventually(haveFailed, waitMs, "both workers are past the failover time");
+    expect(await troubles()).toEqual(["failover-suspended"]);
+
+    workers[0]!.resume();
+    await eventually(async () => (await troubles()).length === 0, waitMs, "the outage is over");
+    await delay(1_000);
+    workers[1]!.resume();
+    for (const [at, node] of workers.entries()) {
+      await eventually(() => !isFrozen(pids[at]!), waitMs, "the guest is thawed");
+      await shows(node, `on-${node.name}`, { observed: "running", pid: pids[at] });
+    }
+    expect(count(leader, "ExpireLease")).toBe(0);
+  });
+
   test("a frozen guest holds up no failover, and its worker kills it before it asks for a lease", async () => {
     const [cluster, , n2] = await threeWorkers();
     const { pid } = await create(n2, "web");

@@ -185,6 +185,19 @@ const afterDeath: Readonly<Record<string, Row>> = {
   "a VM without trouble": wellVm,
 };
 
+const inOutage: Readonly<Record<string, Row>> = {
+  "a leader that most workers do not reach": {
+    of: { node: "n1" },
+    status: /^trouble failover suspended: more than half of the workers/m,
+    list: /^n1 failover suspended$/,
+    health: /^n1 has suspended all failovers: more than half of the workers/m,
+    console: /^wait failover suspended/,
+    api: /^failover-suspended$/,
+    metrics: /^blixard_node_troubles\{trouble="failover-suspended"\} 1$/m,
+    notifications: /^node n1 has suspended all failovers \(more than half/m,
+  },
+};
+
 const command = (line: string, ...more: readonly string[]): Promise<Json> =>
   site.cluster.node("n1").json([...line.split(" "), ...more]);
 const metricsOf = async (node: string): Promise<string> =>
@@ -305,6 +318,20 @@ step("n3 dies", async () => {
 });
 
 checkCells(afterDeath);
+
+step("three further workers die, which are more than half of those with a lease", async () => {
+  const added = await Promise.all(["n4", "n5", "n6"].map((name) => site.cluster.make(name)));
+  for (const node of added) {
+    node.launchOptions = { flags: site.cluster.node("n3").launchOptions.flags ?? [] };
+    await node.start();
+    const { token } = await command(`cluster token ${node.name}`);
+    await node.json(["cluster", "join", site.cluster.any.address, "--token", token, "--learner"]);
+    await node.json(["worker", "register"]);
+  }
+  await Promise.all(added.map((node) => node.kill9()));
+});
+
+checkCells(inOutage);
 
 step("a node that is cut off from all others says so", async () => {
   site.cluster.node("n2").pause();

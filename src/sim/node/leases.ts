@@ -29,6 +29,8 @@ export const simulatedLeases: LeaseWorld = {
     degradedAfterMs: 1_000,
     failedAfterMs: 4_250,
     movesPerMinute: 60,
+    // These workers renew only three times within a lease. One renewal may be lost.
+    overdueShare: 0.75,
   },
   // An answer may arrive after the next request was sent, so that late answers are tested too.
   times: { renewEveryMs: 1_000, retryEveryMs: 1_000, retryWithoutLeaseEveryMs: 300, renewTimeoutMs: 300 },
@@ -90,6 +92,11 @@ export class Leases {
 
   mayRun(): boolean {
     return this.#worker.mayRun();
+  }
+
+  /** Whether this node, as the leader, gives up no lease because of an outage. */
+  suspendsFailovers(): boolean {
+    return this.#duties.health(this.#node.id).suspendsFailovers;
   }
 
   /** Handles the request of a worker to renew its lease. */

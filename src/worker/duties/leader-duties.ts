@@ -75,6 +75,12 @@ export class LeaderDuties {
     };
   }
 
+  /** Whether this node, as the leader, gives up no lease because of an outage. A shutdown is none. */
+  suspendsFailovers({ raft, machine }: GroupMemberView): boolean {
+    if (raft.role !== "Leader" || shutdownOf(machine)?.phase === "stopped") return false;
+    return this.#leases.hasOutage(raft.currentTerm);
+  }
+
   step(event: DutyEvent, groupMember: GroupMemberView, nowMs: number): readonly DutyEffect[] {
     switch (event.kind) {
       case "time":

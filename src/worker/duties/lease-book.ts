@@ -12,6 +12,13 @@
  * Once it has given up a lease, the leader acknowledges no renewal of it in the same term, because the entry may still
  * be committed. The record is neither stored nor replicated. A new leader gives every worker the full time, so a crash
  * of the leader can delay a failover, but never brings it forward.
+ *
+ * A leader may keep its quorum while a switch cuts off most workers (`spec/MCOutages.tla`). Their guests are frozen,
+ * and continue unless the leader gives up their leases. So while more than half of the workers are overdue, which is
+ * an *outage*, it gives up none. It counts from the overdue renewal on, because workers that fall silent together reach
+ * the failover time one by one. They also return one by one, so each silent worker gets a *grace* of one failover time,
+ * which runs only while there is no outage. A silence has only one grace. Otherwise a worker that flaps could keep a
+ * dead one from failing over for ever.
  */
 
 import { present } from "../../base/assert.ts";
@@ -38,6 +45,8 @@ export interface FailoverPolicy {
    * Maximum number of VMs that may move within a minute. If more VMs have to move, the cause may be the leader itself.
    */
   readonly movesPerMinute: number;
+  /** Replaces `overdueShare` for outages, if workers renew less often than daemons do. */
+  readonly overdueShare?: number;
 }
 
 export type Health = "healthy" | "degraded" | "failed";
@@ -70,17 +79,27 @@ export function leastFailoverMs(lease: Pick<LeaseRecord, "leaseMs" | "killBudget
   return Math.ceil((lease.leaseMs * (1000 + driftPermille)) / 1000) + lease.killBudgetMs;
 }
 
+/** The last lease of a worker that was renewed or seen, and the time. */
+interface Renewal {
+  readonly epoch: number;
+  ms: number;
+  /** What is left of the grace. Absent if this silence has met no outage. */
+  graceMs?: number | undefined;
+}
+
 export class LeaseBook {
   readonly #policy: FailoverPolicy;
   readonly #pace: Pace;
-  /** By worker: the epoch of the last lease that was renewed or seen, and the time. */
-  readonly #renewals = new Map<NodeId, { epoch: number; ms: number }>();
+  readonly #renewals = new Map<NodeId, Renewal>();
   /** Epochs for which no renewal is acknowledged any more, even if the entry that declares them expired is lost. */
   readonly #givenUp = new Map<NodeId, number>();
   #term: number | null = null;
   #observedMs = 0;
   /** The failover time of the cluster, as last seen. */
   #afterMs: number | undefined;
+  #isOutage = false;
+  /** When `#isOutage` was decided. */
+  #followedMs = 0;
 
   constructor(policy: FailoverPolicy, pace = new Pace(policy.movesPerMinute)) {
     this.#policy = policy;
@@ -97,7 +116,11 @@ export class LeaseBook {
     if (term === this.#term && !paused) return;
     if (term !== this.#term) this.#givenUp.clear();
     this.#term = term;
-    for (const renewal of this.#renewals.values()) renewal.ms = nowMs;
+    this.#isOutage = false;
+    for (const renewal of this.#renewals.values()) {
+      renewal.ms = nowMs;
+      renewal.graceMs = undefined;
+    }
   }
 
   /**
@@ -110,6 +133,7 @@ export class LeaseBook {
     if (lease?.held !== true || versionOf(lease) !== version || this.#givenUp.get(node) === lease.epoch) return false;
     const renewal = this.#renewalOf(lease, receivedMs);
     renewal.ms = Math.max(renewal.ms, receivedMs);
+    renewal.graceMs = undefined;
     return true;
   }
 
@@ -145,10 +169,14 @@ export class LeaseBook {
     return silentMs < failedAfterMs ? "degraded" : "failed";
   }
 
+  /** Whether the last call of `expiries` has found an outage, and was in this term. */
+  hasOutage(term: number): boolean {
+    return this.#isOutage && term === this.#term;
+  }
+
   /**
-   * Returns the leases that must be declared expired now. Their renewals are not acknowledged any more. If more than
-   * half of the members are silent, the connections of this node have probably failed. It then returns only leases of
-   * workers that are no longer members. `isBusy` returns true for workers with a command in progress.
+   * Returns the leases that must be declared expired now. Their renewals are not acknowledged any more. An outage and a
+   * grace protect only workers that are still members. `isBusy` returns true for workers with a command in progress.
    */
   expiries(state: MachineState, nowMs: number, isBusy: (node: NodeId) => boolean): readonly Expiry[] {
     this.#afterMs = failoverAfterOf(state);
@@ -156,12 +184,34 @@ export class LeaseBook {
       .keys()
       .map((node) => state.leases.get(node))
       .filter((lease) => lease?.held === true) as LeaseRecord[];
-    const silent = held.filter((lease) => nowMs - this.#renewalOf(lease, nowMs).ms >= this.#failoverMs(state, lease));
     const isMember = ({ node }: LeaseRecord): boolean => !state.former.has(node);
-    const isDeaf = silent.filter(isMember).length * 2 > held.filter(isMember).length;
-    return silent
-      .filter((lease) => !isBusy(lease.node) && !(isDeaf && isMember(lease)))
-      .map((lease) => this.giveUp(state, lease.node, nowMs));
+    this.#followOutage(state, held.filter(isMember), nowMs);
+    const isDue = (lease: LeaseRecord): boolean => {
+      const { ms, graceMs = 0 } = this.#renewalOf(lease, nowMs);
+      const isProtected = isMember(lease) && (this.#isOutage || graceMs > 0);
+      return !isProtected && nowMs - ms >= this.#failoverMs(state, lease);
+    };
+    return held
+      .filter((lease) => isDue(lease) && !isBusy(lease.node))
+      .map(({ node }) => this.giveUp(state, node, nowMs));
+  }
+
+  /** Decides whether there is an outage. Gives silent workers their grace if so, and otherwise counts it down. */
+  #followOutage(state: MachineState, leases: readonly LeaseRecord[], nowMs: number): void {
+    const { overdueShare: share = overdueShare } = this.#policy;
+    const silentMs = (lease: LeaseRecord): number => nowMs - this.#renewalOf(lease, nowMs).ms;
+    const silent = leases.filter((lease) => silentMs(lease) >= usualLeaseMs(lease) * share);
+    // A daemon that restarts has announced its silence.
+    const overdue = silent.filter((lease) => lease.leaseMs === usualLeaseMs(lease) || silentMs(lease) >= lease.leaseMs);
+    // The outage may have lasted until just now.
+    const passedMs = this.#isOutage ? 0 : nowMs - this.#followedMs;
+    this.#followedMs = nowMs;
+    this.#isOutage = overdue.length * 2 > leases.length;
+    for (const lease of silent) {
+      const renewal = this.#renewalOf(lease, nowMs);
+      if (this.#isOutage) renewal.graceMs ??= this.#failoverMs(state, { ...lease, leaseMs: usualLeaseMs(lease) });
+      else if (renewal.graceMs !== undefined) renewal.graceMs -= passedMs;
+    }
   }
 
   /** Acknowledges no more renewals of the present lease of `node`. */
@@ -201,7 +251,7 @@ export class LeaseBook {
     );
   }
 
-  #renewalOf(lease: LeaseRecord, nowMs: number): { epoch: number; ms: number } {
+  #renewalOf(lease: LeaseRecord, nowMs: number): Renewal {
     let renewal = this.#renewals.get(lease.node);
     if (renewal?.epoch !== lease.epoch) this.#renewals.set(lease.node, (renewal = { epoch: lease.epoch, ms: nowMs }));
     return renewal;

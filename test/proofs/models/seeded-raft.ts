@@ -35,6 +35,7 @@ export interface Planted {
     | "Freeze"
     | "Cluster"
     | "MCLease"
+    | "MCOutages"
     | "MCRenewals"
     | "Reads"
     | "Volumes"

@@ -10,12 +10,16 @@ export interface NodeFacts {
   readonly health?: string | undefined;
   /** For how long the node has known no leader. */
   readonly leaderlessMs?: number | undefined;
+  /** Whether it is the leader, and gives up no lease because of an outage. */
+  readonly suspendsFailovers?: boolean | undefined;
   readonly pools?: readonly WorkerPool[] | undefined;
   readonly clockOffsetMs?: number | undefined;
 }
 
 /** An election is over long before this time. */
 const leaderlessAfterMs = 5_000;
+
+export const suspendedFailovers = "failover-suspended";
 
 const clauses = (texts: readonly string[]): string | undefined => texts.join("; ") || undefined;
 
@@ -39,6 +43,15 @@ export const nodeTroubleTable: TroubleTable<NodeFacts> = {
     hasOwnWarning: true,
     hasOwnAlert: true,
     incident: "worker-failed",
+  },
+  [suspendedFailovers]: {
+    label: "failover suspended",
+    severity: "warning",
+    predicate: ["has suspended all failovers", "have suspended all failovers"],
+    find: ({ suspendsFailovers = false }) =>
+      suspendsFailovers
+        ? "more than half of the workers do not reach this leader; repair the network, or declare the machines that are off dead with `blixard worker drain --dead`"
+        : undefined,
   },
   "pool-unavailable": {
     label: "pool unavailable",

@@ -30,10 +30,12 @@ import type { TraceNotices } from "../../host/trace-notices.ts";
 import { worded } from "../../../machine/texts/wording.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import { troublesOfNode } from "../troubles/cluster-troubles.ts";
+import type { HealthOf } from "../workers/worker-health.ts";
 import type { MemberReports } from "../troubles/member-reports.ts";
 import { leaderlessMsOf } from "../workers/worker-health.ts";
 
 export interface StatusParts {
+  readonly health: HealthOf;
   readonly config: Pick<DaemonConfig, "dataDir">;
   readonly identity: OwnIdentity;
   readonly address: string;
@@ -64,6 +66,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
   const group = groupStatus(groupMember);
   const groupMembers = group.members?.map((member) => ({ ...member, ...transport.contact(member.id ?? "") })) ?? [];
   const shards = parts.shards.groups.shards.map((shard) => shard.groupMember);
+  const { suspendsFailovers } = parts.health(nodeId);
   const clockOffsetMs = parts.reports.ownOffsetMs;
   const leaderlessMs = identity.clusterId === "" ? 0 : leaderlessMsOf(groupMember);
   return {
@@ -93,7 +96,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     tree: treeSizeOf(groupMember.machine, ...shards.map(({ machine }) => machine)),
     secondCopies: replicasOf(groupMember.machine, nodeId),
     diskWaits: diskWaitsOf(groupMember.machine, parts.executor.handles()),
-    troubles: troublesOfNode(groupMember.machine, nodeId, { leaderlessMs, clockOffsetMs }),
+    troubles: troublesOfNode(groupMember.machine, nodeId, { leaderlessMs, suspendsFailovers, clockOffsetMs }),
     clockOffsetMs,
     ...parts.maintenance.status,
     canSign: parts.certificates.canSign,

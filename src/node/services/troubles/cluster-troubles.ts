@@ -50,6 +50,7 @@ export function surveyTroubles({ groupMember, health, reports }: TroubleParts): 
       isKnown: reports.hasReport(id),
       troubles: troublesOfNode(machine, id, {
         health: machine.workers.has(id) ? health(id).health : undefined,
+        suspendsFailovers: health(id).suspendsFailovers,
         clockOffsetMs: offsets.get(id),
       }),
     })),

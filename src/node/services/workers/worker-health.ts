@@ -1,6 +1,7 @@
 /** The health of workers, for views. Only the leader knows it (row W1), so other nodes ask the leader. */
 
 import type { NodeId } from "../../../machine/model/records.ts";
+import { type NodeFacts, suspendedFailovers } from "../../../machine/model/troubles/node-troubles.ts";
 import type { WorkerView } from "../../../transport/messages.generated.ts";
 import { usualLeaseMs } from "../../../machine/decisions/failover/lease-terms.ts";
 import { overdueShare } from "../../../worker/duties/lease-book.ts";
@@ -10,7 +11,7 @@ import { lagOf } from "../../requests/freshness.ts";
 import type { ServiceParts } from "../service-parts.ts";
 import type { Silence } from "../views.ts";
 
-export type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs">;
+export type HealthOf = (node: NodeId) => Pick<WorkerView, "health" | "silentMs"> & Pick<NodeFacts, "suspendsFailovers">;
 
 export interface HealthParts extends Pick<ServiceParts, "groupMember"> {
   /** Health of workers as this node sees it. Valid only on the leader. */
@@ -27,7 +28,12 @@ export async function healthByNode(parts: HealthParts, timeoutMs: number): Promi
   const leader = raft.leader === null ? null : parts.dialNode(raft.leader, timeoutMs);
   const listed = await tryCall(leader, ({ worker }) => worker.list({ read: { consistent: false } }, { timeoutMs }));
   if (listed === null) return unknownHealth;
-  const byNode = new Map(listed.workers.map(({ nodeId, health, silentMs }) => [nodeId, { health, silentMs }]));
+  const byNode = new Map(
+    listed.workers.map(({ nodeId, health, silentMs, troubles }) => [
+      nodeId,
+      { health, silentMs, suspendsFailovers: troubles.some(({ kind }) => kind === suspendedFailovers) },
+    ]),
+  );
   return (node) => byNode.get(node) ?? unknownHealth(node);
 }
 

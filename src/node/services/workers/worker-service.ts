@@ -127,8 +127,9 @@ export function workerService(
       const [healthOf, offsets] = await Promise.all([healthByNode(parts, timeoutMs), parts.reports.offsets(timeoutMs)]);
       const workers = listWorkers(groupMember.machine).map((worker) => {
         const { node } = worker.worker;
-        const { health, silentMs } = healthOf(node);
-        const troubles = troublesOfNode(groupMember.machine, node, { health, clockOffsetMs: offsets.get(node) });
+        const { health, silentMs, suspendsFailovers } = healthOf(node);
+        const facts = { health, suspendsFailovers, clockOffsetMs: offsets.get(node) };
+        const troubles = troublesOfNode(groupMember.machine, node, facts);
         return { ...viewOf(groupMember.machine, worker), health, silentMs, troubles };
       });
       return { freshness: fresh, workers };

@@ -1,4 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
+import { versionOf } from "../../../../src/machine/decisions/failover/lease-terms.ts";
+import { termsLevel } from "../../../../src/machine/model/level.ts";
 import { applyMembers } from "../../../../src/machine/state/group-events.ts";
 import { LeaseBook, leastFailoverMs, type FailoverPolicy } from "../../../../src/worker/duties/lease-book.ts";
 import { LeaseKeeper } from "../../../../src/worker/lease/lease-keeper.ts";
@@ -26,7 +28,7 @@ function pass(fromMs: number, toMs: number, term = 1): void {
 }
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = MachineLog.started(termsLevel);
   book = new LeaseBook(policy);
   for (const node of ["a", "b", "c", "d"]) {
     log.accept(worker(node));
@@ -75,11 +77,11 @@ test("a worker counts as renewing while no renewal is overdue, also with a long 
 
 test("a lease expires when it was not renewed for the failover time, and is not renewed after that", () => {
   pass(0, 29_000);
-  for (const node of ["b", "c", "d"]) book.acknowledge(log.state, node, epochOf(node), 20_000);
+  for (const node of ["b", "c", "d"]) book.acknowledge(log.state, node, epochOf(node), 29_000);
   expect(silent(29_999)).toEqual([]);
   expect(book.acknowledge(log.state, "a", epochOf("a"), 29_999)).toBe(true);
   pass(30_000, 59_000);
-  for (const node of ["b", "c", "d"]) book.acknowledge(log.state, node, epochOf(node), 50_000);
+  for (const node of ["b", "c", "d"]) book.acknowledge(log.state, node, epochOf(node), 59_000);
   expect(silent(59_998)).toEqual([]);
   const [expiry] = book.expiries(log.state, 59_999, never);
   expect(expiry).toEqual({
@@ -124,12 +126,68 @@ test("a new leader gives every worker the full time, and so does a leader after 
   expect(silent(100_000)).toEqual([]);
 });
 
-test("no lease expires while more than half of the workers are silent", () => {
-  pass(0, 30_000);
-  book.acknowledge(log.state, "d", epochOf("d"), 30_000);
-  expect(silent(30_000)).toEqual([]);
-  book.acknowledge(log.state, "c", epochOf("c"), 30_000);
-  expect(silent(30_000)).toEqual(["a", "b"]);
+/** Plays whole seconds, in which the `answering` workers renew. Returns the second in which each lease is given up. */
+function play(seconds: number, answering: (second: number) => string): Record<string, number> {
+  const givenUp: Record<string, number> = {};
+  for (let second = 1; second <= seconds; second += 1) {
+    book.observe(1, second * 1_000);
+    for (const node of answering(second)) {
+      const version = versionOf(log.state.leases.get(node)!);
+      book.acknowledge(log.state, node, version, second * 1_000);
+    }
+    for (const node of silent(second * 1_000)) {
+      givenUp[node] = second;
+      log.accept({ kind: "lease-expire", node, epoch: epochOf(node) });
+    }
+  }
+  return givenUp;
+}
+
+test("half of the workers fail over after just the failover time", () => {
+  expect(play(100, () => "cd")).toEqual({ a: 30, b: 30 });
+  expect(book.hasOutage(1)).toBe(false);
+});
+
+test("workers that reach the failover time one by one keep their leases while more than half are overdue", () => {
+  expect(play(600, (second) => (second <= 2 ? "bcd" : second <= 27 ? "cd" : "d"))).toEqual({});
+  expect(book.hasOutage(1)).toBe(true);
+  expect(book.hasOutage(2)).toBe(false);
+  book.observe(2, 600_000);
+  expect(book.hasOutage(2)).toBe(false);
+});
+
+test("when enough workers answer again, the others get a whole failover time", () => {
+  expect(play(200, (second) => (second < 100 ? "d" : second < 130 ? "cd" : "bcd"))).toEqual({ a: 130 });
+});
+
+test("a second outage halts that time, but does not start it again", () => {
+  // c is overdue from second 112 until second 200.
+  expect(play(300, (second) => (second < 100 || (second >= 110 && second < 200) ? "d" : "cd"))).toEqual({
+    a: 219,
+    b: 219,
+  });
+});
+
+test("a worker that has answered gets the whole time again after the next outage", () => {
+  const answering = (second: number): string =>
+    second === 125 ? "abcd" : (second >= 100 && second < 125) || second >= 200 ? "cd" : "d";
+  expect(play(300, answering)).toEqual({ a: 230, b: 230 });
+});
+
+function extendLease(node: string, leaseMs: number): void {
+  const terms = { leaseMs, killBudgetMs: 5_000, usualMs: 10_000 };
+  log.accept({ kind: "terms-set", node, version: epochOf(node), ...terms, by: "daemon" });
+}
+
+test("a worker within a long lease is not overdue, but one beyond it is", () => {
+  for (const node of ["b", "c"]) extendLease(node, 100_000);
+  expect(play(300, () => "d")).toEqual({ a: 30 });
+  expect(book.hasOutage(1)).toBe(true);
+});
+
+test("a worker whose long lease ends just after an outage gets the usual failover time, too", () => {
+  extendLease("a", 100_000);
+  expect(play(300, (second) => (second < 99 ? "" : "bcd"))).toEqual({ a: 129 });
 });
 
 test("removed workers do not count for this majority, and their leases expire", () => {
@@ -138,8 +196,10 @@ test("removed workers do not count for this majority, and their leases expire", 
   const index = log.index + 1;
   applyMembers(log.state, { index, timeMs: 0 }, [a!, b!, d!], [d!]);
   expect(silent(30_000)).toEqual(["a", "b"]);
+  expect(book.hasOutage(1)).toBe(true);
   book.acknowledge(log.state, "d", epochOf("d"), 30_000);
-  expect(silent(30_000)).toEqual(["a", "b", "c"]);
+  expect(silent(30_000)).toEqual(["a", "b"]);
+  expect(book.hasOutage(1)).toBe(false);
 });
 
 test("the VMs of a failed worker move at the allowed rate", () => {
