@@ -4,11 +4,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { freezeLevel } from "../../src/machine/model/level.ts";
+import { startDaemon } from "../../src/node/daemon.ts";
 import { continues, journalDisk, journalOn } from "./boot-disk.ts";
 import { FailingOwners } from "./ceph-failover.ts";
 import { eventsIn, roundsIn } from "./ceph-vm.ts";
 import { missingForCeph, TestCeph } from "./ceph.ts";
-import { type Cluster, steadyLeader } from "./cluster.ts";
+import { type Cluster, steadyLeader, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
 import { freeAddress } from "./free-port.ts";
@@ -141,6 +143,45 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", () 
       await shows(node, `on-${node.name}`, { observed: "running", pid: pids[at] });
     }
     expect(count(leader, "ExpireLease")).toBe(0);
+  });
+
+  test("the raise to level 10 makes a cluster freeze, and names the guests that are still killed", async () => {
+    const cluster = await run.cluster(0);
+    const node = await cluster.make("n1");
+    const { name, address: listen, dataDir } = node;
+    const older = await startDaemon({ name, listen, dataDir, logLevel: "error", newestLevel: freezeLevel - 1 });
+    await give(node, "cluster init");
+    await older.stop();
+    node.launchOptions = steadyVms;
+    await node.start();
+    await cluster.work("--cpus", "4", "--memory", "512", "--disk", "256");
+    for (const more of ["old --wait", "restarted --wait", "pinned --failover never --wait", "idle --no-start"])
+      await give(node, `vm create ${more} --driver process`);
+    const before = succeeded(await node.cli(["cluster", "upgrade"]));
+    expect(before.stderr).toMatch(
+      /kills these VMs instead of freezing them: old, restarted\. The cluster is set to kill; level 10/,
+    );
+
+    const raised = await give(node, "cluster upgrade --finish");
+    expect(raised).toMatchObject({ onLeaseLoss: { killed: ["old", "restarted"], unknown: [] } });
+    expect(await give(node, "cluster failover")).toMatchObject({ onLeaseLoss: "freeze" });
+    await give(node, "vm restart restarted --wait");
+    await shows(node, "restarted", { onLeaseLoss: "freeze" });
+    expect(succeeded(await node.cli(["cluster", "upgrade"])).stderr).toMatch(/freezing them: old\. Restart each/);
+
+    await cluster.killOnLeaseLoss();
+    const after = succeeded(await node.cli(["cluster", "upgrade"]));
+    expect(after.stderr).toMatch(/freezing them: old, restarted\. The cluster is set to kill; `blixard/);
+  });
+
+  test("cluster upgrade says that it does not know the fate of a guest whose worker is silent", async () => {
+    const cluster = await run.cluster(3, steadyVms);
+    await cluster.work("--cpus", "4", "--memory", "512", "--disk", "256");
+    const leader = await cluster.leader();
+    const [silent] = await cluster.followers();
+    await Promise.all([create(leader, "near"), create(silent!, "far")]);
+    await silent!.stop();
+    expect(await give(leader, "cluster upgrade")).toMatchObject({ onLeaseLoss: { killed: [], unknown: ["far"] } });
   });
 
   test("a frozen guest holds up no failover, and its worker kills it before it asks for a lease", async () => {

@@ -79,7 +79,7 @@ test.skipIf(former.missing !== undefined)(
     await raiseAndKill("raised", [successor, member], other);
     await stream.more(20);
     await cluster.leader();
-    expect(succeeded(await other.cli(["cluster", "upgrade", "--finish", "--json"])).json).toEqual({
+    expect(succeeded(await other.cli(["cluster", "upgrade", "--finish", "--json"])).json).toMatchObject({
       level: newestLevel,
     });
     await eventually(

@@ -1,8 +1,15 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyNodes } from "../../client/cluster/node-survey.ts";
-import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/views/cluster/upgrade-view.ts";
+import {
+  type LevelAnswer,
+  levelHeld,
+  levelRaised,
+  upgradeStatus,
+  withCheckNote,
+} from "../../cli/views/cluster/upgrade-view.ts";
 import type { Answer } from "../../cli/terminal/answer.ts";
+import { killedGuestNotes, killedGuests } from "../../cli/work/vms/killed-guests.ts";
 import { stopTimeoutAdvice } from "../../cli/work/vms/stop-grace.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 
@@ -36,10 +43,17 @@ export default class ClusterUpgrade extends DaemonCommand {
     const isCheckOn = () =>
       daemon.read(async (client, options) => (await client.cluster.clusterStatus({}, options)).checkOn);
     // The advice needs the list of VMs. If that cannot be read, show the members without it.
-    const withAdvice = async (answer: Answer): Promise<Answer> => ({
-      ...answer,
-      notes: [...(answer.notes ?? []), ...(await stopTimeoutAdvice(daemon).catch(fallBack([], "UserError")))],
-    });
+    const withAdvice = async (answer: LevelAnswer): Promise<Answer> => {
+      const stopNotes = await stopTimeoutAdvice(daemon).catch(fallBack([], "UserError"));
+      const guests = await killedGuests(daemon).catch(fallBack(null, "UserError"));
+      const killNotes = guests === null ? [] : killedGuestNotes(guests, answer.json.level);
+      const onLeaseLoss = guests && { killed: guests.killed, unknown: guests.unknown };
+      return {
+        ...answer,
+        json: { ...answer.json, onLeaseLoss },
+        notes: [...(answer.notes ?? []), ...stopNotes, ...killNotes],
+      };
+    };
     if (!finish && !hold) {
       const status = upgradeStatus(await daemon.read(surveyNodes));
       return this.print(flags, await withAdvice(withCheckNote(status, await isCheckOn())));

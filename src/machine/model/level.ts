@@ -372,7 +372,7 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   10: {
-    summary: "stricter rules for the end of a lease",
+    summary: "guests are frozen at the end of a lease unless an admin has chosen otherwise",
     commands: [],
     fields: [...settingsAddedBy(10)],
     tables: [],
@@ -564,6 +564,9 @@ export const actionTraceLevel = 9;
 
 /** From this level on, guests can be frozen at the end of a lease (`worker/vms/freezer.ts`). */
 export const freezeLevel = 9;
+
+/** The raise to this level makes a cluster freeze guests, unless an admin has chosen to kill them. */
+export const freezeDefaultLevel = 10;
 
 /** From this level on, no VM is placed on a worker whose node was removed from the cluster. */
 export const memberPlacementLevel = 9;

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { longestFreezeMs } from "../../../src/base/time-limits.ts";
+import { freezeDefaultLevel } from "../../../src/machine/model/level.ts";
 import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
@@ -193,6 +194,19 @@ describe("is killed at the end of its lease", () => {
       /^LaunchVm (FindOverdueVm )*VmEnded LaunchVm FreezeVm ThawVm$/,
     );
   });
+});
+
+test("after the raise to level 10, the next process of a guest is frozen", async () => {
+  function* steps(ops: OutageOperator): Steps {
+    ops.give({ kind: "cluster-level", level: freezeDefaultLevel });
+    yield 500;
+    yield* outage(ops);
+    yield 5_000;
+    yield* outage(ops);
+  }
+  expect(await play(steps, {}, { freezes: false, level: freezeDefaultLevel - 1 })).toMatch(
+    /^LaunchVm (FindOverdueVm )*VmEnded LaunchVm FreezeVm ThawVm$/,
+  );
 });
 
 test("a validation freezes and thaws its test guest, also in a cluster that kills", async () => {

@@ -27,12 +27,16 @@ export interface MemberProgram {
   readonly advice: string;
 }
 
+export interface LevelAnswer extends Answer {
+  readonly json: { readonly level: number; readonly [field: string]: unknown };
+}
+
 type Known = Omit<MemberProgram, "state" | "advice">;
 
 /** The first release does not send what it supports. */
 const firstRelease = { least: 1, most: 1 };
 
-export function upgradeStatus(nodes: readonly ReachedNode[]): Answer {
+export function upgradeStatus(nodes: readonly ReachedNode[]): LevelAnswer {
   const asked = nodes.find(({ status }) => status !== null && status.clusterId !== "");
   if (asked === undefined)
     throw new UserError("NOT_INITIALIZED", "the daemon is not in a cluster", {
@@ -71,7 +75,7 @@ export function upgradeStatus(nodes: readonly ReachedNode[]): Answer {
   };
 }
 
-export function levelRaised(level: number): Answer {
+export function levelRaised(level: number): LevelAnswer {
   return {
     json: { level },
     text: () => `the cluster is at level ${level}; versions that do not support it are refused`,
@@ -79,7 +83,7 @@ export function levelRaised(level: number): Answer {
 }
 
 /** Adds a note if no member checks the traces, which is so after every upgrade. */
-export function withCheckNote(answer: Answer, checkOn: boolean): Answer {
+export function withCheckNote(answer: LevelAnswer, checkOn: boolean): LevelAnswer {
   if (checkOn) return answer;
   const note = "continuous verification is off; after the upgrade, `blixard cluster verify --on` starts it";
   return { ...answer, notes: [...(answer.notes ?? []), note] };

@@ -4,11 +4,12 @@ import { present } from "../../../base/assert.ts";
 import type { ClusterAnswered, ClusterCommand, LevelAnswered, TokenCreated } from "../../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
 import { recordEvent } from "../../state/events.ts";
-import { checkLevel, treeLimitLevel, levelOf } from "../../model/level.ts";
+import { checkLevel, freezeDefaultLevel, treeLimitLevel, levelOf } from "../../model/level.ts";
 import type { TokenRecord } from "../../model/records.ts";
 import { type CredentialCommand, nodeSubject } from "../../model/access/credential-record.ts";
 import { clusterKey, type MachineState } from "../../state/state.ts";
 import { decideCredential, keyWrite } from "../access/credential.ts";
+import { freezeDefaultWrites } from "../failover/lease-terms.ts";
 import type { Moment } from "../../model/moment.ts";
 import type { VoterCommand } from "../../model/cluster/cluster-settings.ts";
 
@@ -71,6 +72,7 @@ function decideLevel(state: MachineState, { level }: Command<"cluster-level">, n
     // An upgrade sets no KV size limit, which might refuse writes of programs that have worked so far.
     ...(level === treeLimitLevel ? [{ table: "mark", key: "treeLimitMib", record: 0 } as const] : []),
     event,
+    ...(level === freezeDefaultLevel ? freezeDefaultWrites(state) : []),
   );
 }
 

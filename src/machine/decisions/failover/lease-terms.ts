@@ -12,9 +12,10 @@ import type {
   TermsCommand,
 } from "../../model/cluster/cluster-settings.ts";
 import type { WorkerAnswered } from "../../model/commands.ts";
-import { accept, refuse, type Decision } from "../../model/decision.ts";
-import type { LeaseRecord } from "../../model/records.ts";
-import { recordEvent } from "../../state/events.ts";
+import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
+import type { Happening, LeaseRecord } from "../../model/records.ts";
+import { isRecorded, recordEvent } from "../../state/events.ts";
+import { shareOf } from "../../state/shards.ts";
 import { clusterKey, type MachineState } from "../../state/state.ts";
 
 /** A renewal lasts `leaseMs`. All VMs of the worker have ended `killBudgetMs` later. */
@@ -71,12 +72,30 @@ function decideFailover(state: MachineState, { afterMs }: FailoverCommand): Deci
 
 function decideLeaseLoss(state: MachineState, { action }: LeaseLossCommand): Decision {
   if (onLeaseLossOf(state) === action) return accept({ changed: false } satisfies WorkerAnswered);
+  return accept({ changed: true } satisfies WorkerAnswered, ...leaseLossWrites(state, action));
+}
+
+function leaseLossWrites(state: MachineState, action: LeaseLossAction): readonly Write[] {
   const { onLeaseLoss: _, ...cluster } = present(state.cluster.get(clusterKey), "the cluster is initialized");
-  return accept(
-    { changed: true } satisfies WorkerAnswered,
+  return [
     { table: "cluster", key: clusterKey, record: action === "kill" ? cluster : { ...cluster, onLeaseLoss: action } },
-    recordEvent({ kind: "cluster", what: "wanted", subject: `${action} on lease loss`, node: null, text: "" }),
-  );
+    recordEvent(leaseLossEvent(action)),
+  ];
+}
+
+function leaseLossEvent(action: LeaseLossAction): Happening {
+  return { kind: "cluster", what: "wanted", subject: `${action} on lease loss`, node: null, text: "" };
+}
+
+/**
+ * Returns the writes with which the raise to `freezeDefaultLevel` makes an upgraded cluster freeze, as a new one does.
+ * The record of the cluster does not say whether `kill` is a choice or the former default. Only the event of that
+ * choice does, which all members keep equally long. A shard has neither the setting nor these events.
+ */
+export function freezeDefaultWrites(state: MachineState): readonly Write[] {
+  const isShard = (shareOf(state)?.shard ?? 0) > 0;
+  if (isShard || onLeaseLossOf(state) === "freeze" || isRecorded(state, leaseLossEvent("kill"))) return [];
+  return leaseLossWrites(state, "freeze");
 }
 
 function decideTerms(state: MachineState, command: TermsCommand, index: number): Decision {
