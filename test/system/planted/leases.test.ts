@@ -93,6 +93,8 @@ plantedBug("a leader that is elected again keeps the renewal times of its former
       right: "            renewal.ms = nowMs;",
       wrong: "            renewal.ms ??= nowMs;",
     },
+    // The outdated times look like an outage, whose grace would hide the bug.
+    { file: "worker/duties/lease-book.js", right: "|| graceMs > 0", wrong: "" },
   ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["ExpireLease"],
