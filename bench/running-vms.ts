@@ -1,18 +1,16 @@
 /**
  * What running VMs cost one worker, and how soon all of them end when its daemon hangs: `npm run bench -- vms --vms
  * 100`. Each guest is a boot sector under QEMU that waits for a key, because a hundred emulated Linux guests would keep
- * this machine busy. For comparison, some VMs get a second watchdog: the one for machines without Perl.
+ * this machine busy.
  */
 
-import { spawn } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
 import { sinceBootMs } from "../src/vm/boot-clock.ts";
-import { watchdogProgram } from "../src/vm/watchdog.ts";
 import { echoDisk } from "../test/system/boot-disk.ts";
 import { Cluster } from "../test/system/cluster.ts";
 import { eventually } from "../test/system/eventually.ts";
@@ -25,16 +23,15 @@ const { values } = parseArgs({
 });
 const count = Number(values.vms);
 const seconds = Number(values.seconds);
-const compared = Math.min(count, 10);
 const startedAtOnce = 5;
 const patienceMs = 120_000;
 const directory = mkdtempSync(join(tmpdir(), "blixard-running-vms-"));
 
-const roles = ["QEMU", "guard", "watchdog", "watchdog without Perl", "daemon and others"] as const;
+const roles = ["QEMU", "guard", "watchdog", "daemon and others"] as const;
 
 function roleOf({ commandLine: [program = "", ...words] }: OwnProcess): (typeof roles)[number] {
-  if (words.includes("--watches")) return basename(program) === "perl" ? "watchdog" : "watchdog without Perl";
-  if (words[0]?.endsWith("/guard.sh") === true || program === "sleep") return "guard";
+  if (words.includes("--watches")) return "watchdog";
+  if (words[0]?.endsWith("/guard.pl") === true) return "guard";
   return program.includes("qemu-system") ? "QEMU" : "daemon and others";
 }
 
@@ -72,17 +69,7 @@ async function startVms(cluster: Cluster): Promise<void> {
   console.log(`${count} VMs have started in ${((performance.now() - beganMs) / 1_000).toFixed(0)} s`);
 }
 
-function startOtherWatchdog({ directory: cwd }: OwnProcess): number {
-  const { file, argv, script } = watchdogProgram("");
-  const input = openSync(script, "r");
-  const order = ["--watches", basename(cwd), "--until", String(sinceBootMs() + patienceMs), "--for", "1", ""];
-  const child = spawn(file, [...argv, ...order], { cwd, stdio: [input, "ignore", "inherit"] });
-  closeSync(input);
-  return child.pid!;
-}
-
-async function printCosts(guests: readonly OwnProcess[]): Promise<void> {
-  const others = guests.slice(0, compared).map(startOtherWatchdog);
+async function printCosts(): Promise<void> {
   await delay(5_000);
   const processes = processesIn(directory);
   const before = processes.map(cpuMsOf);
@@ -92,14 +79,12 @@ async function printCosts(guests: readonly OwnProcess[]): Promise<void> {
   const periodMs = performance.now() - beganMs;
   console.log("for each VM: memory with a share of shared pages (PSS); percent of one CPU");
   for (const role of roles) {
-    const vms = role === "watchdog without Perl" ? compared : count;
     const of = (value: (one: OwnProcess, at: number) => number): number =>
-      sum(processes.map((one, at) => (roleOf(one) === role ? value(one, at) : 0))) / vms;
+      sum(processes.map((one, at) => (roleOf(one) === role ? value(one, at) : 0))) / count;
     const mib = of(({ pid }) => numberIn(`/proc/${pid}/smaps_rollup`, /^Pss:\s*(\d+)/m)) / 1_024;
     const percent = (100 * of((_, at) => usedMs[at]!)) / periodMs;
     console.log(`${role.padEnd(22)} ${mib.toFixed(1).padStart(6)} MiB ${percent.toFixed(2).padStart(6)} %`);
   }
-  for (const pid of others) process.kill(pid, "SIGKILL");
 }
 
 async function printFencing(cluster: Cluster, guests: readonly OwnProcess[]): Promise<void> {
@@ -123,7 +108,7 @@ try {
   await startVms(cluster);
   const guests = processesIn(directory).filter((one) => roleOf(one) === "QEMU");
   if (guests.length !== count) throw new Error(`${guests.length} QEMUs run`);
-  await printCosts(guests);
+  await printCosts();
   await printFencing(cluster, guests);
 } finally {
   await removeWithProcesses(directory);

@@ -9,7 +9,7 @@ const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
   .map((path) => ({ path, text: readFileSync(new URL(path, src), "utf8") }));
 
 /** These programs are copied as single files, so they cannot import anything. */
-const standalone = ["vm/watchdog-program.ts", "vm/process-guest.ts", "vm/program-runner.ts"];
+const standalone = ["vm/process-guest.ts", "vm/program-runner.ts"];
 
 interface Rule {
   readonly rule: string;

@@ -421,9 +421,10 @@ export interface VmDriver {
   /**
    * Starts a VM. Resolves when the process exists and its identity is on disk. A second call returns the same process.
    *
-   * With `leaseUntilMs`, the lease is enforced from the first moment. With `waits`, the guest does not run until the VM
-   * has received its memory. With `linkedSince`, it does not run until it is linked, or until `link.detach`. A volume
-   * in Ceph must be prepared by `VolumeStore.fit`, and its guest does not run until it is admitted and resumed.
+   * With `leaseUntilMs`, the lease is enforced from the first moment; if it has ended, this rejects with
+   * LEASE_EXPIRED, and no program has run. With `waits`, the guest does not run until the VM has received its memory.
+   * With `linkedSince`, it does not run until it is linked, or until `link.detach`. A volume in Ceph must be prepared
+   * by `VolumeStore.fit`, and its guest does not run until it is admitted and resumed.
    * With `withFreezer` and a lease, the handle has a `freezer` if the machine supports that.
    */
   start(

@@ -7,7 +7,8 @@
  *
  * Only the daemon thaws, and it may stand still between its look at the clock and the thaw. So a thaw first replaces
  * the permission, and waits until both keepers have confirmed a deadline that lies ahead. If that deadline passes, they
- * kill the guest, and a late thaw finds nothing. A daemon that dies during a thaw leaves the same behind.
+ * or the timer of the guard kill the guest, and a late thaw finds nothing. A daemon that dies during a thaw leaves the
+ * same behind.
  *
  *     cgroup                        the directory of the cgroup, from the start of the process on
  *     freezer                       `EPOCH CONFIRM_MS HOLD_MS CGROUP`, or `thawing`; absent: no permission
@@ -32,7 +33,7 @@ import type { VmControl } from "./mechanism.ts";
 import { forTemporary, removeTree } from "./permits/destructive-calls.ts";
 import { readText, writeJson } from "./run-directory.ts";
 import { isRunning, signalKnown } from "./vm-process.ts";
-import { readDeadline } from "./watchdog.ts";
+import { readDeadline } from "./lease-file.ts";
 import { removeGuestCgroup } from "../system/cgroups.ts";
 
 const pollMs = 10;
@@ -202,9 +203,11 @@ export class Freezer implements VmFreezer {
     const record = writeJson(dir, "fenced.json", { pid: identity.pid, atMs: ranMs }).catch(
       ignore("absent", "disk-full"),
     );
-    // A disk that hangs must not keep the guest alive.
-    await Promise.race([record, delay(10 * pollMs)]);
+    // A guest that may run is killed first. A frozen one may have a new deadline: only the note then explains its end.
+    const recorded = Promise.race([record, delay(10 * pollMs)]);
+    if (this.#isFrozen) await recorded;
     signalKnown(identity, "SIGKILL");
+    await recorded;
   }
 
   close(): void {

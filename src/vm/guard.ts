@@ -1,10 +1,10 @@
 /**
- * Starts and evaluates the guard of a VM (`guard.sh`). The guard consists of shell processes that start a VM with a
- * lease, and end it in time even if both daemon and watchdog were killed.
+ * Starts and evaluates the guard of a VM (`guard.pl`). The guard starts a VM with a lease, and lets the kernel end it
+ * in time, whatever happens to the other processes of blixard.
  */
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -13,8 +13,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { UserError } from "../base/errors.ts";
+import { leaseExpired } from "../base/late-launch.ts";
 import { hangMs } from "../base/time-limits.ts";
+import { sinceBootMs } from "./boot-clock.ts";
 import type { RunDir } from "./driver.ts";
+import { isPastDeadline } from "./lease-file.ts";
 import type { VmCommand } from "./mechanism.ts";
 import { readText, uuidOf } from "./run-directory.ts";
 import type { Evidence } from "./vm-exit.ts";
@@ -34,60 +37,59 @@ export interface StartedVm {
 export const vmEnvironment = { PATH: "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", LANG: "C" } as const;
 const guardEnvironment = { LANG: "C", PATH: [process.env["PATH"], vmEnvironment.PATH].filter(Boolean).join(":") };
 
-/** The features of this machine that guards need. `missing` is a message for users. */
-export interface GuardSupport {
-  readonly available: boolean;
-  /** Prefix that makes the kernel kill a command when its parent dies; empty if the machine has no such program. */
-  readonly link: string;
-  readonly missing: string | null;
+/** The numbers of the system calls that `guard.pl` needs. */
+const systemCalls: Partial<Record<NodeJS.Architecture, string>> = {
+  x64: "setsid=112,mlockall=151,prctl=157,timer_create=222,timer_settime=223,clock_gettime=228",
+  arm64: "setsid=157,mlockall=230,prctl=167,timer_create=107,timer_settime=110,clock_gettime=113",
+};
+
+/** The programs of this machine that the keepers of VMs need. */
+export interface KeeperTools {
+  readonly perl: string;
+  readonly calls: string;
 }
 
-let support: Promise<GuardSupport> | undefined;
-
-/** Returns the features of this machine. They are determined once. */
-export function guardSupport(): Promise<GuardSupport> {
-  support ??= findGuardSupport(guardEnvironment);
-  return support;
+/** Throws if no VM with a lease can run on this machine. */
+export function keeperTools(searchPath = guardEnvironment.PATH, architecture = process.arch): KeeperTools {
+  const directories = searchPath.split(":").filter((directory) => directory.startsWith("/"));
+  const perl = directories.map((directory) => join(directory, "perl")).find((path) => existsSync(path));
+  if (perl === undefined)
+    throw new UserError("DRIVER_UNAVAILABLE", "this machine has no perl, which ends a VM with its lease", {
+      next: "Install Perl, and restart the daemon.",
+    });
+  const calls = systemCalls[architecture];
+  if (calls === undefined)
+    throw new UserError("DRIVER_UNAVAILABLE", `a VM cannot be ended with its lease on ${architecture}`, {
+      next: "Use an x86-64 machine as the worker.",
+    });
+  return { perl, calls };
 }
+
+let link: Promise<string> | undefined;
 
 /**
- * Determines the features with the shell that also runs the guards: busybox prefers its own `setpriv`, which does not
- * support the option.
+ * Returns a prefix that makes the kernel kill a command when its parent dies; empty if the machine has no such program.
+ * A shell looks for it, because that of busybox prefers its own `setpriv`, which does not support the option.
  */
-export function findGuardSupport(env: Readonly<Record<"PATH", string>>): Promise<GuardSupport> {
-  const test = 'setsid true || exit 2; link="$(command -v setpriv) --pdeathsig KILL"; $link true && echo $link';
-  return new Promise((resolve) => {
-    execFile("/bin/sh", ["-c", test], { env, timeout: hangMs }, (error, link) =>
-      resolve(supportOf(error?.code, link.trim())),
-    );
-  });
-}
-
-function supportOf(code: unknown, link: string): GuardSupport {
-  if (link !== "") return { available: true, link, missing: null };
-  const install = "install util-linux (Alpine: apk add setpriv setsid)";
-  if (code === 2)
-    return {
-      available: false,
-      link,
-      missing: `no setsid: a VM outlives its lease if daemon and watchdog are killed; ${install}`,
-    };
-  return {
-    available: true,
-    link,
-    missing: `no setpriv --pdeathsig: a VM outlives its lease if daemon, watchdog and guard are killed; ${install}`,
-  };
+export function parentLink(): Promise<string> {
+  const test = 'link="$(command -v setpriv) --pdeathsig KILL"; $link true && echo $link';
+  return (link ??= new Promise((resolve) => {
+    execFile("/bin/sh", ["-c", test], { env: guardEnvironment, timeout: hangMs }, (_, found) => resolve(found.trim()));
+  }));
 }
 
 /** Starts the VM `name` under a guard. The lease must have been written before. */
-export async function startGuarded(command: VmCommand, name: string, dir: RunDir, link: string): Promise<StartedVm> {
+export async function startGuarded(command: VmCommand, name: string, dir: RunDir): Promise<StartedVm> {
   const environment = Object.entries({ ...vmEnvironment, ...command.environment }).map(
     ([name, value]) => `${name}=${value}`,
   );
   const words = [...environment, "--", command.file, ...command.argv].map((word) => `+${word}`);
   const group = command.group === undefined ? "" : String(command.group);
-  const child = spawnGuard(["lease", uuidOf(dir), link, group, ...words], command, dir);
+  const { perl, calls } = keeperTools();
+  const script = fileURLToPath(new URL("./guard.pl", import.meta.url));
+  const child = spawnGuard([perl, script, uuidOf(dir), calls, group, ...words], command, dir);
   const line = await firstLine(child);
+  if (line === "expired" || (line === "" && (await isPastDeadline(dir, sinceBootMs())))) throw leaseExpired(name);
   const pid = Number.parseInt(line, 10);
   const startTime = parseStat(line)?.startTime;
   if (pid > 1 && startTime !== undefined) return { pid, startTime, child };
@@ -98,10 +100,10 @@ export async function startGuarded(command: VmCommand, name: string, dir: RunDir
   throw new UserError("DRIVER_UNAVAILABLE", `${titleOf(name)}: ${reason}`);
 }
 
-/** Returns the last error of a guard. That its `kill` has found no process is only a consequence. */
+/** Returns the last error of a guard. */
 async function causeInLog(dir: RunDir): Promise<string> {
   const lines = (await readText(dir, "watchdog.log")).split("\n");
-  return lines.findLast((line) => line !== "" && !line.endsWith("No such process")) ?? "it was killed";
+  return lines.findLast((line) => line !== "" && !line.startsWith("process ")) ?? "it was killed";
 }
 
 function spawnGuard(
@@ -109,7 +111,6 @@ function spawnGuard(
   { stdin = "/dev/null", stdout = "driver.log", scope = [] }: VmCommand,
   dir: RunDir,
 ): ChildProcess {
-  const script = fileURLToPath(new URL("./guard.sh", import.meta.url));
   const files = [
     openSync(join(dir.path, "watchdog.log"), "a", 0o600),
     openSync(stdin, "r"),
@@ -118,7 +119,7 @@ function spawnGuard(
   const [log, input, output] = files;
   try {
     const stdio = ["ignore", log, log, "pipe", input, output] as const;
-    const [program = "", ...words] = [...scope, "/bin/sh", script, ...argv];
+    const [program = "", ...words] = [...scope, ...argv];
     const child = spawn(program, words, {
       cwd: dir.path,
       detached: true,
@@ -151,19 +152,28 @@ async function firstLine(child: ChildProcess): Promise<string> {
  */
 const statusMs = 5_000;
 
-/**
- * Returns how the guarded VM of this directory ended. The VM must have ended. `orphaned` is true if its guard was
- * killed, which ends the VM as well; a guard that is only late says nothing about the end. Null if the VM had no guard.
- */
-export async function guardedEnd(
-  dir: RunDir,
-): Promise<{ readonly waited: Evidence["waited"]; readonly orphaned: boolean } | null> {
+export interface GuardedEnd {
+  readonly waited: Evidence["waited"];
+  /** Whether the guard was killed, which ends the VM as well. A guard that is only late says nothing about the end. */
+  readonly orphaned: boolean;
+  /** When the VM ended. A guard of release 0.6.0 does not record that. */
+  readonly endedMs?: number;
+  /** Whether a SIGKILL ended the VM after the last deadline that the guard could read. */
+  readonly isKilledLate?: boolean;
+}
+
+/** Returns how the guarded VM of this directory ended; null if it had no guard. The VM must have ended. */
+export async function guardedEnd(dir: RunDir): Promise<GuardedEnd | null> {
   const end = performance.now() + statusMs;
   for (;;) {
     const isGone = (await runningGuard(dir)) === null;
     const isLate = performance.now() >= end;
-    const [first = "", status = ""] = (await readText(dir, "guard")).split("\n");
+    const [first = "", status = "", endedMs = ""] = (await readText(dir, "guard")).split("\n");
     if (first === "") return null;
+    if (endedMs !== "") {
+      const waited = status === "" ? { code: null, signal: "SIGKILL" } : asWaited(Number(status));
+      return { waited, orphaned: false, endedMs: Number(endedMs), isKilledLate: status === "" };
+    }
     if (status !== "") return { waited: asWaited(Number(status)), orphaned: false };
     if (isGone || isLate) return { waited: null, orphaned: isGone };
     await delay(5);

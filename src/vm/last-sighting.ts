@@ -13,7 +13,7 @@ import type { RunDir } from "./driver.ts";
 import { readTail } from "./log-tail.ts";
 import { isOfFormerBoot } from "./present-boot.ts";
 import { readIdentity, readJson } from "./run-directory.ts";
-import { readDeadline } from "./watchdog.ts";
+import { readDeadline } from "./lease-file.ts";
 
 const reportedLine = (pid: number): string => `the end of process ${pid} is in the trace\n`;
 

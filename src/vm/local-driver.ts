@@ -19,7 +19,7 @@ import {
 import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity, Waits } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
 import { prepareFreezer } from "./freezer.ts";
-import { guardSupport, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
+import { keeperTools, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
 import { type Mechanism, type VmCommand, wrapped } from "./mechanism.ts";
 import { isOfFormerBoot, presentBoot } from "./present-boot.ts";
 import {
@@ -72,9 +72,13 @@ class LocalDriver implements VmDriver {
   }
 
   async probe(): Promise<Probe> {
-    const [probe, { missing }] = await Promise.all([this.#mechanism.probe(), guardSupport()]);
-    if (!probe.available || missing === null) return probe;
-    return { ...probe, reason: probe.reason === undefined ? missing : `${probe.reason}; ${missing}` };
+    try {
+      keeperTools();
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      return { available: false, reason: error.message, accel: "none" };
+    }
+    return this.#mechanism.probe();
   }
 
   start(
@@ -135,16 +139,14 @@ class LocalDriver implements VmDriver {
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
     await writeJson(dir, "identity.json", stored satisfies StoredIdentity);
     if (kindOf(spec.name) === "task") await recordAttempt(dir, generation);
-    const { available: hasGuard } = await guardSupport();
-    if (leaseUntilMs !== undefined) await (hasGuard ? watchdog.writeLease(leaseUntilMs) : watchdog.renew(leaseUntilMs));
+    if (leaseUntilMs !== undefined) await watchdog.writeLease(leaseUntilMs);
     try {
       this.#assertEnded(uuid);
       const started = await run(wrapped(command, withOrdinaryOomScore), spec.name, dir, leaseUntilMs !== undefined);
       const launchedMs = sinceBootMs();
       const identity = await record({ ...stored, launchedMs }, started, dir);
       // Without a freezer, the guest is killed at the end of its lease.
-      if (order.withFreezer && hasGuard && leaseUntilMs !== undefined)
-        await prepareFreezer(identity, dir).catch(logUnexpected);
+      if (order.withFreezer && leaseUntilMs !== undefined) await prepareFreezer(identity, dir).catch(logUnexpected);
       const vm = this.#supervise(identity, dir, started.child, launchedMs, watchdog);
       // The guard enforces the lease until the watchdog runs. If this fails, the next renewal tries again.
       if (leaseUntilMs !== undefined) await vm.renew(leaseUntilMs).catch(logUnexpected);
@@ -282,8 +284,7 @@ interface Launch {
 
 /** Starts the process of the VM: under a guard if it has a lease, otherwise as a child of the daemon. */
 async function run(command: VmCommand, name: string, dir: RunDir, hasLease: boolean): Promise<StartedVm> {
-  const { available, link } = await guardSupport();
-  if (hasLease && available) return startGuarded(command, name, dir, link);
+  if (hasLease) return startGuarded(command, name, dir);
   const scoped = wrapped(command, (words) => [...(command.scope ?? []), ...words]);
   const child = launch(scoped, dir);
   await spawned(child).catch((error: NodeJS.ErrnoException) => {

@@ -32,7 +32,7 @@ export interface VmCommand {
   /** File in the run directory to which stdout and stderr are appended. Default: driver.log. */
   readonly stdout?: string;
   readonly stdin?: string;
-  /** Group of the process. Default: that of the daemon. Needs `guardSupport().link`. */
+  /** Group of the process. Default: that of the daemon. */
   readonly group?: number;
   /** A command that runs its further arguments in a scope of systemd. It precedes the guard, if the VM has one. */
   readonly scope?: readonly string[];

@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { UserError } from "../base/errors.ts";
 import type { Program } from "../machine/model/records.ts";
 import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
-import { guardSupport } from "./guard.ts";
+import { parentLink } from "./guard.ts";
 import { localDriver } from "./local-driver.ts";
 import type { Mechanism, VmCommand, VmControl } from "./mechanism.ts";
 import { type ProgramUser, makeWorkDirectory, removeWorkDirectory } from "./confinement/program-user.ts";
@@ -80,7 +80,7 @@ async function prepareProgram(
   const environment = Object.fromEntries(
     env.map((variable) => [variable.slice(0, variable.indexOf("=")), variable.slice(variable.indexOf("=") + 1)]),
   );
-  const link = (await guardSupport()).link.split(" ").filter((word) => word !== "");
+  const link = (await parentLink()).split(" ").filter((word) => word !== "");
   await writeJson(dir, "program.json", {
     argv: [...link, ...argv],
     environment,

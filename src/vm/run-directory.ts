@@ -13,10 +13,10 @@
  *     driver.log            stderr of the VM process
  *     booted                the runner from which the VM was started
  *     program.json          the program of a service or a task; up: exists when it runs
- *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
+ *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what a keeper killed
  *     lease.new             the newest deadline and the time of its renewal, written before `lease`
  *     watchdog.log          errors of watchdog and guard, and when the process was last seen (`last-sighting.ts`)
- *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
+ *     guard                 the processes of the VM and its guard, and the exit status: see guard.pl
  *     cgroup, freezer       the cgroup of the guest, and the permission to freeze it; *.until: see `freezer.ts`
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
  *     disk.raw.layout.json  where the disks are in it (`layout-file.ts`); disk.raw.stamp.json: its stamp

@@ -33,6 +33,7 @@ import type { Freeze } from "./guests/freeze-result.ts";
 import { guestAddresses } from "./guests/guest-addresses.ts";
 import { whileFrozen } from "./guests/guest-freeze.ts";
 import { readAliveMs } from "./last-sighting.ts";
+import { isPastDeadline, readDeadline } from "./lease-file.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
 import { terminateOnce } from "./termination.ts";
@@ -41,7 +42,7 @@ import { removeArrivingVolume } from "./volumes/volume-file.ts";
 import { hasSizeRecord, noteSize, requireIntactVolume } from "./volumes/volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { isActive, isRunning, signalKnown } from "./vm-process.ts";
-import { readDeadline, readFenced, type Watchdog } from "./watchdog.ts";
+import { readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 import { unlessStalled } from "./volumes/volume-directory.ts";
 import { allowGrowth } from "./volumes/volume-arrangement.ts";
@@ -429,13 +430,15 @@ export class SupervisedVm implements VmHandle {
   async #reportExit(waited: Waited): Promise<void> {
     if (this.#isReporting) return;
     this.#isReporting = true;
-    const exit = await establishExit(this.#mechanism, this.#dir, waited, this.#asked);
+    const noticedMs = sinceBootMs();
+    const exit = await establishExit(this.#mechanism, this.#dir, waited, this.#asked, noticedMs);
     // If this fails, it is tried again when the VM starts again or is removed.
     await unlessStalled(this.#dir, async () => {
       await this.#mechanism.release?.(this.#dir).catch(ignore("POOL_UNAVAILABLE"));
       await removeArrivingVolume(this.#dir); // or the next live migration replaces it
     }).catch(ignore("POOL_UNAVAILABLE"));
-    this.#lostGuard = exit.how === "lease-expired" && (await readFenced(this.#dir)) === null;
+    const hadLease = !(await isPastDeadline(this.#dir, noticedMs));
+    this.#lostGuard = exit.how === "lease-expired" && hadLease && (await readFenced(this.#dir)) === null;
     const watchedMs = await readAliveMs(this.#dir, this.identity.pid);
     if (watchedMs !== undefined) this.#aliveMs = Math.max(this.#aliveMs ?? 0, watchedMs);
     this.#exit = exit;

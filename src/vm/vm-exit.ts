@@ -21,7 +21,7 @@ export interface Evidence {
   readonly exitRecord: ExitRecord;
   /** Result of `wait`; null if the VM was not a child of this daemon, that is, after an adoption. */
   readonly waited: { readonly code: number | null; readonly signal: string | null } | null;
-  /** True when the watchdog recorded that it ends this process, or when the VM ended because its guard was killed. */
+  /** Whether a SIGKILL is the end of the lease: a keeper has noted it, the deadline had passed, or the guard died. */
   readonly fenced: boolean;
 }
 

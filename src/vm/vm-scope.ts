@@ -3,8 +3,8 @@
  * daemon would keep systemd from restarting it. Memory has no limit, because the page cache of a move or a backup
  * counts towards it, and a limit that is too low kills the guest.
  *
- * The guard runs in the scope, and the watchdog in the service. So if an admin freezes either unit, a process in the
- * other one ends the guest with its lease.
+ * The guard runs in the scope, and the watchdog in the service. So if an admin freezes the service, the guard still
+ * freezes the guest at its deadline.
  */
 
 import { execFile } from "node:child_process";
@@ -51,7 +51,7 @@ export async function moveGuardIntoScope({ pid, uuid }: VmIdentity, dir: RunDir)
   if (guard !== null) await moveWithChildren(guard, pid, scope);
 }
 
-/** A parent moves first, so that its later children begin in the scope. A `sleep` of the guard may end at any time. */
+/** A parent moves first, so that its later children begin in the scope. A child of the guard may end at any time. */
 async function moveWithChildren(pid: number, guest: number, scope: string): Promise<void> {
   if (pid === guest) return;
   if (cgroupOf(pid) !== scope)

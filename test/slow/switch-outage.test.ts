@@ -11,7 +11,7 @@ import { afterAll, expect } from "vitest";
 import { Chance } from "../../src/sim/world/chance.ts";
 import { guestCgroupOf, removeGuestCgroup } from "../../src/system/cgroups.ts";
 import { sinceBootMs } from "../../src/vm/boot-clock.ts";
-import { readDeadline } from "../../src/vm/watchdog.ts";
+import { readDeadline } from "../../src/vm/lease-file.ts";
 import { seed } from "../seeds.ts";
 import { missingForCeph, TestCeph } from "../system/ceph.ts";
 import { steadyLeader } from "../system/cluster.ts";

@@ -11,6 +11,7 @@ import { cutLinks, repairLinks } from "../chaos/loopback-cuts.ts";
 import { continues, type Journal, journalDisk, journalOn } from "./boot-disk.ts";
 import { eventsIn, OpenedImage, roundsIn } from "./ceph-vm.ts";
 import type { TestCeph } from "./ceph.ts";
+import { suspendKeepers } from "../conformance/vm/keepers.ts";
 import type { Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { thawByForce } from "./freezer-here.ts";
@@ -59,7 +60,7 @@ export class FailingOwners {
     const image = new OpenedImage(this.#ceph, pid);
     const boots = journalOn(await image.content()).length;
 
-    const repair = cause(fault, former, others, pid);
+    const repair = await cause(fault, former, others, pid, directory);
     try {
       const runsElsewhere = async (): Promise<Json> => {
         const vm = await cluster.vm(name, witness);
@@ -100,13 +101,20 @@ export class FailingOwners {
 }
 
 /** Returns the function that ends the fault. */
-function cause(fault: OwnerFault, node: TestNode, others: readonly TestNode[], qemu: number): () => void {
+async function cause(
+  fault: OwnerFault,
+  node: TestNode,
+  others: readonly TestNode[],
+  qemu: number,
+  directory: string,
+): Promise<() => void> {
   if (fault === "cut off") {
     cutLinks(node, others);
     return repairLinks;
   }
   node.pause();
   if (fault === "thawed by force") return () => node.resume();
+  await suspendKeepers(directory);
   const pids = processesIn(node.dataDir).map(({ pid }) => pid);
   const stopped = fault === "frozen" ? pids : pids.filter((pid) => pid !== qemu);
   for (const pid of stopped) killIfThere(pid, "SIGSTOP");

@@ -15,6 +15,7 @@ import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
 import { freeAddress } from "./free-port.ts";
 import { isFrozen, missingForFreezer, thawByForce } from "./freezer-here.ts";
+import { create, flags, frozen, give, shows, waitMs } from "./frozen-guests.ts";
 import { diskOf } from "./marked-disk.ts";
 import { isAlive, killIfThere, processesIn } from "./own-processes.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
@@ -23,30 +24,8 @@ import { useRunWithClusterPerTest } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRunWithClusterPerTest();
-const waitMs = 120_000;
-/** The kill budget is long, so that a busy machine confirms each freeze in time. */
-const flags = [...steadyLeader.flags!, "--worker-lease", "5s", "--kill-budget", "4s", "--failover-after", "10s"];
-
-const give = (node: TestNode, line: string): Promise<Json> =>
-  node.json([...line.split(" "), "--timeout", `${waitMs}ms`]);
-const frozen = (pid: number): Promise<boolean> => eventually(() => isFrozen(pid), waitMs, "the guest is frozen");
 const count = (node: TestNode, event: string): number =>
   traceLines(node.traces).filter((it) => it.event === event).length;
-
-async function shows(node: TestNode, vm: string, fields: object): Promise<Json> {
-  const status = async (): Promise<Json> => {
-    const shown = await node.json(["vm", "status", vm]);
-    expect(shown).toMatchObject(fields);
-    return shown;
-  };
-  return eventually(status, waitMs, `${vm} has ${JSON.stringify(fields)}`);
-}
-
-/** Creates a VM, and waits until it may be frozen. */
-async function create(node: TestNode, vm: string, more = "--driver process"): Promise<Json> {
-  await give(node, `vm create ${vm} --node ${node.name} ${more} --wait`);
-  return shows(node, vm, { observed: "running", onLeaseLoss: "freeze" });
-}
 
 async function threeWorkers(): Promise<[Cluster, TestNode, TestNode, TestNode]> {
   const cluster = await run.cluster(3, { flags });

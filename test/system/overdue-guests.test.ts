@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { commandLine } from "../../src/vm/vm-process.ts";
+import { signalKeepers, suspendKeepers } from "../conformance/vm/keepers.ts";
 import { count, create, threeWorkers, waitMs } from "./pinned-vms.ts";
 import type { Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -15,17 +15,12 @@ import type { TestNode } from "./test-node.ts";
 
 const run = useRunWithClusterPerTest();
 
-/** Stops the watchdogs and guards of all guests of a node. The returned function lets them continue. */
-function stopKeepers(node: TestNode): () => void {
-  const uuids = readdirSync(`${node.dataDir}/vms`);
-  const isKeeper = (argv: readonly string[]): boolean =>
-    uuids.some((uuid) => argv.includes(uuid)) && argv.some((word) => /^--watches$|guard\.sh$/.test(word));
-  const pids = readdirSync("/proc")
-    .map(Number)
-    .filter((pid) => pid > 1 && isKeeper(commandLine(pid)));
-  for (const pid of pids) process.kill(pid, "SIGSTOP");
+/** Stops the keepers of all guests of a node whose daemon does not run. The returned function lets them continue. */
+async function stopKeepers(node: TestNode): Promise<() => void> {
+  const directories = readdirSync(`${node.dataDir}/vms`).map((uuid) => `${node.dataDir}/vms/${uuid}`);
+  const stopped = await Promise.all(directories.map(suspendKeepers));
   const release = (): void => {
-    for (const pid of pids.splice(0)) if (isAlive(pid)) process.kill(pid, "SIGCONT");
+    for (const keepers of stopped.splice(0)) signalKeepers(keepers, "SIGCONT");
   };
   onTestFinished(release);
   return release;
@@ -50,8 +45,8 @@ test("a VM, a service and a task of a suspended machine are reservations, and a 
   succeeded(await owner.cli(["task", "submit", "--name", "job", ...program]));
   await eventually(() => count(owner, "VmReady") === 4, waitMs, "all four run");
 
-  const release = stopKeepers(owner);
   owner.pause();
+  const release = await stopKeepers(owner);
   await failover(cluster, owner, others[0]!);
   expect(isAlive(pid)).toBe(true);
   release();
@@ -75,8 +70,8 @@ test("a VM, a service and a task of a suspended machine are reservations, and a 
 test("a watchdog that has killed late while no daemon ran is reported by the next daemon, once", async () => {
   const { cluster, owner, others } = await threeWorkers(run);
   const { pid } = await create(cluster, "web", owner, "--driver", "process");
-  const release = stopKeepers(owner);
   await owner.kill9();
+  const release = await stopKeepers(owner);
   await failover(cluster, owner, others[0]!);
   release();
   await eventually(() => !isAlive(pid), waitMs, "the watchdog has killed the guest");

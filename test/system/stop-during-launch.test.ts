@@ -1,33 +1,32 @@
 /** A daemon that stops in order completes the launches that it has begun (row P5). */
 
-import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { keeperTools } from "../../src/vm/guard.ts";
 import { steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
-const setsid = spawnSync("sh", ["-c", "command -v setsid"], { encoding: "utf8" }).stdout.trim();
 
-test.skipIf(setsid === "")("a task that is being launched runs once, and completes (needs setsid)", async () => {
+test("a task that is being launched runs once, and completes", async () => {
   const [bin, launching, ran] = ["bin", "launching", "ran"].map((name) => join(run.directory, name)) as [
     string,
     string,
     string,
   ];
-  // The guard of the task calls this program. It goes on a second after the daemon has begun to stop.
-  const slowSetsid = `#!/bin/sh
-if [ "$1" != true ]; then
+  // The guard of the task is run by this program. It goes on a second after the daemon has begun to stop.
+  const slowPerl = `#!/bin/sh
+case $1 in */guard.pl)
   : > ${launching}
   until grep -q '"stopping"' ${join(run.directory, "n1.log")}; do sleep 0.05; done
   sleep 1
-fi
-exec ${setsid} "$@"
+esac
+exec ${keeperTools().perl} "$@"
 `;
   mkdirSync(bin);
-  writeFileSync(join(bin, "setsid"), slowSetsid, { mode: 0o755 });
+  writeFileSync(join(bin, "perl"), slowPerl, { mode: 0o755 });
   const cluster = await run.cluster(1, { ...steadyVms, environment: { PATH: `${bin}:${process.env["PATH"]}` } });
   await cluster.work();
   const node = cluster.any;

@@ -24,14 +24,30 @@ case $script in *to_bln*) echo planted refusal >&2; exit 1 ;; esac
 printf '%s\\n' "$script" | /run/nft "$@"
 `;
 
-/** Suspends the watchdog of the only guest of the machine, and with `guard` its backup. */
-function suspendWatchdog(machine: SmallMachine, { guard }: { guard: boolean }): void {
+/** Returns the run directory of the only guest of the machine. */
+function guestDirectory(machine: SmallMachine): string {
   const [directory = "", ...others] = machines
     .runDirectories(machine)
     .filter((one) => existsSync(join(one, "watchdog.json")));
   expect(others).toEqual([]);
-  const read = (file: string): string => readFileSync(join(directory, file), "utf8");
-  machine.do(`kill -STOP ${JSON.parse(read("watchdog.json")).pid} ${guard ? read("guard").split(/\s/)[1] : ""}`);
+  return directory;
+}
+
+function suspendWatchdog(machine: SmallMachine): void {
+  machine.do(`kill -STOP ${JSON.parse(readFileSync(join(guestDirectory(machine), "watchdog.json"), "utf8")).pid}`);
+}
+
+/** Replaces each deadline of the guest by a far one, until its directory is gone. The timer follows that, too. */
+function misleadKeepers(machine: SmallMachine): void {
+  const lease = join(guestDirectory(machine), "lease");
+  const far = "9".repeat(14).padStart(15, "0");
+  const timer = setInterval(() => {
+    try {
+      writeFileSync(lease, `${far} ${far}\n`, { flag: "r+" });
+    } catch {
+      clearInterval(timer);
+    }
+  }, 200).unref();
 }
 
 /** By the check that must fail: its cause and its advice. */
@@ -82,9 +98,9 @@ step(
     const run = machines.validate();
     // Earlier, the check of the freeze would end the guest, and the fence would get one with a new watchdog.
     await run.prints("freeze n1");
-    suspendWatchdog(n1, { guard: true });
+    misleadKeepers(n1);
     await run.prints("freeze n2");
-    suspendWatchdog(n2, { guard: false });
+    suspendWatchdog(n2);
     const validated = await run.ended;
     // The guest on n3 gets no packet of the other one, with or without rules.
     expectFailures(validated, Object.keys(expected), ["firewall n3"]);

@@ -20,7 +20,7 @@ import { withRights } from "../../vm/confinement/confined-command.ts";
 import { confineDirectory, endConfined, grant, ownName } from "../../vm/confinement/confined-directory.ts";
 import { newUser } from "../../vm/confinement/confined-user.ts";
 import { firstClosed, machineObstacle } from "../../vm/confinement/confinement-support.ts";
-import { guardSupport, vmEnvironment } from "../../vm/guard.ts";
+import { parentLink, vmEnvironment } from "../../vm/guard.ts";
 import { detectAccelerator, emulationArguments } from "../../vm/qemu/accelerator.ts";
 import { sandbox } from "../../vm/qemu/qemu-arguments.ts";
 import { notify } from "../program-output.ts";
@@ -76,7 +76,7 @@ async function prepareDirectory({ image, disks, directory }: GuestSetting): Prom
   const otherGroups = hasKvm ? [(await stat(kvmDevice)).gid].filter((gid) => gid !== 0) : [];
   const usesKvm = hasKvm && (user === null || (await firstClosed([["-w", kvmDevice]], { otherGroups })) === null);
   const qemu = [image.qemu, ...(await readerArguments(usesKvm)), ...disks.flatMap((_, index) => diskArguments(index))];
-  const link = (await guardSupport()).link.split(" ").filter(Boolean);
+  const link = (await parentLink()).split(" ").filter(Boolean);
   // A change of the user would end the link to this process, so the link comes second.
   return user === null ? [...link, ...qemu] : withRights({ user, otherGroups }, [...link, ...qemu]);
 }

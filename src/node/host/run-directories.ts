@@ -22,7 +22,7 @@ import type { VolumeHome } from "../../vm/volumes/volume-choice.ts";
 import { linkedPools } from "../../vm/volumes/volume-directory.ts";
 import { undoReplacements } from "../../vm/snapshots/volume-snapshots.ts";
 import type { VolumeStore } from "../../vm/volumes/volume-store.ts";
-import { hasNoDeadline } from "../../vm/watchdog.ts";
+import { hasNoDeadline } from "../../vm/lease-file.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
 

@@ -1,6 +1,7 @@
 /** Connects the executor of the daemon to the virtual processes of a simulated host. */
 
 import { UserError } from "../../base/errors.ts";
+import { leaseExpired } from "../../base/late-launch.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import type { GroupMember } from "../../member/group-member.ts";
 import { Executor, type MachineRequest, type MachineVms } from "../../shell/executor.ts";
@@ -122,6 +123,8 @@ export class VirtualVms implements MachineVms {
       case "launch":
         // The daemon may crash between the trace line and the start of the process.
         if (mayCrashInLaunch(this.#node)) throw new Died();
+        if (this.#node.clock.localMs() >= (request.leaseUntilMs ?? Infinity))
+          return waiting.failed(leaseExpired(request.spec.name));
         if (request.volume !== undefined && !host.images.open(request.uuid, request.volume.image))
           return waiting.failed(new UserError("POOL_UNAVAILABLE", "QEMU cannot open the image"));
         return done(host.launch(request));

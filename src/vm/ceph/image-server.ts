@@ -21,7 +21,7 @@ import { confineDirectory, ownPath, releaseDirectory } from "../confinement/conf
 import { newUser } from "../confinement/confined-user.ts";
 import { machineObstacle } from "../confinement/confinement-support.ts";
 import type { RunDir } from "../driver.ts";
-import { guardSupport, vmEnvironment } from "../guard.ts";
+import { parentLink, vmEnvironment } from "../guard.ts";
 import { NbdClient } from "../volumes/nbd-client.ts";
 import { connectIn } from "../run-directory.ts";
 import { CephError } from "./ceph-error.ts";
@@ -109,7 +109,7 @@ export class ImageServer {
       "qemu-nbd", "--socket", join(base, ownPath(this.dir, socketName)), "--cache", "none", "--discard", "unmap",
       ...(mode === "write" ? [] : ["--read-only"]), `json:${JSON.stringify({ driver: "raw", file: node })}`,
     ];
-    const { link } = await guardSupport();
+    const link = await parentLink();
     const linked = [...link.split(" ").filter(Boolean), ...(user === null ? server : withRights({ user }, server))];
     const [file = "", ...args] = withOrdinaryOomScore(linked);
     const directory = await open(this.dir.path, "r");

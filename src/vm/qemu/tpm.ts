@@ -23,7 +23,7 @@ import {
 } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { FileVolume } from "../volumes/file-volume.ts";
-import { guardSupport, vmEnvironment } from "../guard.ts";
+import { parentLink, vmEnvironment } from "../guard.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -83,7 +83,7 @@ export async function withTpm(command: VmCommand, dir: RunDir, nvramMib: number,
   if (stored !== null) await writeFile(statePath(dir), stored.state, { mode: 0o600 });
   if (stored !== null && user !== null) await chown(statePath(dir), user, user);
   await writeJson(dir, files.place, { position });
-  const { link } = await guardSupport();
+  const link = await parentLink();
   return {
     ...command,
     file: "/bin/sh",

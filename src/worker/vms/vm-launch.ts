@@ -173,7 +173,10 @@ function* startProcess(
     const launched = { ...launching, generation, launchedMs, launchedMib: spec.diskMib, freezer };
     return addProcess(worker, launched, waits !== false);
   } catch (error) {
-    trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: "unknown" });
+    const how = error instanceof RequestFailed && error.code === "LEASE_EXPIRED" ? "lease-expired" : "unknown";
+    if (how === "lease-expired")
+      worker.ended.set(uuid, { exit: { how, code: null, signal: null }, wasUp: false, generation, interruption: null });
+    trace(worker, { event: "VmEnded", vm: spec.name, uuid, how });
     throw error;
   } finally {
     worker.launching.delete(launching);

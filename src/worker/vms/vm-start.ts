@@ -51,6 +51,8 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
     running = yield* processFor(worker, vm);
   } catch (error) {
     if (!(error instanceof RequestFailed) || error instanceof StartUsedUp) throw error;
+    // The lease may be back already. The VM has not failed, just as if it had been killed at its deadline.
+    if (error.code === "LEASE_EXPIRED") return yield* handleOwnEnd(worker, vm);
     if (error instanceof NotAdmitted && worker.mayRun) yield* endVm(worker, vm, "start-failed", true);
     if (isDelay(worker, vm, error)) return yield* delayStart(worker, vm, error.message);
     const failure = error instanceof DiskDamaged ? yield* leaveDamagedDisk(worker, vm, error.damage) : error.message;

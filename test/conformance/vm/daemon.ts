@@ -18,7 +18,11 @@ const { spec, uuid, dir } = order.vm;
 const { leaseMs } = order;
 /** A busy machine needs this time for the start. */
 let untilMs = leaseMs === null ? undefined : sinceBootMs() + leaseMs + 2_000;
-const handle = await makeDriver(order.driver, order.cache, order.words).start(spec, uuid, 7, dir, untilMs);
+const driver = makeDriver(order.driver, order.cache, order.words);
+const renewals = setInterval(() => {
+  if (leaseMs !== null) void driver.renewStart(uuid, (untilMs = sinceBootMs() + leaseMs + 2_000));
+}, 100);
+const handle = await driver.start(spec, uuid, 7, dir, untilMs).finally(() => clearInterval(renewals));
 process.stdout.write(`${JSON.stringify(handle.identity)}\n`);
 setInterval(() => {
   // A renewal that comes too late would leave a lease in the file that the VM never had.

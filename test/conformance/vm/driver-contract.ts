@@ -26,7 +26,7 @@ export interface Abilities {
   readonly pauses: boolean;
   /** Whether the guest records how it ended, which says more than an exit code. */
   readonly recordsExit: boolean;
-  /** Whether every VM has a lease and therefore a guard: see `guard.sh`. */
+  /** Whether every VM has a lease and therefore a guard: see `guard.pl`. */
   readonly leased?: boolean;
 }
 

@@ -4,44 +4,32 @@
  */
 
 import { execFileSync } from "node:child_process";
-import {
-  closeSync,
-  constants,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-  writeSync,
-} from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { getPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, describe, expect, test } from "vitest";
 
+import { noDeadlineMs } from "../../../src/base/time-limits.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
+import { ignore } from "../../../src/system/expected-errors.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { findGuardSupport, guardSupport, startGuarded } from "../../../src/vm/guard.ts";
+import { keeperTools, startGuarded } from "../../../src/vm/guard.ts";
 import { runnerDriver } from "../../../src/vm/runner-driver.ts";
-import { commandLine, processState } from "../../../src/vm/vm-process.ts";
-import { readWatchdog } from "../../../src/vm/watchdog.ts";
-import { Fixture, type TestVm, forced, killAll, until } from "./fixture.ts";
+import { commandLine, parentOf, processState } from "../../../src/vm/vm-process.ts";
+import { endLease, Fixture, type TestVm, forced, killAll, until } from "./fixture.ts";
+import { type Keepers, keepersIn, signalKeepers } from "./keepers.ts";
 
 const fixture = new Fixture("process");
-const leaseMs = 6_000;
 /** Additional time on a busy machine. */
 const patienceMs = 30_000;
 
 afterAll(() => fixture.end());
 
 /** All subsets of the processes that supervise a VM when its daemon is dead. */
-const keepers = ["watchdog", "lease", "parent", "sweeper"] as const;
+const keepers = ["watchdog", "guard", "keeper", "reader"] as const;
 const combinations = Array.from({ length: 2 ** keepers.length }, (_, bits) =>
   keepers.filter((_name, at) => (bits >> at) % 2 === 1),
 );
@@ -80,9 +68,9 @@ async function served(
   const vm = fixture.vm({ run: { argv: service } });
   const untilMs = sinceBootMs() + ms;
   const isLate = (): boolean => sinceBootMs() > untilMs - ms / 2;
-  await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, untilMs);
+  await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, untilMs).catch(ignore("LEASE_EXPIRED"));
   await until(() => linesOf(vm).length === 3 || isLate(), patienceMs, "the service runs");
-  const victims = await Promise.all(dead.map((keeper) => processOf(keeper, vm)));
+  const victims = isLate() ? [] : dead.map((keeper) => processOf(keeper, vm));
   if (isLate()) {
     expect(ms).toBeLessThan(30_000);
     return served(ms * 3, dead);
@@ -92,16 +80,7 @@ async function served(
   return { vm, untilMs };
 }
 
-async function processOf(keeper: (typeof keepers)[number], vm: TestVm): Promise<number> {
-  if (keeper === "watchdog") return (await readWatchdog(vm.dir))?.pid ?? Number.NaN;
-  const isRole = (argv: readonly string[]): boolean =>
-    argv[1]?.endsWith("/guard.sh") === true && argv[2] === keeper && argv[3] === vm.uuid;
-  return (
-    readdirSync("/proc")
-      .map(Number)
-      .find((pid) => pid > 1 && isRole(commandLine(pid))) ?? Number.NaN
-  );
-}
+const processOf = (keeper: keyof Keepers, vm: TestVm): number => keepersIn(vm.dir.path)[keeper];
 
 describe("a service whose daemon does not renew its lease", { timeout: 120_000 }, () => {
   test.concurrent.each(combinations.map((dead) => [dead.join(", ") || "nothing else", dead] as const))(
@@ -109,9 +88,8 @@ describe("a service whose daemon does not renew its lease", { timeout: 120_000 }
     async (_title, dead) => {
       const { vm, untilMs } = await served(3_000, dead);
       const pids = await pidsOf(vm);
-      // No process is left that could end the children of the service. The kernel ends only the service itself, by the
-      // parent death signal.
-      const lost = dead.includes("watchdog") && dead.includes("sweeper") && dead.length > 2;
+      // No process is left that could search for the children of the service. The kernel ends the service itself.
+      const lost = (["watchdog", "guard", "keeper"] as const).every((keeper) => dead.includes(keeper));
       const mustEnd = lost ? pids.slice(0, 1) : pids;
       await until(() => fixture.running(vm) === null && mustEnd.every(isGone), 2 * patienceMs, "all of it has ended");
       expect(sinceBootMs()).toBeLessThan(untilMs + patienceMs);
@@ -132,7 +110,7 @@ test("a service ends in order when the machine shuts down: its guard outlives th
   });
   const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
   await pidsOf(vm);
-  const guard = await Promise.all((["lease", "parent", "sweeper"] as const).map((keeper) => processOf(keeper, vm)));
+  const guard = (["guard", "keeper", "reader"] as const).map((keeper) => processOf(keeper, vm));
   for (const pid of [...guard, ...guard]) process.kill(pid, "SIGTERM");
   await delay(500);
   expect(await handle.status(5_000)).not.toBe("gone");
@@ -152,80 +130,187 @@ test("a runner that does not become its hypervisor, but starts it, ends together
   const handle = await runnerDriver({ runnersDirectory }).start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
   const pids = await pidsOf(vm);
   expect(pids[0]).toBe(handle.identity.pid);
-  process.kill(await processOf("lease", vm), "SIGKILL");
+  process.kill(processOf("guard", vm), "SIGKILL");
   expect(await handle.ended).toMatchObject({ how: "lease-expired" });
   await until(() => pids.every(isGone), patienceMs, "the hypervisor has ended");
   rmSync(runnersDirectory, { recursive: true });
 }, 90_000);
 
-/**
- * Gives `text` to the next reader of the lease, which is a named pipe. Later readers get a new pipe. Returns false if
- * the guard has ended the VM instead of reading.
- */
-async function serveLease({ dir }: TestVm, text: string): Promise<boolean> {
-  const lease = join(dir.path, "lease");
-  execFileSync("mkfifo", [`${lease}.new`]);
-  let pipe = -1;
-  const isRead = (): boolean => {
-    try {
-      pipe = openSync(lease, constants.O_WRONLY | constants.O_NONBLOCK);
-    } catch {
-      // there is no reader yet
-    }
-    return pipe >= 0;
-  };
-  await until(() => isRead() || existsSync(join(dir.path, "fenced.json")), patienceMs, "the guard reads the lease");
-  if (pipe < 0) return false;
-  renameSync(`${lease}.new`, lease);
-  writeSync(pipe, text);
-  closeSync(pipe);
-  return true;
+/** Puts a named pipe in the place of a file. It blocks whoever opens it, as a disk that hangs does. */
+function block({ dir }: TestVm, file: string): string {
+  const path = join(dir.path, file);
+  execFileSync("mkfifo", [`${path}.pipe`]);
+  renameSync(`${path}.pipe`, path);
+  return path;
 }
 
-async function guardedByPipe(): Promise<TestVm> {
+function emptyRun(): TestVm {
   const vm = fixture.vm();
   mkdirSync(vm.dir.path, { recursive: true });
-  execFileSync("mkfifo", [join(vm.dir.path, "lease")]);
-  const command = { file: "sh", argv: ["-c", "sleep 600; exit", "-uuid", vm.uuid] };
-  await startGuarded(command, "web", vm.dir, (await guardSupport()).link);
   return vm;
 }
 
-describe("a guard on a busy machine", { timeout: 90_000 }, () => {
-  // A shell reads one byte at a time, so the daemon can renew the lease between its two halves.
-  const torn = (): string => `${Math.floor(sinceBootMs()) + 600_000} ${Math.floor(sinceBootMs()) + 602_000}\n`;
+/** Starts a guard without a watchdog. */
+const guarded = ({ uuid, dir }: TestVm, script = "sleep 600; exit") =>
+  startGuarded({ file: "sh", argv: ["-c", script, "-uuid", uuid] }, "web", dir);
 
-  test("reads the lease again if it was renewed during the reading", async () => {
-    const vm = await guardedByPipe();
-    expect([await serveLease(vm, torn()), await serveLease(vm, torn())]).toEqual([true, true]);
-    expect(fixture.running(vm)).not.toBeNull();
-    expect(await serveLease(vm, "1 1\n")).toBe(true);
-    await until(() => fixture.running(vm) === null, patienceMs, "the VM ends with the lease that is complete");
-  });
+const farMs = (): number => sinceBootMs() + 600_000;
 
-  test("ends the VM if the lease is never complete", async () => {
-    const vm = await guardedByPipe();
-    for (let readings = 1; await serveLease(vm, torn()); readings++) expect(readings).toBeLessThan(10);
-    await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
-  });
+/** Ends the lease soon, and waits until the guard has read that. Returns the deadline. */
+async function endLeaseSoon(vm: TestVm): Promise<number> {
+  const untilMs = Math.ceil(sinceBootMs()) + 5_000;
+  endLease(vm, untilMs);
+  writeFileSync(join(vm.dir.path, "freezer"), "thawing\n");
+  await until(() => existsSync(join(vm.dir.path, "guard.until")), patienceMs, "the guard confirms the deadline");
+  return untilMs;
+}
 
-  test("does not end the VM for a lease that was valid when the reading began", async () => {
-    const vm = await guardedByPipe();
-    const lease = join(vm.dir.path, "lease");
-    // This returns when the guard has begun to read, and keeps it waiting.
-    const held = await open(lease, "w");
+describe("the launch", { timeout: 90_000 }, () => {
+  test.concurrent("runs no program if the deadline passes while the guard waits for the lease", async () => {
+    const vm = emptyRun();
+    const lease = block(vm, "lease");
+    const refusal = guarded(vm, "echo ran").catch((error: unknown) => error);
+    const pipe = await open(lease, "w");
     const untilMs = Math.floor(sinceBootMs()) + 50;
-    await until(() => sinceBootMs() > untilMs, patienceMs, "the lease that the guard reads is outdated");
-    expect(await serveLease(vm, `${untilMs} ${untilMs}\n`)).toBe(true);
-    await held.close();
-    expect(await serveLease(vm, "1 1\n")).toBe(true);
-    await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
+    await until(() => sinceBootMs() > untilMs, patienceMs, "the deadline has passed");
+    await pipe.writeFile(`${untilMs} ${untilMs}\n`).finally(() => pipe.close());
+    expect(await refusal).toMatchObject({ code: "LEASE_EXPIRED" });
+    expect(readFileSync(join(vm.dir.path, "driver.log"), "utf8")).toBe("");
+  });
+
+  test.concurrent("runs no program if the deadline passes while the new process waits for the disk", async () => {
+    const vm = emptyRun();
+    block(vm, "guard");
+    endLease(vm, sinceBootMs() + 2_000);
+    await expect(guarded(vm, "echo ran")).rejects.toMatchObject({ code: "LEASE_EXPIRED" });
+    expect(readFileSync(join(vm.dir.path, "driver.log"), "utf8")).toBe("");
+  });
+
+  test.concurrent("runs no program if the lease is never complete", async () => {
+    const vm = emptyRun();
+    writeFileSync(join(vm.dir.path, "lease"), `${Math.floor(farMs())} ${Math.floor(farMs()) + 2_000}\n`);
+    await expect(guarded(vm)).rejects.toMatchObject({ code: "LEASE_EXPIRED" });
+  });
+
+  test.concurrent("gives the VM neither the priority of its guard, nor its ignored signals or its files", async () => {
+    const vm = emptyRun();
+    endLease(vm, farMs());
+    const { pid } = await guarded(vm, "exec sleep 600");
+    await until(() => commandLine(pid)[0] === "sleep", patienceMs, "the program runs");
+    expect(readFileSync(`/proc/${pid}/status`, "utf8")).toMatch(/^SigIgn:\s+0+$/m);
+    // Whoever has started the tests may have left a descriptor with a high number open.
+    const descriptors = readdirSync(`/proc/${pid}/fd`).filter((descriptor) => Number(descriptor) < 20);
+    expect([getPriority(pid), descriptors]).toEqual([getPriority(), ["0", "1", "2"]]);
+  });
+
+  test.concurrent("of a VM that is killed before it reports its process does not blame its program", async () => {
+    const vm = emptyRun();
+    endLease(vm, farMs());
+    block(vm, "guard");
+    const failure = guarded(vm).catch((error: Error) => error.message);
+    await until(() => fixture.running(vm) !== null, patienceMs, "the process exists");
+    process.kill(fixture.running(vm)!, "SIGKILL");
+    expect(await failure).toBe("VM web: its process ended before it ran sh: it was killed");
+  });
+
+  test("is refused on a machine without Perl, or with unknown system calls", () => {
+    expect(() => keeperTools("")).toThrow("this machine has no perl");
+    expect(() => keeperTools(undefined, "s390x")).toThrow("cannot be ended with its lease on s390x");
+  });
+});
+
+describe("the timer", { timeout: 90_000 }, () => {
+  async function servedAlone(): Promise<{ vm: TestVm; pids: readonly number[]; guard: Omit<Keepers, "watchdog"> }> {
+    const vm = fixture.vm({ run: { argv: service } });
+    (await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, farMs())).close();
+    const pids = await pidsOf(vm);
+    const { watchdog, ...guard } = keepersIn(vm.dir.path);
+    process.kill(watchdog, "SIGKILL");
+    return { vm, pids, guard };
+  }
+
+  test.concurrent("ends a service and its process group while all keepers are stopped", async () => {
+    const { vm, pids, guard } = await servedAlone();
+    const stray = pids.find((pid) => readFileSync(`/proc/${pid}/stat`, "utf8").split(" ")[4] === String(pid))!;
+    const untilMs = await endLeaseSoon(vm);
+    signalKeepers(guard, "SIGSTOP");
+    await until(() => pids.some(isGone), patienceMs, "the kernel kills");
+    expect(sinceBootMs()).toBeGreaterThanOrEqual(untilMs);
+    await until(() => pids.every((pid) => pid === stray || isGone(pid)), patienceMs, "the group has ended");
+    signalKeepers(guard, "SIGCONT");
+    await until(() => isGone(stray), patienceMs, "the keeper has killed the child that has left the group");
+    expect(await fixture.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: { how: "lease-expired" } });
+  });
+
+  test.concurrent("moves with a renewal, and a VM that becomes pinned loses it", async () => {
+    const { vm, pids, guard } = await servedAlone();
+    const untilMs = await endLeaseSoon(vm);
+    endLease(vm, noDeadlineMs);
+    const confirmed = (): number => Number(readFileSync(join(vm.dir.path, "guard.until"), "utf8"));
+    await until(() => confirmed() === noDeadlineMs, patienceMs, "the guard knows that the VM is pinned");
+    signalKeepers(guard, "SIGSTOP");
+    await until(() => sinceBootMs() > untilMs + 1_500, patienceMs, "the former deadline has passed");
+    expect(pids.filter(isGone)).toEqual([]);
+    signalKeepers(guard, "SIGCONT");
+  });
+
+  test.concurrent("is in the parent of the VM, which holds no file of a disk", async () => {
+    const { vm, guard } = await servedAlone();
+    expect(parentOf(fixture.running(vm)!)).toBe(guard.guard);
+    const files = readdirSync(`/proc/${guard.guard}/fd`).map((file) => readlinkSync(`/proc/${guard.guard}/fd/${file}`));
+    expect(files.filter((file) => !/^(pipe:|\/dev\/null$|\/proc\/uptime$)/.test(file))).toEqual([]);
+  });
+});
+
+describe("the end of a VM", { timeout: 90_000 }, () => {
+  test.concurrent.each(["guard", "watchdog"] as const)(
+    "by its %s comes before the note, and counts as that of the lease without one",
+    async (who) => {
+      const vm = fixture.vm();
+      const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, farMs());
+      // The timer stays far away, because the guard does not learn the deadline.
+      const { watchdog, guard, keeper } = keepersIn(vm.dir.path);
+      const stopped = who === "guard" ? { watchdog, guard } : { keeper };
+      signalKeepers(stopped, "SIGSTOP");
+      block(vm, `fenced.json.${who}.new`);
+      endLease(vm, sinceBootMs());
+      await until(() => isGone(handle.identity.pid), patienceMs, "the VM has ended");
+      signalKeepers(stopped, "SIGCONT");
+      expect([(await handle.ended).how, handle.lostGuard]).toEqual(["lease-expired", false]);
+      expect(existsSync(join(vm.dir.path, "fenced.json"))).toBe(false);
+    },
+  );
+
+  test.concurrent("by a SIGKILL before the deadline is not that of the lease, however late the daemon comes", async () => {
+    const vm = fixture.vm();
+    const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, farMs());
+    handle.close();
+    const untilMs = await endLeaseSoon(vm);
+    process.kill(handle.identity.pid, "SIGKILL");
+    await until(() => sinceBootMs() > untilMs, patienceMs, "the deadline has passed");
+    expect(await handle.ended).toMatchObject({ how: "signal", signal: "SIGKILL" });
+  });
+});
+
+describe("a guard on a busy machine", { timeout: 90_000 }, () => {
+  test.concurrent("ignores a lease that is incomplete", async () => {
+    const vm = emptyRun();
+    endLease(vm, farMs());
+    await guarded(vm);
+    for (const text of ["1 12\n", "1 ", "1 1\n"]) {
+      expect(fixture.running(vm)).not.toBeNull();
+      const pipe = await open(block(vm, "lease"), "w");
+      writeFileSync(join(vm.dir.path, "lease.new"), text);
+      renameSync(join(vm.dir.path, "lease.new"), join(vm.dir.path, "lease"));
+      await pipe.writeFile(text).finally(() => pipe.close());
+    }
+    await until(() => fixture.running(vm) === null, patienceMs, "the VM ends with the lease that is complete");
   });
 
   test.concurrent("that is late with the exit status does not count as killed", async () => {
     const vm = fixture.vm();
     const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
-    const parent = await processOf("parent", vm);
+    const parent = processOf("guard", vm);
     process.kill(parent, "SIGSTOP");
     process.kill(handle.identity.pid, "SIGKILL");
     const exit = await handle.ended.finally(() => process.kill(parent, "SIGCONT"));
@@ -247,67 +332,3 @@ describe("a guard on a busy machine", { timeout: 90_000 }, () => {
     expect(isGone(handle.identity.pid)).toBe(true);
   });
 });
-
-/** Returns a directory in which `setpriv` is the one of busybox, as on Alpine; null if busybox is not installed. */
-function busyboxPrograms(): string | null {
-  try {
-    const busybox = execFileSync("/bin/sh", ["-c", "command -v busybox"], { encoding: "utf8" }).trim();
-    const directory = mkdtempSync(join(tmpdir(), "blixard-busybox-"));
-    symlinkSync(busybox, join(directory, "setpriv"));
-    return directory;
-  } catch {
-    return null;
-  }
-}
-
-describe("a machine without setpriv --pdeathsig", { timeout: 90_000 }, () => {
-  const programs = busyboxPrograms();
-  const ownPath = process.env["PATH"] ?? "";
-  afterAll(() => {
-    process.env["PATH"] = ownPath;
-    if (programs !== null) rmSync(programs, { recursive: true });
-  });
-
-  test.skipIf(programs === null)(
-    "says what is missing, and ends a VM in time when daemon and watchdog are killed (needs busybox)",
-    async () => {
-      const PATH = `${programs}:${ownPath}`;
-      expect(await findGuardSupport({ PATH })).toMatchObject({
-        available: true,
-        link: "",
-        missing: expect.stringContaining("install util-linux"),
-      });
-      const vm = fixture.vm();
-      process.env["PATH"] = PATH;
-      const daemon = await fixture.leasingDaemon(vm, leaseMs);
-      const watchdog = await processOf("watchdog", vm);
-      killAll([watchdog, daemon.pid]);
-      expect(fixture.running(vm)).toBe(daemon.identity.pid);
-      await until(() => fixture.running(vm) === null, leaseMs + patienceMs, "the VM has ended");
-      expect(await fixture.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: { how: "lease-expired" } });
-    },
-  );
-});
-
-test("a guard never empties the record of the watchdog, which the daemon may be reading", async () => {
-  const vm = await guardedByPipe();
-  const record = join(vm.dir.path, "fenced.json");
-  const lease = await open(join(vm.dir.path, "lease"), "w");
-  writeFileSync(record, "of the watchdog");
-  const reading = await open(record);
-  await lease.writeFile("1 1\n").finally(() => lease.close());
-  await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
-  expect(await reading.readFile("utf8").finally(() => reading.close())).toBe("of the watchdog");
-}, 90_000);
-
-test("a VM that is killed before it reports its process is not said to lack its program", async () => {
-  const vm = fixture.vm();
-  mkdirSync(vm.dir.path, { recursive: true });
-  const untilMs = Math.floor(sinceBootMs()) + patienceMs;
-  writeFileSync(join(vm.dir.path, "lease"), `${untilMs} ${untilMs}\n`);
-  const killer = join(vm.dir.path, "killer.sh");
-  writeFileSync(killer, '[ "$3" != vm ] || kill -KILL $$; exec "$@"');
-  const failure = await startGuarded({ file: "true", argv: [] }, "web", vm.dir, `sh ${killer}`).catch((error) => error);
-  expect(failure.message).toMatch(/^VM web: its process ended before it ran true/);
-  expect(failure.message).not.toContain("No such process");
-}, 90_000);

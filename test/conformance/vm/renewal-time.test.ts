@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { readDeadline, Watchdog } from "../../../src/vm/watchdog.ts";
+import { readDeadline } from "../../../src/vm/lease-file.ts";
+import { Watchdog } from "../../../src/vm/watchdog.ts";
 
 function setUp() {
   const dir = { path: mkdtempSync(join(tmpdir(), "blixard-renewal-")) };

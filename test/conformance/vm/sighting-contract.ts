@@ -1,6 +1,5 @@
 /** When a driver, a watchdog or a guard has last found the process of a VM alive (row W6). */
 
-import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { expect, test } from "vitest";
@@ -10,9 +9,10 @@ import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { markReported, readUnreported } from "../../../src/vm/last-sighting.ts";
 import { readJson, writeJson } from "../../../src/vm/run-directory.ts";
-import { commandLine, processState } from "../../../src/vm/vm-process.ts";
+import { processState } from "../../../src/vm/vm-process.ts";
 import { endLease, type Fixture, type TestVm, until } from "./fixture.ts";
-import { guardOf, keepersOf } from "./watchdog-contract.ts";
+import { suspendKeepers } from "./keepers.ts";
+import { keepersOf } from "./watchdog-contract.ts";
 
 const patienceMs = 30_000;
 const lateMs = 1_000;
@@ -26,16 +26,11 @@ export function describeSightings(fixture: Fixture, { pauses }: { readonly pause
     const vm = fixture.vm();
     const handle = await start(vm, sinceBootMs() + 600_000);
     handle.close();
-    const isWatchdog = (pid: number): boolean => commandLine(pid).includes("--watches");
-    await until(() => sleepOf(vm) !== undefined && keepersOf(vm).some(isWatchdog), patienceMs, "both keep the VM");
-    const keepers = keepersOf(vm);
-    for (const pid of keepers) process.kill(pid, "SIGSTOP");
+    const { watchdog, ...guard } = await suspendKeepers(vm.dir.path);
     const untilMs = Math.floor(sinceBootMs());
     endLease(vm, untilMs);
-    process.kill(sleepOf(vm)!, "SIGTERM");
     await delay(lateMs + 20);
-    const guard = keepers.filter((pid) => !isWatchdog(pid));
-    return { vm, pid: handle.identity.pid, untilMs, watchdog: keepers.filter(isWatchdog), guard };
+    return { vm, pid: handle.identity.pid, untilMs, watchdog: [watchdog], guard: Object.values(guard) };
   }
 
   async function release(vm: TestVm, pids: readonly number[]): Promise<void> {
@@ -105,11 +100,4 @@ export function describeSightings(fixture: Fixture, { pauses }: { readonly pause
     expect(sighting.aliveMs - sighting.untilMs).toBeGreaterThanOrEqual(lateMs);
     expect(sighting.untilMs).toBe(untilMs);
   });
-}
-
-/** Returns the process with which the guard waits for the end of the lease. */
-function sleepOf(vm: TestVm): number | undefined {
-  const guard = guardOf(vm);
-  const children = readFileSync(`/proc/${guard}/task/${guard}/children`, "latin1").trim().split(" ").map(Number);
-  return children.find((pid) => commandLine(pid)[0] === "sleep");
 }

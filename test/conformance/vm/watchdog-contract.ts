@@ -3,7 +3,7 @@
  * killed.
  */
 
-import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -78,7 +78,23 @@ export function describeWatchdog(fixture: Fixture): void {
     endLease(vm, untilMs);
     await runsUntil(fixture, vm, () => untilMs);
     expect(await handle.ended).toMatchObject(fenced);
+    expect(handle.lostGuard).toBe(false);
     await watchdogEnds(vm);
+  });
+
+  test("the kernel ends a VM with its lease while daemon, watchdog and guard are paused", async () => {
+    const vm = fixture.vm();
+    const daemon = await fixture.leasingDaemon(vm, leaseMs);
+    process.kill(daemon.pid, "SIGSTOP");
+    await until(() => processState(daemon.pid)?.state === "T", patienceMs, "the daemon is stopped");
+    // The guard has then read the last renewal.
+    await delay(1_000);
+    const keepers = keepersOf(vm);
+    for (const pid of keepers) process.kill(pid, "SIGSTOP");
+    await runsUntil(fixture, vm, lastLease(vm));
+    killAll(keepers);
+    await daemon.kill();
+    expect(await fixture.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: { how: "lease-expired" } });
   });
 
   test("a daemon that restarts within the lease keeps the VM, which otherwise ends", async () => {
@@ -112,11 +128,11 @@ export function describeWatchdog(fixture: Fixture): void {
     );
   });
 
-  test("a VM whose lease has ended before its start ends at once, and a VM that cannot start leaves no watchdog", async () => {
+  test("a VM whose lease has ended before its start is refused, and a VM that cannot start leaves no watchdog", async () => {
     const vm = fixture.vm();
-    const handle = await start(fixture, vm, 0);
-    expect(await handle.ended).toMatchObject(fenced);
-    expect(handle.lostGuard).toBe(false);
+    await expect(start(fixture, vm, sinceBootMs())).rejects.toMatchObject({ code: "LEASE_EXPIRED" });
+    expect([fixture.running(vm), existsSync(join(vm.dir.path, "guard"))]).toEqual([null, false]);
+    await until(() => keepersOf(vm).length === 0, patienceMs, "its guard has ended");
     const { uuid, dir } = fixture.vm();
     const unknown = { ...vm.spec, image: "windows" as typeof vm.spec.image };
     await expect(fixture.driver().start(unknown, uuid, 1, dir, sinceBootMs() + 600_000)).rejects.toMatchObject({

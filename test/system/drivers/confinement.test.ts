@@ -178,7 +178,7 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
     const { pid } = handle.identity;
     expectConfined(pid);
     handle.close();
-    const guards = processesIn(vm.dir.path).filter((it) => it.commandLine[1]?.endsWith("guard.sh"));
+    const guards = processesIn(vm.dir.path).filter((it) => it.commandLine[1]?.endsWith("guard.pl"));
     killAll([(await readWatchdog(vm.dir))!.pid]);
     if (event === "its guard is killed") {
       // No part of the guard gets the time to end the VM, so the kernel must do it.

@@ -10,18 +10,19 @@ import { afterAll, describe, expect, test } from "vitest";
 
 import { endOutdatedVms, endVmsIn } from "../../../src/node/host/end-vms.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { VmHandle } from "../../../src/vm/driver.ts";
+import type { RunDir, VmHandle } from "../../../src/vm/driver.ts";
 import { cgroupDirectory, guestCgroupOf, removeGuestCgroup } from "../../../src/system/cgroups.ts";
 import { GuestCgroup } from "../../../src/vm/guest-cgroup.ts";
 import { readAliveMs } from "../../../src/vm/last-sighting.ts";
 import { runDirectory, writeJson } from "../../../src/vm/run-directory.ts";
 import { processState } from "../../../src/vm/vm-process.ts";
-import { readWatchdog, Watchdog, watchdogProgram } from "../../../src/vm/watchdog.ts";
+import { readWatchdog, Watchdog } from "../../../src/vm/watchdog.ts";
 import { adopt, bootMs, Fixture, graceful, runInGuest, type TestVm, until } from "../../conformance/vm/fixture.ts";
+import { keepersIn, signalKeepers } from "../../conformance/vm/keepers.ts";
 import { guardOf } from "../../conformance/vm/watchdog-contract.ts";
 import { eventsIn } from "../ceph-vm.ts";
 import { isFrozen, missingForFreezer, thawByForce } from "../freezer-here.ts";
-import { isAlive, removeWithProcesses } from "../own-processes.ts";
+import { isAlive, processesIn, removeWithProcesses } from "../own-processes.ts";
 import { missingForQemu } from "../qemu-here.ts";
 
 const patienceMs = 30_000;
@@ -42,6 +43,12 @@ afterAll(async () => {
 
 const frozen = (pid: number): Promise<void> => until(() => isFrozen(pid), patienceMs, "the guest is frozen");
 const ended = (pid: number): Promise<void> => until(() => !isAlive(pid), patienceMs, "the guest has ended");
+
+/** The keepers write their notes after the kill. */
+async function lastAliveMs(dir: RunDir, pid: number): Promise<number | undefined> {
+  await until(() => processesIn(dir.path).length === 0, patienceMs, "the keepers have ended");
+  return readAliveMs(dir, pid);
+}
 
 interface Guest {
   readonly vm: TestVm;
@@ -106,7 +113,7 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", { t
     const thawedMs = sinceBootMs();
     thawByForce(pid);
     await ended(pid);
-    expect(await readAliveMs(vm.dir, pid)).toBeGreaterThanOrEqual(thawedMs);
+    expect(await lastAliveMs(vm.dir, pid)).toBeGreaterThanOrEqual(thawedMs);
     await until(() => !existsSync(cgroup), patienceMs, "the guard has removed the cgroup");
   });
 
@@ -120,6 +127,31 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", { t
     const file = join(vm.dir.path, "freezer");
     writeFileSync(file, change(readFileSync(file, "utf8")));
     await ended(pid);
+    expect(await processes.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: killed });
+  });
+
+  test.concurrent("a confirmed freeze moves the timer, and a thaw sets it again", async () => {
+    const { handle, pid, vm, untilMs } = await frozenAlone();
+    await until(() => sinceBootMs() > untilMs + permit.confirmMs + 1_000, patienceMs, "the first timer has passed");
+    expect(isFrozen(pid)).toBe(true);
+    const nextMs = sinceBootMs() + 5_000;
+    await handle.freezer!.thaw(nextMs);
+    handle.close();
+    const keepers = keepersIn(vm.dir.path);
+    signalKeepers(keepers, "SIGSTOP");
+    await ended(pid).finally(() => signalKeepers(keepers, "SIGCONT"));
+    expect(sinceBootMs()).toBeGreaterThanOrEqual(Math.floor(nextMs));
+  });
+
+  test.concurrent("the timer kills a guest that no keeper has frozen within the limit", async () => {
+    const { handle, pid, vm, untilMs } = await start(processes);
+    handle.close();
+    // The guard has then read the permission and the last renewal.
+    await delay(1_000);
+    const keepers = keepersIn(vm.dir.path);
+    signalKeepers(keepers, "SIGSTOP");
+    await ended(pid).finally(() => signalKeepers(keepers, "SIGCONT"));
+    expect(sinceBootMs()).toBeGreaterThanOrEqual(Math.floor(untilMs) + permit.confirmMs);
     expect(await processes.driver().adopt(vm.dir)).toMatchObject({ kind: "ended", exit: killed });
   });
 
@@ -194,10 +226,7 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", { t
     });
   });
 
-  describe.each([
-    ["Perl", watchdogProgram()],
-    ["Node.js", watchdogProgram("")],
-  ])("the watchdog in %s alone", (_name, program) => {
+  describe("the watchdog alone", () => {
     async function watched(holdMs = 600_000, cgroupPath?: string) {
       const uuid = randomUUID();
       const dir = runDirectory(root, uuid);
@@ -208,7 +237,7 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", { t
       await cgroup.enter();
       cgroups.push(cgroup.path);
       writeFileSync(join(dir.path, "freezer"), `7 ${permit.confirmMs} ${holdMs} ${cgroupPath ?? cgroup.path}\n`);
-      const watchdog = new Watchdog(dir, () => program);
+      const watchdog = new Watchdog(dir);
       const untilMs = Math.floor(sinceBootMs()) + 1_000;
       await watchdog.renew(untilMs);
       return { dir, pid, watchdog, untilMs, cgroup };
@@ -224,7 +253,7 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", { t
       const thawedMs = sinceBootMs();
       force(pid);
       await ended(pid);
-      expect(await readAliveMs(dir, pid)).toBeGreaterThanOrEqual(thawedMs);
+      expect(await lastAliveMs(dir, pid)).toBeGreaterThanOrEqual(thawedMs);
     });
 
     test.concurrent("kills the guest after the longest freeze, which does not count as running", async () => {
@@ -232,7 +261,7 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", { t
       await frozen(pid);
       await ended(pid);
       expect(sinceBootMs()).toBeGreaterThanOrEqual(untilMs + permit.confirmMs + 2_000);
-      expect(await readAliveMs(dir, pid)).toBeLessThanOrEqual(untilMs + permit.confirmMs);
+      expect(await lastAliveMs(dir, pid)).toBeLessThanOrEqual(untilMs + permit.confirmMs);
     });
 
     test.concurrent("kills the guest if the kernel does not confirm the freeze", async () => {

@@ -13,7 +13,6 @@ import { resolversHere } from "../../../system/resolv-conf.ts";
 import { fallBack, ignore, logUnexpected } from "../../../system/expected-errors.ts";
 
 import { hangMs } from "../../../base/time-limits.ts";
-import { guardSupport } from "../../guard.ts";
 import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
 import { reachesLoopback } from "./filter-trial.ts";
 import { ToolError } from "../../network/tools.ts";
@@ -58,7 +57,6 @@ export class UserNetwork {
   async open(directory: string): Promise<Access> {
     const missing = missingCapabilities(await readText("/proc/self/status"));
     if (missing.length > 0) return { isolated: `the daemon lacks ${missing.join(", ")}` };
-    if ((await guardSupport()).link === "") return { isolated: "this worker has no setpriv of util-linux" };
     this.#users.set(directory, guestGroup);
     try {
       await this.#queue.run(() => this.#ensure());

@@ -46,6 +46,15 @@ test.each(Object.keys(interruptions))("a VM that was ended by %s starts as a new
   }
 });
 
+test("a VM whose launch came after its deadline starts as a new generation, although the lease is back", () => {
+  run.deferred.add("launch");
+  run.ask(create("web", { node: "n1", restart: never }));
+  run.deferred.clear();
+  expect(launches(run.fail("launch", "it is too late", "LEASE_EXPIRED"))).toEqual(["trace LaunchVm 2"]);
+  expect(web()).toMatchObject({ generation: 2, observed: "running" });
+  expect(reasons()).toEqual(["its worker lost its lease"]);
+});
+
 test("nothing starts until the entry is applied, and a stop that comes first holds", () => {
   run.ask(create("web", { node: "n1" }));
   run.deferred.add("submit");

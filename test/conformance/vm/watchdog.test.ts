@@ -1,4 +1,4 @@
-/** Both programs of the watchdog give the same guarantees (row W6). No guard runs here, which would hide them. */
+/** The guarantees of the watchdog (row W6). No guard runs here, which would hide them. */
 
 import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -7,6 +7,7 @@ import { renameSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
@@ -14,8 +15,7 @@ import type { RunDir } from "../../../src/vm/driver.ts";
 import { writeJson } from "../../../src/vm/run-directory.ts";
 import { readAliveMs } from "../../../src/vm/last-sighting.ts";
 import { processState } from "../../../src/vm/vm-process.ts";
-import { readFenced, readWatchdog, Watchdog, watchdogProgram } from "../../../src/vm/watchdog.ts";
-import { missingProgram } from "../../optional-programs.ts";
+import { readFenced, readWatchdog, Watchdog } from "../../../src/vm/watchdog.ts";
 import { isAlive, processesIn, removeWithProcesses } from "../../system/own-processes.ts";
 import { until } from "./fixture.ts";
 
@@ -23,8 +23,7 @@ const patienceMs = 30_000;
 const root = realpathSync(mkdtempSync(join(tmpdir(), "blixard-watchdogs-")));
 afterAll(() => removeWithProcesses(root));
 
-const perl = watchdogProgram();
-const node = watchdogProgram("");
+const sourceOf = (name: string): string => fileURLToPath(new URL(`../../../src/vm/${name}`, import.meta.url));
 const farMs = (): number => sinceBootMs() + 600_000;
 
 interface Guest {
@@ -72,11 +71,8 @@ async function serveLease(guest: Guest, text: string): Promise<void> {
 const allEnd = ({ dir }: Guest): Promise<void> =>
   until(() => processesIn(dir.path).length === 0, patienceMs, "the VM, its children and its watchdog have ended");
 
-describe.each([
-  ["Perl", perl],
-  ["Node.js", node],
-])("the watchdog in %s", { timeout: 90_000 }, (_name, program) => {
-  const watchdogOf = ({ dir }: Guest): Watchdog => new Watchdog(dir, () => program);
+describe("the watchdog", { timeout: 90_000 }, () => {
+  const watchdogOf = ({ dir }: Guest): Watchdog => new Watchdog(dir);
 
   test.concurrent("kills a stopped VM with its children when the lease ends, not earlier, and records it", async () => {
     const guest = await recordedGuest();
@@ -147,9 +143,12 @@ describe.each([
   test.concurrent("finds the VM of a daemon that died before it wrote the identity, and not that of another node", async () => {
     const neighbour = startGuest(randomUUID(), join(root, "other-node"));
     const guest = startGuest(neighbour.uuid);
-    const script = openSync(program.script, "r");
+    const script = openSync(sourceOf("watchdog.pl"), "r");
     const order = ["--watches", guest.uuid, "--until", "1", "--for", String(process.pid), "1"];
-    spawn(program.file, [...program.argv, ...order], { cwd: guest.dir.path, stdio: [script, "ignore", "inherit"] });
+    spawn("perl", ["-", ...order, "--with", sourceOf("keeper.pl")], {
+      cwd: guest.dir.path,
+      stdio: [script, "ignore", "inherit"],
+    });
     closeSync(script);
     await allEnd(guest);
     expect([await readFenced(guest.dir), isAlive(neighbour.pid)]).toEqual([guest.pid, true]);
@@ -167,21 +166,20 @@ describe.each([
     expect([isAlive(left), isAlive(next)]).toEqual([false, true]);
   });
 
-  test.concurrent("is kept by a daemon that would start the other program, and follows its lease", async () => {
+  test.concurrent("is kept by the next daemon, and follows its lease", async () => {
     const guest = await recordedGuest();
     await watchdogOf(guest).renew(farMs());
     const first = await readWatchdog(guest.dir);
     await serveLease(guest, "");
-    const ofOtherDaemon = (): Watchdog => new Watchdog(guest.dir, () => (program === perl ? node : perl));
-    await ofOtherDaemon().renew(farMs());
+    await watchdogOf(guest).renew(farMs());
     // `renew` would replace a watchdog that has acted on this lease at once, and has ended.
-    await ofOtherDaemon().writeLease(1);
+    await watchdogOf(guest).writeLease(1);
     await allEnd(guest);
     expect(await readWatchdog(guest.dir)).toEqual(first);
   });
 });
 
-describe.skipIf(missingProgram("perl") !== null)("on a machine with Perl (needs perl)", { timeout: 90_000 }, () => {
+describe("the processes of a watchdog", { timeout: 90_000 }, () => {
   async function readerOf(guest: Guest): Promise<number> {
     const { pid } = (await readWatchdog(guest.dir))!;
     const find = () => processesIn(guest.dir.path).find(({ parent }) => parent === pid);
