@@ -659,7 +659,8 @@ DeadlineEvents == {"FindOverdueVm", "KillVm", "VmEnded", "Restart", "Resume"}
 
 DeadlineAction(i, e) ==
     IF role[i] = Unknown \/ e.event = "Restart" THEN ForgetDeadlines(i)
-    ELSE CASE e.event = "FindOverdueVm" -> FindOverdueVm(i, e.vm, e.uuid, e.killBudgetMs, e.runs)
+    ELSE CASE e.event = "FindOverdueVm" -> /\ FindOverdueVm(i, e.vm, e.uuid, e.killBudgetMs, e.runs)
+                                           /\ Has(e, "mayRunMs") => RunsOnlyUntilKill(e.overdueMs, e.mayRunMs, e.runs)
            [] e.event = "KillVm"        -> NoteKill(i, e.vm, e.uuid)
            [] e.event = "VmEnded"       -> EndDeadline(i, e.uuid, e.how)
            [] OTHER                     -> UNCHANGED deadlineVars

@@ -5,6 +5,12 @@
 (* found one alive after that deadline, and how late by its own clock      *)
 (* (FindOverdueVm).  Beyond the budget, the verdict has a reservation.     *)
 (*                                                                         *)
+(* A killed process may wait in the kernel, or for a processor, but its    *)
+(* guest does not run again.  From level 10 on, the line also says how     *)
+(* late SIGKILL was sent to it, or was seen pending (`mayRunMs`).  That    *)
+(* time then counts, and a reservation fails the check.  A write of the    *)
+(* guest may still be under way: see Replicas and SharedVolumes.           *)
+(*                                                                         *)
 (* Only the order of a worker's own lines can show that the guest ran      *)
 (* after another worker had started the VM.  Such a step is refused.       *)
 (***************************************************************************)
@@ -52,6 +58,9 @@ FindOverdueVm(i, vm, uuid, killBudgetMs, runs) ==
     /\ RunsAlone(i, vm, uuid, runs)
     /\ overdue' = overdue \cup {Process(i, uuid)}
     /\ UNCHANGED overtaken
+
+(* Without a known SIGKILL, `mayRunMs` equals `overdueMs`.                 *)
+RunsOnlyUntilKill(overdueMs, mayRunMs, runs) == IF runs THEN mayRunMs = overdueMs ELSE mayRunMs <= overdueMs
 
 (* If an operator has asserted the expiry, the lease may still be valid.   *)
 IsOvertaken(i, vm, uuid) ==

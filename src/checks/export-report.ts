@@ -20,6 +20,7 @@ import { notify } from "../cli/terminal/output.ts";
 import { detailOf, userErrorOf } from "../client/session/user-error.ts";
 import { printable } from "../client/values/printable.ts";
 import { errorOf } from "../verify/check.ts";
+import { unmetRequirements } from "../verify/required-invariants.ts";
 import { checkedAnswer } from "./export-answers.ts";
 import { type ExportCheckOptions, requireFile } from "./export-check.ts";
 import { Interruption } from "./interruption.ts";
@@ -117,7 +118,7 @@ function reportOf(findings: Findings, { html, unpack }: ExportReportOptions): Ex
   const { checked, verdict, specification } = findings;
   const { title, sentence, reservations } = conclusionOf(findings);
   const ofFile = checkedAnswer(checked, unpack);
-  const error = errorOf(verdict);
+  const error = errorOf(verdict) ?? unmetRequirements(verdict, [])[0]?.error;
   const check = {
     kind: verdict.kind,
     steps: verdict.steps,

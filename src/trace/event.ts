@@ -454,6 +454,8 @@ export type TracedClusterStep =
       readonly vm: string;
       readonly uuid: string;
       readonly overdueMs: number;
+      /** The part of `overdueMs` before SIGKILL was sent to the process, or was seen pending. From level 10 on. */
+      readonly mayRunMs?: number;
       readonly killBudgetMs: number;
       /** The guest ran after this node had applied its last entry about the VM, and nothing was about to end it. */
       readonly runs: boolean;

@@ -1,6 +1,9 @@
 /**
- * Guests that were alive after their deadline and the kill budget (`spec/Deadlines.tla`). The lines do not show whether
- * another worker ran their VM meanwhile, so the verdict has a caveat.
+ * Guests that may have run after their deadline and the kill budget (`spec/Deadlines.tla`). The lines do not show
+ * whether another worker ran their VM meanwhile, so the verdict has a caveat.
+ *
+ * Below level 10, a line does not say whether the guest was killed and only waited in the kernel. That is common on a
+ * busy machine, so such a line fails no check by itself.
  */
 
 import { counted } from "../base/counted.ts";
@@ -15,7 +18,7 @@ const mostNamed = 5;
 
 type OverdueLine = Extract<TraceLine, { readonly event: "FindOverdueVm" }>;
 
-/** Keeps the largest `overdueMs` of each VM on each node. */
+/** Keeps the largest `overdueMs` of each VM on each node. A line with `mayRunMs` replaces those without. */
 export class OverdueGuests {
   readonly #guests = new Map<string, OverdueGuest>();
 
@@ -24,13 +27,16 @@ export class OverdueGuests {
   }
 
   /** `name` is that of the line's node. */
-  add({ node, vm, uuid, overdueMs, killBudgetMs }: OverdueLine, name: string): void {
-    if (overdueMs > killBudgetMs) this.#keep({ node, name, vm, uuid, overdueMs, killBudgetMs });
+  add({ node, vm, uuid, overdueMs, mayRunMs, killBudgetMs }: OverdueLine, name: string): void {
+    if ((mayRunMs ?? overdueMs) > killBudgetMs)
+      this.#keep({ node, name, vm, uuid, overdueMs, ...(mayRunMs !== undefined && { mayRunMs }), killBudgetMs });
   }
 
   #keep(guest: OverdueGuest): void {
     const key = `${guest.node} ${guest.uuid}`;
-    if (guest.overdueMs > (this.#guests.get(key)?.overdueMs ?? 0)) this.#guests.set(key, guest);
+    const kept = this.#guests.get(key) ?? guest;
+    const replaces = isFailure(guest) === isFailure(kept) ? guest.overdueMs >= kept.overdueMs : isFailure(guest);
+    if (replaces) this.#guests.set(key, guest);
   }
 
   /** The field of a verdict or a checkpoint. */
@@ -43,6 +49,15 @@ export class OverdueGuests {
 /** Returns the invariants that a report must not show as confirmed, although no step has violated them. */
 export function unconfirmedInvariants({ overdue }: Pick<Examined, "overdue">): readonly string[] {
   return overdue === undefined ? [] : [invariant];
+}
+
+/** Returns the unconfirmed invariants that fail a check, even if nobody has required them. */
+export function failingInvariants({ overdue = [] }: Pick<Examined, "overdue">): readonly string[] {
+  return overdue.some(isFailure) ? [invariant] : [];
+}
+
+function isFailure({ mayRunMs }: OverdueGuest): boolean {
+  return mayRunMs !== undefined;
 }
 
 /** Returns a sentence without a full stop for each of the first guests, and one for the others. */

@@ -1,14 +1,15 @@
-/** Decides whether an accepted verdict is enough for `--require`. */
+/** Decides whether an accepted verdict is enough, with or without `--require`. */
 
 import { UserError } from "../base/errors.ts";
 import { invariantTable } from "./invariant-table.ts";
 import { listedInvariants } from "./load-specification.ts";
-import { unconfirmedInvariants } from "./overdue-guests.ts";
+import { failingInvariants, unconfirmedInvariants } from "./overdue-guests.ts";
 import type { Verdict } from "./verdict.ts";
 
 export interface UnmetRequirement {
   /** The first words of the paragraph in a text report. */
   readonly title: string;
+  readonly invariants: readonly string[];
   readonly error: UserError;
 }
 
@@ -30,21 +31,23 @@ export function refuseOtherInvariants(invariants: readonly string[], known: Read
 export function unmetRequirements(verdict: Verdict, required: readonly string[]): readonly UnmetRequirement[] {
   if (verdict.kind !== "accepted") return [];
   const unconfirmed = required.filter((invariant) => unconfirmedInvariants(verdict).includes(invariant));
+  const failing = failingInvariants(verdict);
   const unexercised = required.filter((invariant) => (verdict.exercised[invariant] ?? 0) === 0);
   return [
-    ...(unconfirmed.length === 0 ? [] : [notConfirmed(unconfirmed)]),
+    ...(unconfirmed.length === 0 ? [] : [notConfirmed(unconfirmed, ", which --require names")]),
+    ...(unconfirmed.length > 0 || failing.length === 0 ? [] : [notConfirmed(failing, "")]),
     ...(unexercised.length === 0 ? [] : [notExercised(unexercised)]),
   ];
 }
 
-function notConfirmed(invariants: readonly string[]): UnmetRequirement {
-  const message = `the traces do not confirm ${invariants.join(" and ")}, which --require names`;
+function notConfirmed(invariants: readonly string[], why: string): UnmetRequirement {
+  const message = `the traces do not confirm ${invariants.join(" and ")}${why}`;
   const next = "The warnings name the guests that outlived their deadline. Find out why on their machines.";
-  return { title: "Not confirmed", error: new UserError("UNDECIDED", message, { next }) };
+  return { title: "Not confirmed", invariants, error: new UserError("UNDECIDED", message, { next }) };
 }
 
 function notExercised(invariants: readonly string[]): UnmetRequirement {
   const message = `no step could have broken ${invariants.join(" or ")}, which --require names`;
   const next = "Add a run with such a step. --details says which steps count for each invariant.";
-  return { title: "Not exercised", error: new UserError("NOT_EXERCISED", message, { next }) };
+  return { title: "Not exercised", invariants, error: new UserError("NOT_EXERCISED", message, { next }) };
 }

@@ -106,6 +106,8 @@ export interface OverdueGuest {
   readonly uuid: string;
   /** How long after its deadline the process was still alive, at least, by the clock of the node. */
   readonly overdueMs: number;
+  /** The part of that time before it is known to have got SIGKILL. Absent below level 10. */
+  readonly mayRunMs?: number;
   readonly killBudgetMs: number;
 }
 

@@ -315,6 +315,8 @@ export interface VmHandle {
   readonly lostGuard?: boolean;
   /** When the process was last seen alive: by this handle or, after its exit, also by its watchdog or guard. */
   readonly aliveMs: number | undefined;
+  /** The earliest known time by which the process had got SIGKILL. */
+  readonly killedMs?: number | undefined;
   /** Checks synchronously that the process is alive. Resolves with null if it has ended or has no deadline. */
   sight(): Promise<Sighting | null>;
   /**

@@ -78,9 +78,9 @@ sub is_readable {
 
 # The reader
 
-# Answers each line with one line. `NAME` reads a file, `NAME TEXT` replaces it in one step. The lease is followed by
-# `|` and the permission. That is read first, because a thaw withdraws it after the renewal. Exits when the keeper has
-# ended.
+# Answers each line with one line. `NAME` reads a file, `NAME TEXT` replaces it in one step, and `log TEXT` appends to
+# the log. The lease is followed by `|` and the permission. That is read first, because a thaw withdraws it after the
+# renewal. Exits when the keeper has ended.
 sub serve_files {
   my ($input, $output) = @_;
   umask 077;
@@ -89,6 +89,8 @@ sub serve_files {
     if ($text eq "") {
       my $rest = $name eq "lease" ? " |" . content_of("freezer") : "";
       $text = (substr(content_of($name), 0, 2048) . $rest) =~ tr/\n/ /r;
+    } elsif ($name eq "log") {
+      syswrite(STDOUT, "$text\n");
     } elsif (open(my $file, ">", "$name.$keeperName.new")) {
       syswrite($file, "$text\n") && rename("$name.$keeperName.new", $name);
     }
@@ -201,10 +203,19 @@ sub sweep {
   }
 }
 
-# Kills the VM and all that it has started, and then writes the notes.
-sub fence {
-  kill("KILL", leads_its_group($pid) ? -$pid : $pid);
+# Kills the VM and all that it has started, and then notes the time.
+sub kill_vm {
+  my $isLeader = leads_its_group($pid);
+  # A signal to the group succeeds if any member gets it, so the VM gets its own.
+  my $killedMs = kill("KILL", $pid) && since_boot_ms();
+  kill("KILL", -$pid) if $isLeader;
   sweep();
+  ask_reader(sprintf("log process %d had got SIGKILL at %.0f ms", $pid, $killedMs)) if $killedMs;
+}
+
+# Kills the VM because of its lease, and waits for its end.
+sub fence {
+  kill_vm();
   my $ranMs = defined $aliveMs ? sprintf(',"atMs":%.0f', $aliveMs) : "";
   ask_reader(sprintf('fenced.json {"pid":%d,"untilMs":%.0f%s}', $pid, $untilMs, $ranMs));
   for (my $pauseMs = 10; vm_lives(); $pauseMs += 10 * ($pauseMs < $checkMs)) {
@@ -320,7 +331,7 @@ sub keep_vm {
     }
     my $leftMs = ($nextReadMs < $untilMs ? $nextReadMs : $untilMs) - since_boot_ms();
     next if $leftMs <= 0 || $wait->($leftMs);
-    kill("KILL", $pid) if vm_lives();
+    kill_vm() if vm_lives();
     last;
   }
   sweep();

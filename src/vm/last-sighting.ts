@@ -1,6 +1,6 @@
 /**
- * When the process of a VM was last known to be alive, by the files of its watchdog and its guard. They write these
- * also while no daemon runs.
+ * When the process of a VM was last known to be alive, and when it was killed, by the files of its watchdog and its
+ * guard. They write these also while no daemon runs.
  */
 
 import { constants } from "node:fs";
@@ -22,6 +22,11 @@ export async function readAliveMs(dir: RunDir, pid: number): Promise<number | un
   return latestOf(pid, (await readTail(dir, "watchdog.log")).text, await readFence(dir, pid));
 }
 
+/** Returns the earliest time by which the watchdog or the guard had sent SIGKILL; undefined if none is known. */
+export async function readKilledMs(dir: RunDir, pid: number): Promise<number | undefined> {
+  return firstKillIn((await readTail(dir, "watchdog.log")).text, pid);
+}
+
 export interface EndedSighting {
   readonly pid: number;
   readonly sighting: Sighting;
@@ -35,14 +40,15 @@ export async function readUnreported(dir: RunDir): Promise<EndedSighting | null>
   const { text: log } = await readTail(dir, "watchdog.log");
   if (log.includes(reportedLine(pid))) return null;
   const fence = await readFence(dir, pid);
+  const ended = { runs: false, killedMs: firstKillIn(log, pid) };
   if (isOfFormerBoot(stored)) {
     // After a power failure, the lease on the disk may be older than the other files.
     const { atMs: aliveMs, untilMs } = fence;
-    return aliveMs === undefined || untilMs === undefined ? null : { pid, sighting: { aliveMs, runs: false, untilMs } };
+    return aliveMs === undefined || untilMs === undefined ? null : { pid, sighting: { aliveMs, ...ended, untilMs } };
   }
   const aliveMs = latestOf(pid, log, fence);
   const deadline = await readDeadline(dir);
-  return aliveMs === undefined || deadline === null ? null : { pid, sighting: { aliveMs, runs: false, ...deadline } };
+  return aliveMs === undefined || deadline === null ? null : { pid, sighting: { aliveMs, ...ended, ...deadline } };
 }
 
 /** Keeps later daemons from reporting the same process again. It creates no file: the VM may be being deleted. */
@@ -65,7 +71,15 @@ async function readFence(dir: RunDir, pid: number): Promise<Fence> {
 }
 
 function latestOf(pid: number, log: string, { atMs }: Fence): number | undefined {
-  const logged = log.matchAll(new RegExp(`^process ${pid} was last seen alive at (\\d+) ms$`, "gm"));
-  const times = [...[...logged].map(([, ms]) => Number(ms)), ...(atMs === undefined ? [] : [atMs])];
+  const times = [...timesIn(log, `process ${pid} was last seen alive`), ...(atMs === undefined ? [] : [atMs])];
   return times.length === 0 ? undefined : Math.max(...times);
+}
+
+function firstKillIn(log: string, pid: number): number | undefined {
+  const times = timesIn(log, `process ${pid} had got SIGKILL`);
+  return times.length === 0 ? undefined : Math.min(...times);
+}
+
+function timesIn(log: string, what: string): readonly number[] {
+  return [...log.matchAll(new RegExp(`^${what} at (\\d+) ms$`, "gm"))].map(([, ms]) => Number(ms));
 }

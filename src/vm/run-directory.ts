@@ -15,7 +15,7 @@
  *     program.json          the program of a service or a task; up: exists when it runs
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what a keeper killed
  *     lease.new             the newest deadline and the time of its renewal, written before `lease`
- *     watchdog.log          errors of watchdog and guard, and when the process was last seen (`last-sighting.ts`)
+ *     watchdog.log          errors of the keepers; when the process was killed, and last seen (`last-sighting.ts`)
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.pl
  *     cgroup, freezer       the cgroup of the guest, and the permission to freeze it; *.until: see `freezer.ts`
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)

@@ -32,7 +32,7 @@ import { Freezer } from "./freezer.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
 import { guestAddresses } from "./guests/guest-addresses.ts";
 import { whileFrozen } from "./guests/guest-freeze.ts";
-import { readAliveMs } from "./last-sighting.ts";
+import { readAliveMs, readKilledMs } from "./last-sighting.ts";
 import { isPastDeadline, readDeadline } from "./lease-file.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
@@ -41,7 +41,7 @@ import { VmCounters } from "./guests/vm-counters.ts";
 import { removeArrivingVolume } from "./volumes/volume-file.ts";
 import { hasSizeRecord, noteSize, requireIntactVolume } from "./volumes/volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
-import { isActive, isRunning, signalKnown } from "./vm-process.ts";
+import { isActive, isKilled, isRunning, signalKnown } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 import { unlessStalled } from "./volumes/volume-directory.ts";
@@ -84,6 +84,7 @@ export class SupervisedVm implements VmHandle {
   #closed = false;
   #lostGuard = false;
   #aliveMs: number | undefined;
+  #killedMs: number | undefined;
 
   /**
    * `child`: the VM's process, or its guard, which ends after the VM. Null for an adopted VM, whose end is only visible
@@ -121,6 +122,10 @@ export class SupervisedVm implements VmHandle {
 
   get aliveMs(): number | undefined {
     return this.#aliveMs;
+  }
+
+  get killedMs(): number | undefined {
+    return this.#killedMs;
   }
 
   get closed(): boolean {
@@ -190,10 +195,22 @@ export class SupervisedVm implements VmHandle {
     const aliveMs = this.#findAlive();
     if (aliveMs === null) return null;
     const isFrozen = this.#isFrozen();
+    this.#checkKill();
     const runs = !isFrozen && isActive(this.identity) && (await this.#control.isPaused?.()) !== true;
     const deadline = await readDeadline(this.#dir);
     if (isFrozen) return deadline && { aliveMs: Math.min(aliveMs, deadline.untilMs), runs, isFrozen, ...deadline };
-    return deadline && { aliveMs, runs, ...deadline };
+    if (deadline === null) return null;
+    if (aliveMs > deadline.untilMs) this.#noteKill(await readKilledMs(this.#dir, this.identity.pid));
+    return { aliveMs, runs, ...deadline, ...(this.#killedMs !== undefined && { killedMs: this.#killedMs }) };
+  }
+
+  /** The clock is read afterwards, because the daemon may be suspended between the two readings. */
+  #checkKill(): void {
+    if (this.#killedMs === undefined && isKilled(this.identity)) this.#noteKill(sinceBootMs());
+  }
+
+  #noteKill(killedMs: number | undefined): void {
+    if (killedMs !== undefined) this.#killedMs = Math.min(this.#killedMs ?? Infinity, killedMs);
   }
 
   /** Returns a time at which the process was alive, or null if it has ended. */
@@ -223,7 +240,7 @@ export class SupervisedVm implements VmHandle {
     if (!options.force && canReact && (await this.#stopGracefully(options.graceMs))) return this.ended;
     if (this.#isFrozen()) await this.freezer?.kill();
     else if (await this.#quit()) return this.ended;
-    signalKnown(this.identity, "SIGKILL");
+    if (signalKnown(this.identity, "SIGKILL")) this.#noteKill(sinceBootMs());
     if (await this.#goneWithin(forcedEnd.killMs)) return this.ended;
     const { name, pid } = this.identity;
     throw new UserError("DRIVER_FAILED", `${titleOf(name)}: process ${pid} does not end after SIGKILL`, {
@@ -441,6 +458,7 @@ export class SupervisedVm implements VmHandle {
     this.#lostGuard = exit.how === "lease-expired" && hadLease && (await readFenced(this.#dir)) === null;
     const watchedMs = await readAliveMs(this.#dir, this.identity.pid);
     if (watchedMs !== undefined) this.#aliveMs = Math.max(this.#aliveMs ?? 0, watchedMs);
+    this.#noteKill(await readKilledMs(this.#dir, this.identity.pid));
     this.#exit = exit;
     this.close();
     this.#settle(this.#exit);

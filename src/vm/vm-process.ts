@@ -65,9 +65,18 @@ export function isRunning({ pid, startTime }: Pick<VmIdentity, "pid" | "startTim
 /** Whether the process can run: it is not stopped, has no pending SIGKILL, and is not in uninterruptible sleep. */
 export function isActive({ pid }: Pick<VmIdentity, "pid">): boolean {
   const status = readProc(pid, "status") ?? "";
+  return /^State:\s*[RS]/m.test(status) && !showsKill(status);
+}
+
+/** Whether the process has a pending SIGKILL. It may still wait in the kernel, but its program never runs again. */
+export function isKilled(identity: Pick<VmIdentity, "pid" | "startTime">): boolean {
+  return showsKill(readProc(identity.pid, "status") ?? "") && isRunning(identity);
+}
+
+function showsKill(status: string): boolean {
   const pending = [...status.matchAll(/^(?:Sig|Shd)Pnd:\s*([0-9a-f]+)$/gm)].map(([, mask]) => BigInt(`0x${mask}`));
   const killBit = 1n << BigInt(constants.signals.SIGKILL - 1);
-  return /^State:\s*[RS]/m.test(status) && pending.every((mask) => (mask & killBit) === 0n);
+  return pending.some((mask) => (mask & killBit) !== 0n);
 }
 
 /**

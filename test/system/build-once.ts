@@ -44,7 +44,9 @@ export default async function setup(project: TestProject): Promise<() => Promise
  */
 async function areAccepted(traces: string): Promise<boolean> {
   const { status, stdout, stderr } = await blixard(["verify", traces], { deadlineMs: 600_000 });
-  const isAccepted = status === 0 && stdout.startsWith("Accepted: ");
+  // Some tests let a guest outlive its deadline on purpose.
+  const isUnconfirmed = status === 8 && stdout.includes("\nNot confirmed (UNDECIDED): ");
+  const isAccepted = (status === 0 || isUnconfirmed) && stdout.startsWith("Accepted: ");
   process.stdout.write(
     isAccepted ? `${stdout.split("\n")[0]}\n` : `The traces of this test run were NOT ACCEPTED\n${stdout}${stderr}\n`,
   );

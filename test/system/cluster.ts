@@ -203,13 +203,14 @@ export class Cluster {
   }
 
   /** Stops the running nodes and verifies the traces of all nodes against the specification (row T4). */
-  async verifyTraces(): Promise<Outcome> {
+  async verifyTraces(expected: "confirmed" | "unconfirmed" = "confirmed"): Promise<Outcome> {
     await Promise.all(this.live.map((node) => node.stop()));
     const outcome = await blixard(["verify", ...this.#all.map(({ traces }) => traces)], {
       directory: this.#directory,
       deadlineMs: 400_000,
     });
-    succeeded(outcome);
+    if (expected === "confirmed") succeeded(outcome);
+    else assert.equal(outcome.status, 8, outcome.stdout);
     assert.match(outcome.stdout, /^Accepted: /);
     return outcome;
   }

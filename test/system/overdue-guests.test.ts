@@ -58,7 +58,7 @@ test("a VM, a service and a task of a suspended machine are reservations, and a 
   await eventually(() => count(owner, "HoldLease") === 3, waitMs, "the next daemon has adopted all directories");
   expect(count(owner, "FindOverdueVm")).toBe(lines);
 
-  const { stdout } = await cluster.verifyTraces();
+  const { stdout } = await cluster.verifyTraces("unconfirmed");
   expect(stdout).toContain("no VM runs on two nodes: not confirmed");
   for (const title of ["VM web", "service api", "task job"])
     expect(stdout).toMatch(
@@ -90,5 +90,5 @@ test("a watchdog that has killed late while no daemon ran is reported by the nex
   const check = async () => (await owner.json(["node", "status"])).traceCheck;
   await eventually(async () => (await check())?.hasOverdueGuests === true, waitMs, "the permanent check has found it");
   expect(await check()).toMatchObject({ state: "following", detail: expect.stringContaining(reservation) });
-  expect((await cluster.verifyTraces()).stdout).toContain(`warning: ${reservation}`);
+  expect((await cluster.verifyTraces("unconfirmed")).stdout).toContain(`warning: ${reservation}`);
 });

@@ -562,6 +562,9 @@ export const causeTraceLevel = 7;
 /** From this level on, traces have the requests to drivers, and the clock readings of leases (`spec/Processes.tla`). */
 export const actionTraceLevel = 9;
 
+/** From this level on, the line about an overdue process says when it got SIGKILL (`spec/Deadlines.tla`). */
+export const killTraceLevel = 10;
+
 /** From this level on, guests can be frozen at the end of a lease (`worker/vms/freezer.ts`). */
 export const freezeLevel = 9;
 

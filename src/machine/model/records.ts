@@ -515,6 +515,8 @@ export interface FreezePermit {
 /** A process with a deadline was found alive. Times are from the clock of the watchdogs (`sinceBootMs`). */
 export interface Sighting {
   readonly aliveMs: number;
+  /** A time by which the process had got SIGKILL. Absent if none is known. */
+  readonly killedMs?: number | undefined;
   /** Whether the guest ran. It does not if it is paused or suspended, was killed, or waits in the kernel. */
   readonly runs: boolean;
   /** The guest was frozen in time. `aliveMs` is then no later than its deadline. */

@@ -541,7 +541,8 @@ export class LocalVms {
         this.#handles.delete(uuid);
         const lostGuard = handle.lostGuard === true;
         const wasUp = isUp(runs.of(uuid));
-        this.#worker().handle({ kind: "ended", uuid, exit, wasUp, lostGuard, aliveMs: handle.aliveMs });
+        const { aliveMs, killedMs } = handle;
+        this.#worker().handle({ kind: "ended", uuid, exit, wasUp, lostGuard, aliveMs, killedMs });
         this.#markReported(uuid, pid);
       },
       (error: unknown) => log.warn("the state of a VM is unknown", { vm: name, error: String(error) }),

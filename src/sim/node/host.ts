@@ -41,6 +41,8 @@ export interface Process {
   /** When the deadline was last set, and when the process was ended, by the clock of this machine. */
   renewedMs: number;
   endedMs: number | null;
+  /** When the process got SIGKILL while it hung in the kernel. */
+  killedMs?: number;
   /** Whether the deadline passed while the machine was frozen or the process hung in the kernel. */
   isOverdue: boolean;
   /** Null if the process cannot be frozen. */
@@ -157,12 +159,14 @@ export class Host {
   }
 
   /** Returns undefined for a process without a deadline. */
-  #sightingOf({ untilMs, renewedMs, endedMs, pause, awaitsBoot, isSuspended, freezer }: Process): Sighting | undefined {
+  #sightingOf(process: Process): Sighting | undefined {
+    const { untilMs, renewedMs, endedMs, killedMs, pause, awaitsBoot, isSuspended, freezer } = process;
     if (untilMs === null || untilMs >= noDeadlineMs) return undefined;
     if (freezer?.frozenMs != null)
       return { aliveMs: Math.min(freezer.frozenMs, untilMs), runs: false, isFrozen: true, untilMs, renewedMs };
-    const runs = endedMs === null && !pause.has("user") && !awaitsBoot && !isSuspended && !this.#hasProcesses;
-    return { aliveMs: endedMs ?? this.#node.clock.localMs(), runs, untilMs, renewedMs };
+    const isLeftAlive = endedMs === null && killedMs === undefined;
+    const runs = isLeftAlive && !pause.has("user") && !awaitsBoot && !isSuspended && !this.#hasProcesses;
+    return { aliveMs: endedMs ?? this.#node.clock.localMs(), killedMs, runs, untilMs, renewedMs };
   }
 
   get #hasProcesses(): boolean {
@@ -431,8 +435,10 @@ export class Host {
   #watch(process: Process): void {
     const leftMs = (process.untilMs ?? 0) - this.#node.clock.localMs();
     if (process.exit !== null || process.untilMs === noDeadlineMs || this.#world.planted?.outlivesLease) return;
-    if (leftMs <= 0 && this.#hasProcesses && !isFrozen(process)) {
+    if (process.killedMs !== undefined && !this.#hasProcesses) return this.end(process.uuid, "lease-expired");
+    if ((leftMs <= 0 || process.killedMs !== undefined) && this.#hasProcesses && !isFrozen(process)) {
       process.isOverdue = true;
+      if (!this.isFrozen) process.killedMs ??= this.#node.clock.localMs();
       return void this.#world.scheduler.after(thawMs, () => this.#watch(process));
     }
     if (leftMs <= 0 && this.freezers.freeze(process)) return void (process.isWatched = false);

@@ -73,10 +73,10 @@ export class VirtualVms implements MachineVms {
     const { host } = this.#node;
     const process = host.processes.get(uuid);
     if (process === undefined || process.exit === null) return;
-    const { exit, ready: wasUp } = process;
+    const { exit, ready: wasUp, killedMs } = process;
     host.processes.delete(uuid);
     const aliveMs = process.endedMs ?? undefined;
-    this.#node.soon(() => this.executor.handle({ kind: "ended", uuid, exit, wasUp, aliveMs }));
+    this.#node.soon(() => this.executor.handle({ kind: "ended", uuid, exit, wasUp, aliveMs, killedMs }));
   }
 
   perform(request: MachineRequest, signal: AbortSignal): Pending<Result> {

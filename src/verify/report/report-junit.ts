@@ -1,6 +1,7 @@
 /** Formats verdicts as JUnit XML: a test suite for each run, and a test case for each of its groups. */
 
 import type { VerifyResult } from "../check.ts";
+import { failingInvariants } from "../overdue-guests.ts";
 import { unmetRequirements } from "../required-invariants.ts";
 import { findingSummary, verdictText, warningsOf } from "./report.ts";
 import type { RunVerdict } from "../sum.ts";
@@ -26,8 +27,9 @@ export function junitXml({ verdict, runs }: VerifyResult, required: readonly str
   // If nothing was checked, the verdict belongs to no run and gets its own suite.
   if (verdict.kind !== "accepted" && runs.every((run) => run.verdict.kind === "accepted"))
     suites.push(suiteOf({ run: verdict.file, verdict }));
-  if (verdict.kind === "accepted" && required.length > 0) {
-    const cases = required.map((invariant) => requirementOf(invariant, verdict));
+  const laws = [...new Set([...required, ...failingInvariants(verdict)])];
+  if (verdict.kind === "accepted" && laws.length > 0) {
+    const cases = laws.map((invariant) => requirementOf(invariant, verdict, required));
     suites.push({ name: "required laws", seconds: 0, cases, warnings: [] });
   }
   const all = suites.flatMap(({ cases }) => cases);
@@ -70,8 +72,9 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
   return { name: run, seconds: verdict.seconds, cases: [found, ...others], warnings: warningsOf(verdict) };
 }
 
-function requirementOf(invariant: string, verdict: Verdict): TestCase {
-  const error = unmetRequirements(verdict, [invariant])[0]?.error;
+function requirementOf(invariant: string, verdict: Verdict, required: readonly string[]): TestCase {
+  const named = required.filter((one) => one === invariant);
+  const error = unmetRequirements(verdict, named).find(({ invariants }) => invariants.includes(invariant))?.error;
   if (error === undefined) return { name: invariant, outcome: "", kind: "passed" };
   return {
     name: invariant,

@@ -136,6 +136,8 @@ export type VmEvent =
       readonly lostGuard?: boolean;
       /** The last time at which the process is known to have been alive. */
       readonly aliveMs?: number | undefined;
+      /** See `Sighting.killedMs`. */
+      readonly killedMs?: number | undefined;
     } & ProcessEnd)
   /** During `watch-link`: the guest cannot continue with its own volume, or can again (null). */
   | { readonly kind: "disk-fault"; readonly uuid: string; readonly fault: DiskFault | null }

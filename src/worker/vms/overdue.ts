@@ -3,7 +3,7 @@
  * wrong deadline, so none counts that is later than a renewal and the terms of the lease allow.
  */
 
-import { evidenceTraceLevel, levelOf } from "../../machine/model/level.ts";
+import { evidenceTraceLevel, killTraceLevel, levelOf } from "../../machine/model/level.ts";
 import type { LeaseRecord, Sighting } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { log, request, sleep, trace, workBeside } from "./work.ts";
@@ -12,6 +12,7 @@ import { isFrozen } from "./freezer-state.ts";
 
 type Guest = Pick<Process, "uuid" | "name">;
 type Renewal = Pick<Sighting, "untilMs" | "renewedMs">;
+type Life = Pick<Sighting, "aliveMs" | "killedMs">;
 
 /** A process that does not end gets lines at growing intervals, so that each period of a check has some. */
 const pauseMs = { least: 100, most: 60_000 };
@@ -50,7 +51,7 @@ function* watch(worker: Worker, running: Process, graceEndMs: number): Steps {
     }
     const overdueMs = sighting.aliveMs - deadlineMs;
     const runs = sighting.runs && version() === asked && isLeftRunning(running, sighting, graceEndMs);
-    traceOverdue(worker, running, overdueMs, runs);
+    traceOverdue(worker, running, sighting, deadlineMs, runs);
     const leftMs = worker.nowMs < graceEndMs ? graceEndMs - worker.nowMs : pauseMs.most;
     const waitMs = Math.max(pauseMs.least, Math.min(overdueMs, leftMs));
     yield* sleep(worker, waitMs, () => version() !== asked || !isOverdue(worker, running));
@@ -69,21 +70,21 @@ function isLeftRunning({ adopted }: Process, sighting: Sighting, graceEndMs: num
 }
 
 /** `aliveMs` is the last time at which the process, which has ended, is known to have been alive. */
-export function traceLateEnd(worker: Worker, running: Process, aliveMs: number | undefined): void {
-  if (aliveMs !== undefined) traceOverdue(worker, running, aliveMs - deadlineOf(worker, running), false);
+export function traceLateEnd(worker: Worker, running: Process, life: Life): void {
+  traceOverdue(worker, running, life, deadlineOf(worker, running), false);
 }
 
 /** Traces an earlier daemon's process, alive or not, if it was overdue. Otherwise `settleAdopted` checks it again. */
 export function traceAdopted(worker: Worker, guest: Guest, sighting: Sighting | undefined): void {
   if (sighting === undefined) return;
-  const isTraced = traceOverdue(worker, guest, sighting.aliveMs - formerDeadline(worker, sighting), false);
+  const isTraced = traceOverdue(worker, guest, sighting, formerDeadline(worker, sighting), false);
   if (!isTraced) worker.untracedSightings.push({ ...guest, sighting });
 }
 
 /** Call it when this node has caught up, and before the lease can get other terms. */
 export function settleAdopted(worker: Worker): void {
   for (const { sighting, ...guest } of worker.untracedSightings.splice(0))
-    traceOverdue(worker, guest, sighting.aliveMs - deadlineByTerms(worker, sighting), false);
+    traceOverdue(worker, guest, sighting, deadlineByTerms(worker, sighting), false);
   for (const running of worker.processes.values()) {
     if (running.adopted === undefined) continue;
     const { aliveMs, runs } = running.adopted;
@@ -93,8 +94,7 @@ export function settleAdopted(worker: Worker): void {
 
 /** Handles a process without a record. This node has caught up before it has looked for the process. */
 export function traceOrphan(worker: Worker, guest: Guest, sighting: Sighting | undefined): void {
-  if (sighting !== undefined)
-    traceOverdue(worker, guest, sighting.aliveMs - deadlineByTerms(worker, sighting), sighting.runs);
+  if (sighting !== undefined) traceOverdue(worker, guest, sighting, deadlineByTerms(worker, sighting), sighting.runs);
 }
 
 function isOverdue(worker: Worker, running: Process): boolean {
@@ -125,13 +125,24 @@ function tracedLease({ machine, options }: Worker): LeaseRecord | undefined {
 }
 
 /** Returns whether it has written a line. */
-function traceOverdue(worker: Worker, { name: vm, uuid }: Guest, exactMs: number, runs: boolean): boolean {
-  const overdueMs = Math.floor(exactMs);
+function traceOverdue(
+  worker: Worker,
+  { name: vm, uuid }: Guest,
+  life: Life,
+  deadlineMs: number,
+  runs: boolean,
+): boolean {
+  const overdueMs = Math.floor(life.aliveMs - deadlineMs);
   const lease = tracedLease(worker);
   if (lease === undefined || overdueMs <= 0) return false;
   const { killBudgetMs } = lease;
-  trace(worker, { event: "FindOverdueVm", vm, uuid, overdueMs, killBudgetMs, runs });
-  if (overdueMs > killBudgetMs)
+  const untilKillMs = Math.floor((life.killedMs ?? Infinity) - deadlineMs);
+  const mayRunMs = runs ? overdueMs : Math.max(0, Math.min(overdueMs, untilKillMs));
+  const kill = levelOf(worker.machine) >= killTraceLevel && { mayRunMs };
+  trace(worker, { event: "FindOverdueVm", vm, uuid, overdueMs, ...kill, killBudgetMs, runs });
+  if (mayRunMs > killBudgetMs)
     log(worker, "error", "a VM was alive after its deadline and its kill budget", { vm, uuid, overdueMs });
+  else if (overdueMs > killBudgetMs)
+    log(worker, "warn", "a VM was killed in time, but the kernel has not ended it", { vm, uuid, overdueMs });
   return true;
 }

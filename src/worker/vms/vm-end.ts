@@ -164,13 +164,13 @@ export function* stopAtOnce(
 
 /** Records that the process of a VM has ended, for whatever reason. */
 export function noteEnd(worker: Worker, event: Extract<VmEvent, { kind: "ended" }>): void {
-  const { uuid, exit, wasUp, lostGuard, aliveMs } = event;
+  const { uuid, exit, wasUp, lostGuard, aliveMs, killedMs } = event;
   const running = worker.processes.get(uuid);
   if (running === undefined) return;
   const { name: vm, generation, isFenced } = running;
   worker.processes.delete(uuid);
   worker.ended.set(uuid, { exit, wasUp, generation, interruption: isFenced ? "its worker lost its lease" : null });
-  traceLateEnd(worker, running, aliveMs);
+  if (aliveMs !== undefined) traceLateEnd(worker, running, { aliveMs, killedMs });
   traceEnd(worker, running, exit);
   log(worker, "info", "VM ended", { vm, uuid, ...exit });
   if (lostGuard === true) log(worker, "warn", "the guard of a VM was killed, and the VM with it", { vm, uuid });

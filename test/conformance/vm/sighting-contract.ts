@@ -87,6 +87,7 @@ export function describeSightings(fixture: Fixture, { pauses }: { readonly pause
     expect(sighting).toMatchObject({ untilMs, runs: false });
     expect(sighting.aliveMs).toBeGreaterThanOrEqual(untilMs + lateMs);
     expect(sighting.aliveMs).toBeLessThanOrEqual(endMs + 1);
+    expect(sighting.killedMs).toBeGreaterThanOrEqual(untilMs + lateMs);
     await markReported(vm.dir, pid);
     expect(await readUnreported(vm.dir)).toBeNull();
   });

@@ -137,7 +137,7 @@ describe("an export that the specification accepts", () => {
   test("does not say that the law held after a guest has outlived its kill budget", async () => {
     const lines = linesOf("stories/overdue").map((line) => ({ line }));
     const { exit, title, text, stdout } = await checkText(exportOf({ lines }));
-    expect({ exit, title }).toEqual({ exit: 0, title: "No violation found, with reservations" });
+    expect({ exit, title }).toEqual({ exit: 8, title: "No violation found, with reservations" });
     const reservation = /VM web was still alive on n\d [\d.]+ s after its deadline/;
     expect(stdout).toMatch(reservation);
     expect(text).toMatch(new RegExp(`No VM runs on two nodes not confirmed. ${reservation.source}`));

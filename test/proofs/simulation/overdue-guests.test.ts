@@ -1,6 +1,7 @@
 /** Guests that outlive their deadline (row W6): how a worker comes to find them, and what the verdict says. */
 
 import { describe, expect, test } from "vitest";
+import { killTraceLevel } from "../../../src/machine/model/level.ts";
 import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
@@ -126,14 +127,27 @@ describe("a process that hangs in the kernel", () => {
     owner.host.hangsInKernel = false;
   }
 
-  test("is a reservation, and gets lines before it ends, at growing intervals", async () => {
+  test("is a reservation below level 10", async () => {
+    const { verdict, lines } = await play(
+      (stage) =>
+        hang(stage, function* () {
+          yield 100;
+        }),
+      vm,
+      { level: killTraceLevel - 1 },
+    );
+    expectReservation(verdict);
+    expect(lines.filter((line) => "mayRunMs" in line)).toEqual([]);
+  });
+
+  test("was killed in time, and gets lines before it ends, at growing intervals", async () => {
     const { verdict, lines } = await play((stage) =>
       hang(stage, function* () {
         expect(stage.owner.trace.lines.some((line) => "overdueMs" in line && line.overdueMs > killBudgetMs)).toBe(true);
         yield 5_000;
       }),
     );
-    expectReservation(verdict);
+    expectHeld(verdict);
     expect(lines.length).toBeLessThan(15);
   });
 
@@ -147,7 +161,7 @@ describe("a process that hangs in the kernel", () => {
         yield 2_000;
       }),
     );
-    expectReservation(verdict);
+    expectHeld(verdict);
     expect(verdict.events["AdoptVm"]).toBe(1);
   });
 });

@@ -205,7 +205,8 @@ export const reasons: Readonly<Record<string, string>> = {
   ...because(
     "cannot be seen: only the worker's clock knows that a process was overdue, and no later line rests on it; the check can only refuse such a line, or make a reservation",
     ...["hidden drop", "all drop"].map((edit) => `${edit} FindOverdueVm`),
-    ...each("field FindOverdueVm", "uuid", "overdueMs", "runs"),
+    ...each("field FindOverdueVm", "uuid", "overdueMs", "mayRunMs", "runs"),
+    "omit FindOverdueVm.mayRunMs",
   ),
   "field VmEnded.how":
     "cannot be seen: only the driver knows it. From level 7 on, an end that it was asked for needs a reason, and no failure may be reported as a stop",

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { overdueTexts } from "../../../src/verify/overdue-guests.ts";
+import { OverdueGuests, overdueTexts } from "../../../src/verify/overdue-guests.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { linesOf } from "../../unit/audit/page/sample-traces.ts";
 import { blixard } from "../../unit/cli/captured.ts";
@@ -12,6 +12,7 @@ import { follow, type Run, withCheckpoints } from "./simulated-source.ts";
 
 const invariant = "AtMostOneOwnerRunning";
 const sample = samplePath("stories/overdue");
+const formerSample = samplePath("stories-of-level-9/overdue");
 const lines = linesOf("stories/overdue");
 const found = lines.filter((line) => line.event === "FindOverdueVm");
 const overdueMs = Math.max(...found.map((line) => line.overdueMs));
@@ -29,7 +30,7 @@ function verdictWith(fields: Partial<(typeof found)[number]>) {
 
 test.each([[[]], [["--details"]]])("the text %j names the VM and the time, and not the law as held", async (flags) => {
   const { exit, stdout } = await blixard("verify", sample, ...flags);
-  expect(exit).toBe(0);
+  expect(exit).toBe(8);
   expect(stdout).toMatch(sentence);
   expect(stdout.match(/no VM runs on two nodes: .*/g)).toEqual([expect.stringContaining("not confirmed")]);
 });
@@ -73,7 +74,34 @@ test("--require exits with 8 for an invariant that is not confirmed, and no form
 test("a run that confirms the invariant does not make up for one that does not", async () => {
   const both = await blixard("verify", samplePath("accepted/vm-priority"), sample, "--require", invariant);
   expect(both.exit).toBe(8);
-  expect((await blixard("verify", sample, "--require", "OneLeaderPerTerm")).exit).toBe(0);
+});
+
+test("without --require, an invariant that is not confirmed fails in every format", async () => {
+  const message = `the traces do not confirm ${invariant}`;
+  const json = await blixard("verify", sample, "--json");
+  expect([json.exit, JSON.parse(json.stdout)]).toMatchObject([8, { ok: false, error: { code: "UNDECIDED", message } }]);
+  const junit = await blixard("verify", sample, "--format", "junit", "--require", "OneLeaderPerTerm");
+  expect(junit.exit).toBe(8);
+  expect(junit.stdout).toMatch(/name="AtMostOneOwnerRunning" time="[\d.]+"><failure type="UNDECIDED"/);
+  expect(junit.stdout).toMatch(/name="OneLeaderPerTerm" time="[\d.]+"\/>/);
+  expect((await blixard("verify", sample, "--format", "github")).stdout).toContain(
+    `::error title=UNDECIDED::${message}`,
+  );
+});
+
+test("the lines of level 9 fail only with --require, and hide no later failure", async () => {
+  expect(await blixard("verify", formerSample)).toMatchObject({
+    exit: 0,
+    stdout: expect.stringContaining("not confirmed"),
+  });
+  expect((await blixard("verify", formerSample, "--require", invariant)).exit).toBe(8);
+  const former = { node, name: "n1", vm: "web", uuid: "", overdueMs: 9_000, killBudgetMs };
+  const later = { ...former, overdueMs: 6_000, mayRunMs: 6_000 };
+  for (const guests of [
+    [former, later],
+    [later, former],
+  ])
+    expect(new OverdueGuests(guests).field.overdue).toEqual([later]);
 });
 
 test("a report names the unconfirmed invariant and the one that never came up", async () => {
@@ -82,8 +110,15 @@ test("a report names the unconfirmed invariant and the one that never came up", 
 });
 
 test("the reservation begins just beyond the kill budget", async () => {
-  expect(await verdictWith({ overdueMs: killBudgetMs })).not.toHaveProperty("overdue");
-  expect((await verdictWith({ overdueMs: killBudgetMs + 1 })).overdue).toHaveLength(1);
+  expect(await verdictWith({ overdueMs, mayRunMs: killBudgetMs })).not.toHaveProperty("overdue");
+  expect((await verdictWith({ overdueMs, mayRunMs: killBudgetMs + 1 })).overdue).toHaveLength(1);
+});
+
+test("a guest cannot have run for longer than it was alive", async () => {
+  expect(await verdictWith({ mayRunMs: overdueMs + 1 })).toMatchObject({
+    kind: "rejected",
+    event: { event: "FindOverdueVm" },
+  });
 });
 
 test("a line cannot name a larger kill budget than the lease has", async () => {

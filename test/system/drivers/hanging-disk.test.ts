@@ -1,18 +1,21 @@
 /** A guest ends with its lease, and no sooner, while a disk hangs after a shortage of memory (row W6). */
 
-import { mkdtempSync, readFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
+import type { Name } from "../../../src/machine/model/records.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import { readDeadline } from "../../../src/vm/lease-file.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
+import { runnerDriver } from "../../../src/vm/runner-driver.ts";
 import { Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { keepersIn, signalKeepers } from "../../conformance/vm/keepers.ts";
 import { HangingDisk, missingForHangingDisk } from "../hanging-disk.ts";
 import { endProcessesIn, isAlive, processesIn, removeWithProcesses } from "../own-processes.ts";
+import { DataDisk, missingForMounts } from "../pool-files.ts";
 import { missingForQemu } from "../qemu-here.ts";
 
 const leaseMs = 6_000;
@@ -98,5 +101,38 @@ describe.skipIf(missingForHangingDisk() !== null)("while the disk of Perl hangs 
     disk.hang();
     await delay(2 * leaseMs);
     expect(isAlive(daemon.identity.pid)).toBe(true);
+  });
+});
+
+describe.skipIf(missingForMounts() !== null)("a guest that waits for its disk after SIGKILL (needs root)", () => {
+  test.each(["keeper", "timer"])("counts as killed when a signal is known, here that of the %s", async (killer) => {
+    const parent = mkdtempSync(join(tmpdir(), "blixard-hanging-"));
+    const disk = new DataDisk(parent, "disk", 16);
+    const fixture = new Fixture("process");
+    onTestFinished(async () => {
+      disk.thaw();
+      await fixture.end();
+      disk.unmount();
+      await removeWithProcesses(parent);
+    });
+    mkdirSync(join(parent, "writer/bin"), { recursive: true });
+    const script = `#!/bin/sh\nwhile :; do echo >>${disk.path}/file; sleep 0.1; done\n`;
+    writeFileSync(join(parent, "writer/bin/microvm-run"), script, { mode: 0o700 });
+    const { spec, uuid, dir } = fixture.vm({ driver: "runner", image: "writer" as Name });
+    const untilMs = Math.floor(sinceBootMs()) + 2 * leaseMs;
+    const handle = await runnerDriver({ runnersDirectory: parent }).start(spec, uuid, 1, dir, untilMs);
+    disk.freeze();
+    await until(() => statusOf(handle.identity.pid, "State") === "D", patienceMs, "the guest waits for its disk");
+    expect(await handle.sight()).not.toHaveProperty("killedMs");
+    if (killer === "timer") signalKeepers(keepersIn(dir.path), "SIGSTOP");
+    const lateMs = untilMs + killBudgetMs;
+    await until(() => sinceBootMs() > lateMs, 2 * patienceMs, "the kill budget is over");
+
+    const { aliveMs, killedMs = Number.NaN, runs } = (await handle.sight())!;
+    expect([aliveMs > lateMs, killedMs >= untilMs, runs]).toEqual([true, true, false]);
+    // Nobody has seen the signal of the timer before this sighting.
+    expect(killedMs <= lateMs).toBe(killer === "keeper");
+    disk.thaw();
+    expect([(await handle.ended).how, handle.killedMs]).toEqual(["lease-expired", killedMs]);
   });
 });

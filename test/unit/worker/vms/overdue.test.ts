@@ -1,7 +1,7 @@
 /** The lines about a process that is alive after its deadline. The simulator plays whole failovers with them. */
 
 import { expect, test } from "vitest";
-import { evidenceTraceLevel } from "../../../../src/machine/model/level.ts";
+import { evidenceTraceLevel, killTraceLevel } from "../../../../src/machine/model/level.ts";
 import type { Sighting } from "../../../../src/machine/model/records.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -89,6 +89,26 @@ test.each([
   run.nowMs = 99_000;
   run.handle({ kind: "ended", uuid: uuidFor("web"), exit: exited("lease-expired"), wasUp: true, aliveMs });
   expect(linesOf(run)).toEqual(lines);
+});
+
+test.each([
+  [undefined, 25_000],
+  [untilMs + 40, 40],
+  [untilMs - 3_000, 0],
+  [50_000, 25_000],
+])("from level 10 on, a guest that was killed at %s may have run for %s ms", (killedMs, mayRunMs) => {
+  const run = leased(untilMs, killTraceLevel);
+  sightAt(run, 46_000, { runs: false, killedMs });
+  run.handle({
+    kind: "ended",
+    uuid: uuidFor("web"),
+    exit: exited("lease-expired"),
+    wasUp: true,
+    aliveMs: 46_000,
+    killedMs,
+  });
+  const times = run.traced.flatMap((line) => (line.event === "FindOverdueVm" ? [line.mayRunMs] : []));
+  expect(new Set(times)).toEqual(new Set([mayRunMs]));
 });
 
 test("the terms of a restart's old rows do not shorten the deadline that the earlier daemon has given", () => {
