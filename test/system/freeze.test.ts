@@ -1,6 +1,6 @@
 /** Real daemons freeze their guests at the end of the lease (row W6), and thaw only those that are still theirs. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
@@ -21,6 +21,7 @@ import { isAlive, killIfThere, processesIn } from "./own-processes.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
+import { underStoppingSystemd } from "./stopping-systemd.ts";
 import type { TestNode } from "./test-node.ts";
 
 const run = useRunWithClusterPerTest();
@@ -204,6 +205,57 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", () 
     expect(isFrozen(pid)).toBe(true);
     const { ended } = succeeded(await run.cli(["node", "end-vms", "--data-dir", n1.dataDir, "--json"])).json;
     expect([ended, isAlive(pid)]).toMatchObject([[{ name: "web", how: "lease-expired" }], false]);
+  });
+
+  /** Returns two nodes without a quorum, and a guest that is frozen on n1. `before` runs while they have one. */
+  async function frozenOnFirst(before: (n1: TestNode) => Promise<unknown>, environment = {}) {
+    const cluster = await run.cluster(2, { flags, environment });
+    const [n1, n2] = cluster.nodes as [TestNode, TestNode];
+    await cluster.work();
+    const { pid, generation } = await create(n1, "web");
+    await before(n1);
+    await n2.kill9();
+    await frozen(pid);
+    return { cluster, n1, n2, pid, generation };
+  }
+
+  test("a restore into a directory with nothing but the run directories kills the frozen guest there", async () => {
+    const backup = join(run.directory, "frozen.backup");
+    const { n1, pid } = await frozenOnFirst((node) => give(node, `cluster backup ${backup}`));
+    await n1.kill9();
+    const dataDir = join(run.directory, "restored");
+    mkdirSync(dataDir, { mode: 0o700 });
+    renameSync(join(n1.dataDir, "vms"), join(dataDir, "vms"));
+    expect(isFrozen(pid)).toBe(true);
+    const target = ["--data-dir", dataDir, "--id", "n1", "--address", n1.address];
+    succeeded(await run.cli(["cluster", "restore", backup, ...target]));
+    expect(isAlive(pid)).toBe(false);
+  });
+
+  test("a former member that joins with its disks kills its frozen guest", async () => {
+    const { n1, n2, pid } = await frozenOnFirst(async () => undefined);
+    await n1.kill9();
+    succeeded(await run.cli(["cluster", "recover", "--data-dir", n2.dataDir, "--yes"]));
+    await n2.start();
+    const next = await shows(n2, "web", { observed: "running", ownerName: "n2" });
+    expect(isFrozen(pid)).toBe(true);
+    const { token } = await give(n2, "cluster token n1");
+    succeeded(await run.cli(["join", token, "--keep-disks", "--no-qemu", "--data-dir", n1.dataDir]));
+    expect(isAlive(pid)).toBe(false);
+    await shows(n2, "web", { observed: "running", pid: next.pid });
+    succeeded(await n1.process(["node", "stop"]));
+  });
+
+  test("a shutdown of the machine kills its frozen guest, and the VM starts again afterwards", async () => {
+    const environment = underStoppingSystemd(run.directory);
+    const { cluster, n1, n2, pid, generation } = await frozenOnFirst(async () => undefined, environment);
+    await shows(n1, "web", { observed: "frozen" });
+    expect([await n1.stop(), isAlive(pid)]).toEqual([0, false]);
+    for (const node of [n1, n2]) node.launchOptions = { flags };
+    await Promise.all([n1.start(), n2.start()]);
+    await shows(n1, "web", { observed: "running", generation: generation + 1 });
+    expect(count(n1, "ThawVm")).toBe(0);
+    expect((await cluster.verifyTraces()).stdout).toContain("no VM runs on two nodes: held");
   });
 
   test.skipIf(missingForQemu("qemu-nbd") !== null)(
