@@ -122,10 +122,9 @@ export const plantedLeases: readonly (() => PlantedBug)[] = [
     caughtBy: ["two owners", "AtMostOneOwnerRunning", "HoldLease"],
     changeNode(node) {
       const ask = node.ask.bind(node);
-      node.ask = (question, done) => {
-        if (question.kind === "renew-lease") done({ kind: "renewed", granted: true });
-        else ask(question, done);
-      };
+      // The question is still sent. A leader that received no renewal at all would take that for an outage.
+      node.ask = (question, done) =>
+        ask(question, question.kind === "renew-lease" ? () => done({ kind: "renewed", granted: true }) : done);
     },
   }),
 ];
