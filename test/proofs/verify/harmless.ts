@@ -431,7 +431,14 @@ export function argumentFor({ kind, hidden, name, same, isRepeated }: AcceptedDa
 }
 
 /** Returns the reason for an edit by its name. An edit that is harmless in each line is harmless in all of them. */
-export function reasonFor({ name, same }: { readonly name: string; readonly same: boolean }): string | undefined {
+export function reasonFor(edit: {
+  readonly name: string;
+  readonly same: boolean;
+  readonly what?: string;
+}): string | undefined {
+  const { name, same, what = "" } = edit;
+  if (name.endsWith(".level") && /: (9 → 10|10 → 9)$/.test(what))
+    return "the specification has the same rules for the levels 9 and 10; a level with other rules is refused";
   if (same && /^(hidden|all) duplicate /.test(name))
     return "the step changes nothing when it is done again: the state is the same, and so is all that follows";
   if (!name.startsWith("all ")) return reasons[name];
