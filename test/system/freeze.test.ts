@@ -10,7 +10,7 @@ import { continues, journalDisk, journalOn } from "./boot-disk.ts";
 import { FailingOwners } from "./ceph-failover.ts";
 import { eventsIn, roundsIn } from "./ceph-vm.ts";
 import { missingForCeph, TestCeph } from "./ceph.ts";
-import { type Cluster, steadyLeader, steadyVms } from "./cluster.ts";
+import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
 import { freeAddress } from "./free-port.ts";
