@@ -1,7 +1,7 @@
 /** A cluster of real daemons on loopback. The command line forms it. */
 
 import { strict as assert } from "node:assert";
-import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { vmJson } from "../../src/cli/views/vms/vm-view.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
@@ -220,8 +220,13 @@ export class Cluster {
     await Promise.all(this.live.map((node) => node.stop()));
     const run = join(directory, this.#directory.replaceAll("/", "_"));
     mkdirSync(run, { recursive: true });
-    for (const [at, { name, traces }] of this.#all.entries()) {
+    for (const [at, { name, traces, dataDir }] of this.#all.entries()) {
       if (existsSync(traces)) renameSync(traces, join(run, `${at}-${name}`));
+      // `join --keep-disks` has moved the traces of the former member aside.
+      const former = join(dataDir, "former");
+      for (const id of existsSync(former) ? readdirSync(former) : [])
+        if (existsSync(join(former, id, "traces")))
+          renameSync(join(former, id, "traces"), join(run, `${at}-${name}-${id}`));
     }
     writeFileSync(join(run, "verdict.json"), '{ "verdict": "accepted", "about": "a run of the end-to-end tests" }\n');
   }
