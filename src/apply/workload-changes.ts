@@ -8,6 +8,7 @@ import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.
 import type { VmCreateRequest, VmSetRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { isSettingName, type SettingName } from "../machine/model/vms/vm-settings.ts";
+import { withStatedPin } from "../machine/model/vms/pinning.ts";
 import { rootDisk } from "../machine/model/disks/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
@@ -186,7 +187,7 @@ function setFieldsOf({ kind, request, differences }: Change): Init<VmSetRequest>
   const settings = changed.map(({ setting }) => setting as SettingName);
   if (settings.length === 0) return null;
   if (changed.some(({ changeable }) => !changeable))
-    return { settings, values: request, isService: kind === "service" };
+    return { settings: withStatedPin(settings, request), values: request, isService: kind === "service" };
   const wantedOf = (name: SettingName) => changed.find(({ setting }) => setting === name)?.wanted as number | undefined;
   return {
     // The daemon knows the defaults that depend on the image.

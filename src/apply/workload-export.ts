@@ -4,7 +4,7 @@ import { Document, isScalar, type YAMLMap } from "yaml";
 
 import type { VmSpec } from "../machine/model/records.ts";
 import type { VmView } from "../transport/messages.generated.ts";
-import { type SettingName, settingNames, settingValue } from "../machine/model/vms/vm-settings.ts";
+import { patched, type SettingName, settingNames, settingValue } from "../machine/model/vms/vm-settings.ts";
 import { comesFromFile, type Words, wordsOf } from "../forms/setting-forms.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { exceedsLimits, unlimited, unlimitedLine } from "./file-limits.ts";
@@ -77,7 +77,15 @@ function serviceWords(view: VmView): Words {
 }
 
 function wordsBut(omitted: Words, view: VmView, complete: Complete = (spec) => spec): Words {
-  const wanted = complete(settingsIn(view).wanted);
+  const wanted = withoutDefaultPin(complete(settingsIn(view).wanted), view);
   const words = settingNames.flatMap((name) => Object.entries(wordsOf(name, settingValue(name, wanted))));
   return Object.fromEntries(words.filter(([flag, word]) => JSON.stringify(word) !== JSON.stringify(omitted[flag])));
+}
+
+/** A new VM gets this pin by itself. If the file named it, it would count as chosen, and outlast a new replica. */
+function withoutDefaultPin(spec: VmSpec, { details }: VmView): VmSpec {
+  const { failover, isPinChosen, diskMib, replicas = 1 } = spec;
+  if (failover !== "never" || isPinChosen === true || diskMib === 0 || replicas > 1) return spec;
+  const isInCeph = "sharedPool" in (JSON.parse(details) as object);
+  return isInCeph ? spec : patched(spec, { failover: null });
 }

@@ -4,6 +4,8 @@ import { flag, withFlags, withHints } from "../base/flagged-text.ts";
 import type { UserError } from "../base/errors.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
 import { withoutAddresses } from "../client/disks/volume-sending.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
+import type { VmResponse } from "../transport/messages.generated.ts";
 import type { Phrase, Text } from "../machine/texts/phrase.ts";
 import { textOf } from "../machine/texts/wording.ts";
 import type { CloudInit } from "../machine/model/vms/cloud-init.ts";
@@ -226,6 +228,13 @@ export async function copyOf(original: VmSpec, copying: Copying): Promise<Copy> 
     if ((await refusalWithout(others)) === null) taken = others;
   }
   return without([...exclusive, ...taken]);
+}
+
+/** Returns the pin if the cluster has lifted it, which it does for a copy with a replica or in Ceph. */
+export function liftedPin(sent: VmSpec, { vm }: VmResponse): readonly LeftOut[] {
+  if (sent.failover !== "never" || vm === null || settingsIn(vm).wanted.failover === "never") return [];
+  const text = "the pin to its worker: the VM can fail over; `vm set --failover never` pins it";
+  return [{ setting: "failover", text }];
 }
 
 /** Returns settings with which cloud-init treats a restored VM as the backed-up VM `uuid`. */

@@ -11,7 +11,7 @@ import { withoutOrigin } from "../machine/model/vms/guest-identity.ts";
 import { guestOf, withOwnMachineId } from "./copy-identity.ts";
 import { poolOfCopy } from "./copy-pool.ts";
 import { copyInProject } from "./copy-project.ts";
-import { copyOf } from "./copy-settings.ts";
+import { copyOf, liftedPin } from "./copy-settings.ts";
 import type { CopiedVm } from "./copy-notes.ts";
 
 const sectionPieces = 64;
@@ -75,7 +75,13 @@ export async function cloneVm(
     const wanted = { spec, bytes: view.bytes, dataBytes: 0, node, start, isCopy: true, like: view, onCopied };
     try {
       const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, view, send, progress));
-      return { spec, leftOut: [...closed, ...leftOut], created, machineId, warning: view.warning };
+      return {
+        spec,
+        leftOut: [...closed, ...leftOut, ...liftedPin(spec, created)],
+        created,
+        machineId,
+        warning: view.warning,
+      };
     } finally {
       progress.end();
     }

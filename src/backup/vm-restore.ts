@@ -7,7 +7,7 @@ import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { type ArchiveHead, pieceBytes } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal } from "../client/disks/volume-sending.ts";
 import { guestOf, hasOriginal, withOwnMachineId, withSameMachineId } from "./copy-identity.ts";
-import { copyOf, type Wishes, withIdentity } from "./copy-settings.ts";
+import { copyOf, liftedPin, type Wishes, withIdentity } from "./copy-settings.ts";
 import type { CopiedVm } from "./copy-notes.ts";
 import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "../client/disks/image-import.ts";
@@ -111,7 +111,7 @@ export async function restoreVm(
     isForTeam: options.team !== undefined,
   };
   const created = await createVmWithVolume(daemon, wanted, (send) => sendPieces(archive, chunkIndexes, send, progress));
-  return { spec, leftOut: [...fitted.leftOut, ...leftOut], created, machineId };
+  return { spec, leftOut: [...fitted.leftOut, ...leftOut, ...liftedPin(spec, created)], created, machineId };
 }
 
 /** Returns the image of the VM as this cluster names it. Imports it if no image has the same content. */

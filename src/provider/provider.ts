@@ -113,13 +113,14 @@ export class Provider {
     const { attributes } = resource;
     const prior = unpack(request.prior);
     const planned = unpack(request.next);
+    const config = unpack(request.config) ?? {};
     const apply = async (operation: Operation): Promise<Values | null> => {
       if (planned === null) return resource.remove(operation, prior ?? {}).then(() => null);
       if (prior === null) return settled(planned, await resource.create(operation, planned));
       // A value that was unknown in the plan may turn out to be the same, or only its spelling changes.
       const { changed } = await planOf(attributes, prior, planned);
       const isUpdate = changed.length > 0 || !isKnown(planned);
-      return settled(planned, (isUpdate && (await resource.update?.(operation, planned, prior))) || prior);
+      return settled(planned, (isUpdate && (await resource.update?.(operation, planned, prior, config))) || prior);
     };
     return this.#answer(
       attributes,

@@ -32,7 +32,7 @@ export interface Resource extends Described {
   /** Returns null if the object is gone. After an import, the state has only the first attribute. */
   read(operation: Operation, state: Values): Promise<Values | null>;
   /** Absent if every change replaces the object. */
-  update?(operation: Operation, planned: Values, prior: Values): Promise<Values>;
+  update?(operation: Operation, planned: Values, prior: Values, config: Values): Promise<Values>;
   remove(operation: Operation, state: Values): Promise<unknown>;
 }
 
@@ -49,6 +49,8 @@ export interface Obstacle {
 export interface Plan {
   /** Null for a new object. */
   readonly prior: Values | null;
+  /** Unlike `planned`, it lacks the values that are only kept. */
+  readonly config: Values;
   readonly planned: Values;
   /** The attributes that the configuration changes. */
   readonly changed: readonly string[];
@@ -79,7 +81,7 @@ export async function planOf(attributes: readonly Attribute[], prior: Values | n
     planned[name] = stays ? (prior[name] ?? null) : unknownValue;
   }
   const replacing = changed.filter(({ replaces }) => prior !== null && replaces === true);
-  return { prior, planned, changed: names, replacing: replacing.map(({ name }) => name) };
+  return { prior, config, planned, changed: names, replacing: replacing.map(({ name }) => name) };
 }
 
 /** Returns the state after an apply. Clients demand every value that the plan has shown. */

@@ -131,6 +131,11 @@ export async function wantedIn(values: Values): Promise<WantedVm> {
   };
 }
 
+/** Returns the request for an update. A pin that only the state has was not asked for, so a replica can lift it. */
+export function wantedInUpdate(planned: Values, config: Values): Promise<WantedVm> {
+  return wantedIn({ ...planned, failover: config["failover"] ?? null });
+}
+
 /** Returns the settings of the next start, without the secret ones, which no answer has. */
 export function settingValuesOf(view: VmView): Values {
   const { wanted } = settingsIn(view);

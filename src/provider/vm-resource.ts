@@ -10,6 +10,7 @@ import { sendSettings } from "../client/vms/vm-set.ts";
 import { startWaitMs, waitForNewVm, waitForVm } from "../client/vms/vm-wait.ts";
 import { catalogueRowOf, catalogueVms, plannedVm } from "../importers/catalogue-vm.ts";
 import { importUrl } from "../importers/disk-import.ts";
+import { withStatedPin } from "../machine/model/vms/pinning.ts";
 import type { VmResponse, VmView } from "../transport/messages.generated.ts";
 import { refreshed } from "./attributes.ts";
 import type { Operation } from "./operation.ts";
@@ -24,6 +25,7 @@ import {
   vmAttributes,
   type WantedVm,
   wantedIn,
+  wantedInUpdate,
 } from "./vm-attributes.ts";
 import { compare, findVm, requireVm, vmNamed } from "./vm-lookup.ts";
 import { protectionOf, reviewRemoval, reviewVm } from "./vm-review.ts";
@@ -104,9 +106,9 @@ async function read(operation: Operation, state: Values): Promise<Values | null>
 }
 
 /** The settings come first: if the cluster refuses them, the VM has not been stopped. */
-async function update(operation: Operation, planned: Values, prior: Values): Promise<Values> {
+async function update(operation: Operation, planned: Values, prior: Values, config: Values): Promise<Values> {
   const view = await requireVm(operation, prior);
-  const { flags, request } = await wantedIn(planned);
+  const { flags, request } = await wantedInUpdate(planned, config);
   const { changed } = await planOf(vmAttributes, prior, planned);
   const name = view.name;
   const newName = textIn(planned, "name");
@@ -117,7 +119,8 @@ async function update(operation: Operation, planned: Values, prior: Values): Pro
   const named = changed.flatMap((attribute) => settingOf(attribute) ?? []);
   // A default can change with another setting, as the memory does with the image.
   const settings = named.length === 0 ? [] : [...named, ...(await compare(operation, view, request)).differing];
-  if (settings.length > 0) await sendSettings(operation, { name, settings: [...new Set(settings)], values: request });
+  if (settings.length > 0)
+    await sendSettings(operation, { name, settings: withStatedPin([...new Set(settings)], request), values: request });
   const waitFor = (vm: string, goal: "running" | "stopped", change: VmResponse): Promise<VmResponse> => {
     const daemon = operation.session(startWaitMs(flags["boot-deadline"]) + stopWaitMs(change.vm ?? view));
     return operation.unlessStopped(waitForVm(daemon, vm, goal, change), `VM ${vm} to be ${goal}`);

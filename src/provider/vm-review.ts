@@ -21,6 +21,7 @@ import {
   settingOf,
   vmAttributes,
   wantedIn,
+  wantedInUpdate,
 } from "./vm-attributes.ts";
 import { askPlan, compare, requireVm, vmNamed } from "./vm-lookup.ts";
 import { inStandardWords } from "../machine/texts/phrase-match.ts";
@@ -81,7 +82,8 @@ async function reviewCreation(operation: Operation, planned: Values): Promise<vo
     report(operation, name, { ...refusal, message: refusal.message.replaceAll(standIn, name) });
 }
 
-async function reviewUpdate(operation: Operation, view: VmView, { prior, planned, changed }: Plan): Promise<void> {
+async function reviewUpdate(operation: Operation, view: VmView, plan: Plan): Promise<void> {
+  const { prior, config, planned, changed } = plan;
   const title = `VM ${view.name}`;
   if (changed.includes("name") && view.desired !== "stopped")
     operation.warn(`${title} is stopped in order to be renamed`, "It keeps its disks.");
@@ -91,7 +93,9 @@ async function reviewUpdate(operation: Operation, view: VmView, { prior, planned
   if (changed.includes("node") && planned["node"] !== null && planned["node"] !== view.ownerName)
     operation.warn(`${title} stays on ${view.ownerName}`, `\`blixard vm migrate ${view.name}\` moves it.`);
   const isComparable = isComplete(planned) && changed.some((name) => settingOf(name) !== undefined);
-  const comparison = isComparable ? await compare(operation, view, (await wantedIn(planned)).request) : null;
+  const comparison = isComparable
+    ? await compare(operation, view, (await wantedInUpdate(planned, config)).request)
+    : null;
   const ofFirstBoot = changed.filter((name) => isOfFirstBoot(settingOf(name)));
   for (const note of withFirstBootNote(comparison ?? {}, title, ofFirstBoot)) operation.warn(note);
   if (comparison === null) return;

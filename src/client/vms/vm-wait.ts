@@ -196,7 +196,7 @@ const pollsForOwner = 10;
 
 const gone: CheckResult<VmResponse> = {
   done: true,
-  value: { index: 0, vm: null, freshness: null, dataNote: "", warnings: [] },
+  value: { index: 0, vm: null, freshness: null, dataNote: "", warnings: [], notes: [] },
 };
 
 export function watchVm(

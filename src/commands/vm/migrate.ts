@@ -40,7 +40,8 @@ export default class VmMigrate extends DaemonCommand {
     if (storage !== "" && !isMoving(changed)) {
       const seen = wait ? await awaitStored(this.waitingDaemon(flags, startWaitMs()), name, storage) : changed;
       const done = `${wait ? "has" : "gets"} its disks in pool ${storage}`;
-      return this.print(flags, { ...vmChanged(name, done, seen), notes: killWarnings([seen.vm], changed.index) });
+      const notes = [...changed.notes, ...killWarnings([seen.vm], changed.index)];
+      return this.print(flags, { ...vmChanged(name, done, seen), notes });
     }
     if (staysInPlace(changed, to)) return this.print(flags, vmChanged(name, "was not moved, because it is", changed));
     if (live) {

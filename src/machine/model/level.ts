@@ -372,9 +372,10 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   10: {
-    summary: "guests are frozen at the end of a lease unless an admin has chosen otherwise",
+    summary:
+      "guests are frozen at the end of a lease unless an admin has chosen otherwise, and a replica lifts a pin that no user has chosen",
     commands: [],
-    fields: [...settingsAddedBy(10)],
+    fields: [...settingsAddedBy(10), "vm-create.spec.isPinChosen"],
     tables: [],
     entryKinds: [],
   },
@@ -415,6 +416,9 @@ export const startLevel = 5;
 
 /** From this level on, VMs can be pinned to their worker (`pinning.ts`). */
 export const pinningLevel = 5;
+
+/** From this level on, a VM records whether a user has chosen its pin (`pin-choice.ts`). */
+export const pinChoiceLevel = 10;
 
 /** From this level on, traces contain the steps of volumes. */
 export const volumeTraceLevel = 5;

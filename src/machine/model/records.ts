@@ -67,6 +67,8 @@ export interface VmSpec extends PcSettings {
   readonly startWithinMs?: number;
   /** `never` pins the VM to its worker (`pinning.ts`). Default: `lease`. */
   readonly failover?: "never" | "lease";
+  /** A user has asked for `failover: never`, so a replica does not lift the pin (`pin-choice.ts`). */
+  readonly isPinChosen?: true;
   /** Number of workers that have the volume (`replica.ts`). Default: 1. */
   readonly replicas?: number;
   /** The pool in which the volume and its replica belong (`pool-record.ts`). Default: the data directory. */

@@ -4,6 +4,7 @@ import { usedMib } from "../../machine/model/disks/volume-layout.ts";
 import { healthOf } from "../../machine/model/vms/health.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { workerWait } from "../../machine/decisions/failover/lease.ts";
+import { unwantedPin } from "../../machine/decisions/failover/pin-choice.ts";
 import { mayRunUnseen } from "../../machine/decisions/failover/pinning.ts";
 import { hasNoProcess } from "../../machine/decisions/vms/vm-patch.ts";
 import { volumeWait } from "../../machine/decisions/disks/local-volume.ts";
@@ -191,6 +192,7 @@ function troublesIn(
     firewallProblem,
     poolProblem: poolLack ?? undefined,
     secondCopy,
+    unwantedPin: unwantedPin(machine, vm),
     damages: vm.damages && damageViews(machine, vm),
     backupProblem: backupProblemOf(machine, vm),
     ...(obstacle !== undefined && worded("waiting", obstacle, level)),

@@ -111,7 +111,7 @@ export class ManagedResource {
     const { planned } = await this.#plan(this.state, config);
     const known = Object.entries(plan.planned).filter(([, value]) => isKnown(value));
     expect(planned, "the plan before the apply").toMatchObject(Object.fromEntries(known));
-    if (JSON.stringify(planned) !== JSON.stringify(this.state)) await this.#apply(planned);
+    if (JSON.stringify(planned) !== JSON.stringify(this.state)) await this.#apply(planned, config);
     return plan;
   }
 
@@ -128,8 +128,9 @@ export class ManagedResource {
     return { planned, unknown, warnings, replacing: replacing.map(({ steps }: Json) => steps[0].attribute) };
   }
 
-  async #apply(planned: Values | null): Promise<void> {
-    const answer = await this.#call("applyResourceChange", { prior: packed(this.state), next: packed(planned) });
+  async #apply(planned: Values | null, config: Values | null = null): Promise<void> {
+    const request = { prior: packed(this.state), next: packed(planned), config: packed(config) };
+    const answer = await this.#call("applyResourceChange", request);
     this.state = unpack(answer.state);
     this.warnings = answer.warnings;
   }

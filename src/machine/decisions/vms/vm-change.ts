@@ -22,7 +22,7 @@ import { withDisks, withLargerVolume, withRevivals } from "../disks/disk-additio
 import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
 import { firstBootLevel, levelOf, patchLevel } from "../../model/level.ts";
 import { hasVolume, wantsReplica } from "../../model/disks/volume-record.ts";
-import { differingSettings, type SettingName } from "../../model/vms/vm-settings.ts";
+import { differingSettings, patched, type SettingName } from "../../model/vms/vm-settings.ts";
 import { rootDisk, withNvramBehind } from "../../model/disks/volume-layout.ts";
 import { addressWrites } from "../networks/network-addresses.ts";
 import { withCopyCapacity } from "../disks/replica.ts";
@@ -50,7 +50,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const revived = isRefusal(fitted) ? fitted : withRevivals(vm, fitted, command.revived ?? []);
   const enlarged = isRefusal(revived) ? revived : withPcParts(state, vm, revived);
   if (isRefusal(enlarged)) return enlarged;
-  const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
+  const spec = withChoiceOfPin(withSettings(enlarged.spec, command), command);
+  const record: VmRecord = { ...enlarged, spec, changedIndex: index };
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
   const needed = failoverRefusal(state, vm, record);
@@ -65,7 +66,7 @@ function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, setting
   const was = withNextSettings(vm).spec;
   const resized = { ...was, cpus: cpus ?? was.cpus, memoryMib: memoryMib ?? was.memoryMib };
   const wanted = settings === undefined ? resized : checkedSpec(state, vm, resized, settings);
-  const record = isRefusal(wanted) ? wanted : withWanted(vm, wanted);
+  const record = isRefusal(wanted) ? wanted : withWanted(state, vm, wanted);
   if (isRefusal(record) || isSame(record.spec.health, vm.spec.health)) return record;
   // The health check has changed, so drop the result of the old one.
   const { health: _, ...unchecked } = record;
@@ -183,6 +184,11 @@ function withSettings(spec: VmSpec, { labels, restart }: Of<"vm-set">): VmSpec {
   return { ...relabelled, restart: { when, limit, backoffMs } };
 }
 
+/** The choice is recorded at once, also if the pin itself ends only with the process. */
+function withChoiceOfPin(spec: VmSpec, { settings: { isPinChosen } = {} }: Of<"vm-set">): VmSpec {
+  return isPinChosen === undefined ? spec : copyOfSpec(patched(spec, { isPinChosen }));
+}
+
 const sorted = (labels: readonly string[]): readonly string[] => [...labels].sort();
 
 /** Returns an event for each kind of change; none if nothing changes. */
@@ -207,6 +213,7 @@ function eventsFor(state: MachineState, before: VmRecord, after: VmRecord, comma
   const waiting = levelOf(state) < firstBootLevel ? differingSettings(after.spec, wanted) : pendingSettings(after);
   const [atOnce, later] = [false, true].map((waits) => others.filter((name) => waiting.includes(name) === waits));
   if (others.length > 0) add(phrase("settings-changed", atOnce?.join(", ") ?? "", later?.join(", ") ?? ""));
+  if (before.spec.isPinChosen !== after.spec.isPinChosen && !others.includes("failover")) add(phrase("pin-chosen"));
   return events;
 }
 

@@ -17,6 +17,7 @@ import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
 import { portNic } from "../../model/networks/nic.ts";
 import { overlayMissing, withAddresses } from "../networks/network-addresses.ts";
+import { levelOf, pinChoiceLevel } from "../../model/level.ts";
 import { textOf } from "../../texts/wording.ts";
 
 /** Returns whether the VM has ended, or was never started. */
@@ -94,9 +95,10 @@ function manifestOf(
 
 /**
  * Returns the VM that has the specification `wanted`, for its present process or for the next one. While a VM starts or
- * stops, the state does not say which settings its process has, so those that a start uses cannot change.
+ * stops, the state does not say which settings its process has, so those that a start uses cannot change. The end of
+ * a pin can wait even then: the VM stays pinned until that process has ended, whether or not it has a deadline.
  */
-export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
+export function withWanted(state: MachineState, vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
   const { next, ...kept } = vm;
   const changed = differingSettings(withNextSettings(vm).spec, wanted);
   if (changed.length === 0) return vm;
@@ -104,7 +106,8 @@ export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
   const { generation, observedGeneration, observed, desired } = vm;
   const needStart = changed.filter((name) => !changesAtOnce(name, vm.spec));
   const ofStart = [...needStart, ...changed.filter((name) => name === "boot-deadline" || name === "start-within")];
-  if (ofStart.length > 0 && (observedGeneration !== generation || observed !== desired)) {
+  const canWait = ofStart.join() === "failover" && next === undefined && levelOf(state) >= pinChoiceLevel;
+  if (ofStart.length > 0 && !canWait && (observedGeneration !== generation || observed !== desired)) {
     return ofStart.every((name) => name === "cpus" || name === "memory")
       ? refuse("WRONG_STATE", "vm-in-transition", wanted.name, observed, desired)
       : refuse("WRONG_STATE", "settings-in-transition", wanted.name, observed, desired, ofStart.join(", "));

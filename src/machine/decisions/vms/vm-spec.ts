@@ -15,6 +15,7 @@ import {
   isOneOf,
   isSha256,
   isShape,
+  isTrue,
   isWorkloadName,
   orNull,
   type Problem,
@@ -148,6 +149,7 @@ const optionalChecks = inOrder(checkOrder, {
   folders: areFolders,
   devices: areDevices,
   validation: isTestGuestMarker,
+  isPinChosen: isTrue,
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);
@@ -179,6 +181,8 @@ export function specProblem(spec: VmSpec): Problem | null {
   if (misfit !== null) return misfit;
   if (spec.validation !== undefined && (spec.preempt === true || spec.protect === true || spec.failover === "never"))
     return inField("validation", "is for a VM that does not preempt, and is neither protected nor pinned");
+  if (spec.isPinChosen === true && spec.failover !== "never")
+    return inField("failover", "must stay never, because a user has chosen the pin");
   if (spec.storage !== undefined && (driver === "runner" || spec.run !== undefined))
     return inField("storage", "is for a VM whose disks blixard manages");
   if (publish.length > 0 && driver !== "qemu") return `cannot publish ports of a VM of the driver ${driver}`;

@@ -30,6 +30,8 @@ export interface VmFacts extends Omit<GuestFacts, "blocked" | "isFrozen"> {
   /** Why its worker cannot reach its disks. */
   readonly poolProblem?: string | undefined;
   readonly secondCopy?: { readonly worker: string; readonly state: string; readonly lacks?: string } | undefined;
+  /** `ending`: the pin ends with the present process. `unchosen`: it stays, and no user is known to want it. */
+  readonly unwantedPin?: "ending" | "unchosen" | undefined;
   readonly damages?: readonly { readonly detail: string }[] | undefined;
   readonly backupProblem?: "failed" | "missing" | undefined;
 }
@@ -46,6 +48,12 @@ const inState =
   (state: string) =>
   (facts: VmFacts): Reason | undefined =>
     facts.observed === state && facts.desired !== "deleted" ? whyWaiting(facts) : undefined;
+
+const pinReasons = {
+  ending: "it is pinned to its worker until its next start; `blixard vm restart` ends the pin",
+  unchosen:
+    "it is pinned to its worker; `blixard vm set` lifts the pin with `--failover lease`, or confirms it with `never`",
+} as const;
 
 export const vmTroubleTable: TroubleTable<VmFacts> = {
   unreachable: {
@@ -131,6 +139,12 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     hasOwnWarning: true,
     hasOwnAlert: true,
     incident: "copy-missing",
+  },
+  "no-failover": {
+    label: "no failover",
+    severity: "warning",
+    predicate: ["cannot fail over", "cannot fail over"],
+    find: (facts) => (hasProcess(facts) && facts.unwantedPin !== undefined ? pinReasons[facts.unwantedPin] : undefined),
   },
   "damaged-disk": {
     label: "check disk",

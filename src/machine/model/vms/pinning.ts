@@ -8,6 +8,7 @@
  */
 
 import type { VmRecord } from "../records.ts";
+import type { SettingName } from "./vm-settings.ts";
 
 /** `ending`: the VM stays pinned until its present process has ended. */
 export type Pinning = "never" | "ending";
@@ -19,4 +20,16 @@ export function pinningOf({ spec, next }: VmRecord): Pinning | undefined {
 
 export function isPinned(vm: VmRecord): boolean {
   return pinningOf(vm) !== undefined;
+}
+
+/**
+ * Returns the settings that a change must name to satisfy a description of the whole VM, such as a file of `apply`. If
+ * that has a pin, a change that would lift it names the pin, too.
+ */
+export function withStatedPin(
+  changed: readonly SettingName[],
+  { failover }: { readonly failover?: unknown },
+): readonly SettingName[] {
+  const mayLift = changed.includes("replicas") || changed.includes("storage");
+  return failover === "never" && mayLift ? [...new Set([...changed, "failover" as const])] : changed;
 }

@@ -133,7 +133,8 @@ const table = {
     helpGroup: "DISK",
     inCopies: "by-rule",
     level: 5,
-    remark: "With 1, the file of the replica stays as an older copy.",
+    remark:
+      "2 lifts a pin that no user has chosen, from the next start on. With 1, the file of the replica stays as an older copy.",
   },
   storage: {
     fields: ["storage"],

@@ -9,7 +9,7 @@ import { parseJson } from "../../../base/json.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import { planVm } from "../../../machine/decisions/placement/plan.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { levelOf } from "../../../machine/model/level.ts";
+import { levelOf, pinChoiceLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { copyKey } from "../../../machine/model/disks/volume-record.ts";
@@ -26,7 +26,8 @@ import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
 import { requireWholeSnapshot, contentOfSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
-import { withPinnedVolume } from "../vms/pinned-vms.ts";
+import { patched } from "../../../machine/model/vms/vm-settings.ts";
+import { withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
 import { replaceDisk } from "./disk-replacement.ts";
@@ -203,8 +204,11 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
 
 /** Parses the specification in an archive, which may have been written by another cluster or changed by hand. */
 export function specOf(parts: Pick<VmServiceParts, "groupMember">, text: string): VmSpec {
-  const spec = parseJson(text);
-  if (spec === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
+  const parsed = parseJson(text);
+  if (parsed === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
+  // A cluster of a lower level keeps every pin, and cannot record the choice.
+  const isTooNew = levelOf(parts.groupMember.machine) < pinChoiceLevel && (parsed as VmSpec | null)?.isPinChosen;
+  const spec = isTooNew === true ? patched(parsed as VmSpec, { isPinChosen: null }) : parsed;
   const command = { kind: "vm-create", spec, uuid: "planned", start: false };
   const problem = commandProblem(command, levelOf(parts.groupMember.machine));
   if (problem !== null)
@@ -235,7 +239,7 @@ async function createWithDisk(
     return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
   const timed = request.choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  const command = request.bindsDisk ? withPinnedVolume(parts.groupMember.machine, timed) : timed;
+  const command = request.bindsDisk ? withDefaultPin(parts.groupMember.machine, timed) : timed;
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {

@@ -3,6 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { either, flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { titleOf } from "../../../base/workload-name.ts";
+import { withPinChange } from "../../../machine/decisions/failover/pin-choice.ts";
 import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
@@ -34,7 +35,7 @@ export function localMoveOf(
     });
   if (to === undefined ? live : to !== vm.owner) return null;
   if (!hasVolume(vm.spec)) throw new UserError("WRONG_STATE", `${title} has no disk that could move`);
-  const set = { kind: "vm-set", name, settings: { storage } } as const;
+  const set = withPinChange(state, { kind: "vm-set", name, settings: { storage } });
   if (presentPoolOf(vm) === storage || vm.desired === "stopped" || hasNoProcess(vm)) return [set];
   if (live)
     throw new UserError("WRONG_STATE", `the disks of ${title} cannot move on its own worker while it runs`, {

@@ -4,34 +4,16 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { isOwnAddress } from "../../../base/loopback-address.ts";
 import { pinnedTo } from "../../../machine/decisions/failover/pinning.ts";
-import { findImage } from "../../../machine/decisions/vms/image.ts";
-import type { VmCommand } from "../../../machine/model/commands.ts";
-import { pinningLevel, levelOf } from "../../../machine/model/level.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../../machine/state/state.ts";
 import { members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { knock } from "../../../transport/knock.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { executeAsked, readAs, type ServiceParts } from "../service-parts.ts";
-import { wantsReplica } from "../../../machine/model/disks/volume-record.ts";
-
-type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
 /** Protects safety: a machine that answers in this time is not declared dead. Its kernel answers, not its daemon. */
 const knockMs = 1_500;
-
-/** Pins a new VM whose volume has one local copy, unless its `failover` is given: no other worker could start it. */
-export function withPinnedVolume(state: MachineState, command: Create): Create {
-  const { spec, volumes = [] } = command;
-  if (spec.failover !== undefined || wantsReplica(spec) || levelOf(state) < pinningLevel) return command;
-  if (wantsCephPool(state, spec)) return command;
-  const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;
-  const hasDisk = spec.diskMib > 0 || volumes.length > 0 || image?.manifest.disk !== undefined;
-  return hasDisk ? { ...command, spec: { ...spec, failover: "never" } } : command;
-}
 
 /** Lets the pinned VMs of a worker leave it, because an operator asserts that its machine is off. */
 export async function releasePinnedVms(

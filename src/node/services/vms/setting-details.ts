@@ -34,6 +34,7 @@ export function settingDetails(vm: VmRecord): SettingDetails {
   const nextStart = next && { ...next.settings, cpus: next.cpus, memoryMib: next.memoryMib };
   const details: Record<string, unknown> = {};
   for (const field of fields) if (spec[field] !== undefined) details[field] = spec[field];
+  if (spec.isPinChosen === true) details["isPinChosen"] = true;
   return Object.assign(details, publicParts(spec), {
     hiddenSettings: hidden.length === 0 ? undefined : hidden,
     guestId: guestIdOf(wanted.cloudInit),

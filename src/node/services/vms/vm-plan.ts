@@ -2,6 +2,8 @@
 
 import { type ErrorCode, UserError } from "../../../base/errors.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
+import { withPinChange } from "../../../machine/decisions/failover/pin-choice.ts";
+import { withStatedPin } from "../../../machine/model/vms/pinning.ts";
 import { pinImage } from "../../../machine/decisions/vms/image.ts";
 import { type Plan, planVm } from "../../../machine/decisions/placement/plan.ts";
 import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
@@ -109,11 +111,14 @@ async function outcomeOf(
     };
   };
   if (differences.length === 0) return outcome(vm);
-  const names = differences.map(({ setting }) => setting);
+  const names = withStatedPin(
+    differences.map(({ setting }) => setting),
+    wanted,
+  );
   try {
     const later = differences.find(({ changeable, needs }) => !changeable && needs !== "new-vm");
     if (later !== undefined) requireLevel(parts, patchLevel, `${later.setting} can be changed`);
-    const command = { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) } as const;
+    const command = withPinChange(machine, { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) });
     await refuseLostFailover(parts, command, memberTimeOf(context));
     const decision = decideSet(machine, command, 0);
     if (!decision.accepted)

@@ -37,7 +37,7 @@ import { archiveHandlers } from "../backups/archive-service.ts";
 import { consoleOf } from "../consoles/console-stream.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../../machine/model/vms/image-record.ts";
-import { withPinnedVolume } from "./pinned-vms.ts";
+import { withChosenPin, withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
 import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
 import { refuseMigrationFromVolume } from "../disks/volume-refusals.ts";
 import { ExecInputs } from "../consoles/exec-input.ts";
@@ -57,7 +57,7 @@ import { knownProcesses, vmNamed, type VmServiceParts } from "./vm-service-parts
 import { damageHandlers } from "../disks/damage-service.ts";
 import { giveUpVolume } from "../disks/data-loss-start.ts";
 import { volumeHandlers } from "../disks/volume-service.ts";
-import { refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
+import { pinNotes, refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
 import { execOf, typeAt } from "../consoles/vm-streams.ts";
 import { planOf } from "./vm-plan.ts";
 import { vmSpecOf } from "./requested-spec.ts";
@@ -209,9 +209,14 @@ async function migrateVm(
   const [first, last] =
     (pool && localMoveOf(parts.groupMember.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ??
     [];
-  if (first !== undefined && last !== undefined)
-    await parts.requests.execute(clientEnvelope(parts.groupMember.machine, first, context.caller), timeoutOf(context));
-  if (first !== undefined) return changeVm(parts, request, last ?? first, context);
+  if (first !== undefined) {
+    const { machine } = parts.groupMember;
+    const before = vmNamed(parts, name);
+    if (last !== undefined)
+      await parts.requests.execute(clientEnvelope(machine, first, context.caller), timeoutOf(context));
+    const moved = await changeVm(parts, request, last ?? first, context);
+    return { ...moved, notes: pinNotes(parts.groupMember.machine, before, vmNamed(parts, name)) };
+  }
   await refuseMigrationFromVolume(parts, name, place.to);
   const disk = levelOf(parts.groupMember.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
@@ -333,11 +338,11 @@ async function createVm(
   // Another node may have imported the image a moment ago.
   if (takesMemoryOfImage(request) || ((bindsDisk || choosesStopTimeout) && image !== "" && image !== builtInImage))
     await readAs(parts, { consistent: true }, context);
-  const created = createCommand(parts, request);
+  const created = withChosenPin(parts.groupMember.machine, createCommand(parts, request));
   const uuid = ProjectScope.of(parts.groupMember, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
   const asked = withKeptVariables(parts.groupMember.machine, { ...created, uuid });
   const command = choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  return changeVm(parts, request, bindsDisk ? withPinnedVolume(parts.groupMember.machine, command) : command, context);
+  return changeVm(parts, request, bindsDisk ? withDefaultPin(parts.groupMember.machine, command) : command, context);
 }
 
 /**

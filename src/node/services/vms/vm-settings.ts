@@ -2,7 +2,7 @@
 
 import { disksOf, rootDisk, usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { UserError } from "../../../base/errors.ts";
-import type { VmAnswered, VmCommand, VmSettings } from "../../../machine/model/commands.ts";
+import type { VmAnswered, VmSettings } from "../../../machine/model/commands.ts";
 import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
@@ -16,6 +16,8 @@ import { refuseLostFailover } from "../disks/volume-refusals.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { awaitFirewall } from "./firewall-wait.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
+import { withPinChange } from "../../../machine/decisions/failover/pin-choice.ts";
+import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import { Affinity } from "../../../machine/decisions/placement/affinity.ts";
 import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { CloudInit } from "../../../machine/model/vms/cloud-init.ts";
@@ -61,7 +63,7 @@ export async function setVm(
   refuseNodeClaims(knownNodes(parts), name, patch.settings ?? {});
   const before = getVm(parts.groupMember.machine, name);
   if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSettings(before).spec, memoryMib });
-  const command: VmCommand = {
+  const command = withPinChange(parts.groupMember.machine, {
     kind: "vm-set",
     name,
     ...(cpus === 0 ? {} : { cpus }),
@@ -73,7 +75,7 @@ export async function setVm(
       ? {}
       : { restart: { when: restart as "always", limit: restartLimit, backoffMs: restartBackoffMs || 1_000 } }),
     ...patch,
-  };
+  });
   await refuseLostFailover(parts, command, memberTimeOf(context));
   const { index, value } = await parts.requests.execute<VmAnswered>(
     hashedEnvelope(parts, request, command, context),
@@ -217,9 +219,26 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
     notes.push(`the disks of ${title} stay in pool ${after.storedIn.pool} until it is stopped or restarted`);
   if (changed.includes("firmware") && (after.generation > 1 || after.desired === "running"))
     notes.push(`the disk of ${title} needs a boot loader for this firmware, and boot entries are not carried over`);
-  if (changed.includes("replicas") && wantsReplica(spec) && spec.failover === "never")
-    notes.push(`${title} is pinned to its worker; its replica takes over by itself only with --failover lease`);
-  return notes;
+  return [...notes, ...pinNotes(state, before, after)];
+}
+
+/** Says what a replica or a pool in Ceph means for a VM that was pinned. */
+export function pinNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly string[] {
+  const was = withNextSettings(before).spec;
+  const spec = withNextSettings(after).spec;
+  const title = titleOf(spec.name);
+  const name = shortName(spec.name);
+  const changed = differingSettings(was, spec);
+  const hasReplica = wantsReplica(spec);
+  if (was.failover !== "never" || !(hasReplica || wantsCephPool(state, spec))) return [];
+  if (spec.failover === "never")
+    return changed.includes(hasReplica ? "replicas" : "storage")
+      ? [`${title} stays pinned to its worker; it fails over only after \`blixard vm set ${name} --failover lease\``]
+      : [];
+  const keep = `\`blixard vm set ${name} --failover never\` keeps it pinned`;
+  return after.spec.failover === "never"
+    ? [`the pin of ${title} to its worker ends at its next start, and it cannot fail over before that; ${keep}`]
+    : [`the pin of ${title} to its worker is lifted, so that it can fail over; ${keep}`];
 }
 
 /** Refuses too little memory for the built-in image. For imported images the catalogue knows how much they need. */

@@ -285,6 +285,7 @@ test("every field of a specification and every flag of `vm create` belongs to a 
     "name",
     "timeoutMs",
     "boot",
+    "isPinChosen",
     "nvram",
     "validation",
   ]);

@@ -16,6 +16,7 @@ const vm = (part: Partial<VmView>): VmResponse => ({
   freshness: null,
   dataNote: "",
   warnings: [],
+  notes: [],
   vm: {
     name: "web",
     uuid: "u1",
