@@ -79,7 +79,8 @@ test.each([
 });
 
 test.each([
-  ["as Permit", [calls, "vm/volumes/disk-gate.ts"]],
+  ["as Permit", [calls]],
+  ["as DiskPermit", ["vm/volumes/disk-gate.ts"]],
   ["forMarkedPatch", [calls, "vm/replicas/volume-patch.ts"]],
   [
     "forDraft",

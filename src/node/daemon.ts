@@ -31,7 +31,7 @@ import { openStorage } from "./host/node-storage.ts";
 import { openCheckpointStore, openPieceReader, openTraceWithUpkeep } from "./host/node-traces.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
-import { openMountOrder, openPools, openRunDirectories } from "./host/run-directories.ts";
+import { openMountOrder, openPools, openRunDirectories, type RunDirectories } from "./host/run-directories.ts";
 import { finishSettingAside, setFormerNodeAside } from "./host/set-aside.ts";
 import { timers } from "./host/timers.ts";
 import { Leases } from "./leases/leases.ts";
@@ -164,7 +164,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
   const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools }, confines, log.for("qemu"));
-  const pools = await openPools(config, log.for("disks"));
+  const pools = await openPools(config, (): RunDirectories => runs, log.for("disks"));
   const cephVolumes: CephVolumes = new CephVolumes({
     ...node,
     dataDir: config.dataDir,

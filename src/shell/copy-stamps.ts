@@ -41,13 +41,19 @@ import type { TracedResync } from "../trace/lines/traced-disk.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
 import type { TaskLocks } from "./task-locks.ts";
-import { reasonToKeep } from "../machine/model/disks/destruction.ts";
+import { type CopyFinding, reasonToKeep } from "../machine/model/disks/destruction.ts";
 
 /** What a resync has found in the file that it is about to overwrite. */
 export interface FoundCopy {
   /** Absent if the file has none, or that of another VM. */
   readonly stamp?: Stamp | undefined;
   readonly isKept: boolean;
+}
+
+interface StampFinding {
+  readonly finding: CopyFinding;
+  /** Null if there is no intact file with a recorded stamp. */
+  readonly found: FoundCopy | null;
 }
 
 /** `whole`: the resync has compared or sent all of the copy. */
@@ -129,18 +135,18 @@ export class CopyStamps {
     yield* this.#report(uuid, examined.verdict);
   }
 
-  /** Must precede each resync and each move to this worker. Returns null if there is no intact file. */
-  beforeFill(uuid: string, confirmed?: Stamp): Task<FoundCopy | null> {
+  /** Examines a file that a resync or a move would overwrite, and keeps it if it is `distinct`. */
+  beforeFill(uuid: string, confirmed?: Stamp): Task<StampFinding> {
     return this.#locks.run(uuid, this.#beforeFill(uuid, confirmed));
   }
 
-  *#beforeFill(uuid: string, confirmed: Stamp | undefined): Task<FoundCopy | null> {
+  *#beforeFill(uuid: string, confirmed: Stamp | undefined): Task<StampFinding> {
     const ports = this.#ports;
     const vm = getVmByUuid(ports.machine(), uuid);
     const record = recordedStamp(vm, ports.self);
     const examined = yield* this.#examine(uuid, confirmed);
-    if (examined === null) return null;
-    if (record === undefined) return yield* this.#keepIfRecordIsLost(uuid, examined.file);
+    if (examined === null) return { finding: "remnant", found: null };
+    if (record === undefined) return { finding: yield* this.#judgeUnrecorded(uuid, examined.file), found: null };
     const { file } = examined;
     const stamp = stampIn(uuid, file);
     // Only at this point is this node known to have applied the owner's entry, so lag cannot explain a newer file.
@@ -157,17 +163,20 @@ export class CopyStamps {
     const isCurrent = verdict === "matches" && file.note?.isSealed !== true && !isWrittenAfterCrash(file);
     if (file.note !== null && !isCurrent && !isMismatch(verdict))
       yield* wait(ports.write(uuid, unsealed(file.note, file.facts)));
-    return { stamp, isKept };
+    return { finding: isKept ? "distinct" : "older", found: { stamp, isKept } };
   }
 
-  /** A file that the log does not know is trusted, unless its note shows that the log went back in time. */
-  *#keepIfRecordIsLost(uuid: string, file: StampedFile): Task<null> {
+  /** A file without a record has no stamp yet, unless it is of another VM, or the log went back in time. */
+  *#judgeUnrecorded(uuid: string, file: StampedFile): Task<CopyFinding> {
     const ports = this.#ports;
     const vm = getVmByUuid(ports.machine(), uuid);
     const run = stampIn(uuid, file)?.run ?? 0;
     const hadRecord = run > 0 && file.note?.recordedRun !== undefined;
-    if (vm?.stamps !== undefined && (hadRecord || run > latestRun(vm) + 1)) yield* wait(ports.keep(uuid, "newer"));
-    return null;
+    const isNewer = vm?.stamps !== undefined && (hadRecord || run > latestRun(vm) + 1);
+    const isForeign = file.note !== null && file.note.uuid !== uuid;
+    if (!isNewer && !isForeign) return "older";
+    yield* wait(ports.keep(uuid, isForeign ? "damaged" : "newer"));
+    return "distinct";
   }
 
   /** Has the owner compare a replica in doubt with its own file. If the owner has failed, the replica is excluded. */

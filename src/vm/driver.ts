@@ -14,15 +14,22 @@ import type { FillPace } from "./replicas/fill-pace.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
-import type { Destruction, Ground, OwnFile, Standing } from "../machine/model/disks/destruction.ts";
+import type { Stamp } from "../machine/model/disks/stamp-record.ts";
+import type { CopyFinding, Destruction, Ground, OwnFile, Standing } from "../machine/model/disks/destruction.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {
   readonly path: string;
   /** Absent: no pool is checked, and a new volume is made in the run directory. */
   readonly pools?: PoolAccess | undefined;
-  /** Absent: the log has no record of these files, and no trace follows them. */
+  /** Absent: no trace follows these files, so the gate lets no step destroy data in them. */
   readonly records?: (() => DiskRecords) | undefined;
+}
+
+export interface ExaminedCopy {
+  readonly finding: CopyFinding;
+  /** For the trace of the owner. Null if there is no intact file with a recorded stamp. */
+  readonly found: { readonly stamp?: Stamp | undefined; readonly isKept: boolean } | null;
 }
 
 /** What the gate (`volumes/disk-gate.ts`) and the layout note need from the cluster, for the files of one VM. */
@@ -35,7 +42,7 @@ export interface DiskRecords {
   /** Asks the owner of the VM about its own file. Returns undefined if there is no answer. */
   askOwner(): Promise<OwnFile | undefined>;
   /** Makes the file a snapshot if it may have data that the source of a fill lacks. */
-  examineCopy(isUrgent: boolean): Promise<void>;
+  examineCopy(how: { readonly isUrgent: boolean; readonly confirmed?: Stamp | undefined }): Promise<ExaminedCopy>;
   /** Makes the file a snapshot. */
   keep(): Promise<void>;
   /** Returns when the line is written. */

@@ -62,7 +62,7 @@ import {
   volumeFile,
   volumeName,
 } from "./volumes/volume-directory.ts";
-import { forTemporary, type Permit, removeTree, renameOver } from "./permits/destructive-calls.ts";
+import { type DiskPermit, forTemporary, removeTree, renameOver } from "./permits/destructive-calls.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {
@@ -239,7 +239,8 @@ export async function makeRunDirectory(dir: RunDir): Promise<void> {
 }
 
 /** Deletes the directory with its content, also that in a pool. Does nothing if it does not exist. */
-export async function deleteRunDirectory(permit: Permit, dir: RunDir): Promise<void> {
+export async function deleteRunDirectory(permit: DiskPermit): Promise<void> {
+  const { dir } = permit;
   uuidOf(dir);
   for (const name of [...Object.values(otherLinks), poolLink]) await deleteLinked(permit, dir, name);
   await removeTree(permit, dir.path);

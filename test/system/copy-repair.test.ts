@@ -35,6 +35,7 @@ import { presentBoot } from "../../src/vm/present-boot.ts";
 import { endLink } from "../../src/vm/qemu/replicas/link-end.ts";
 import { processState } from "../../src/vm/vm-process.ts";
 import { writeJson } from "../../src/vm/run-directory.ts";
+import { withRecords } from "../conformance/vm/disk-records.ts";
 
 const mib = 2 ** 20;
 const bytes = 32 * mib;
@@ -68,7 +69,7 @@ async function pair(other?: "owner" | "copy") {
     cwd: home,
     stdio: "ignore",
   });
-  const server = new CopyServer({ path: keeper });
+  const server = new CopyServer(withRecords({ path: keeper }));
   onTestFinished(async () => {
     vi.unstubAllEnvs();
     qemu.kill("SIGKILL");

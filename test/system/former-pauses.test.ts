@@ -24,6 +24,7 @@ import { formerBuild, level7Commit } from "../upgrade/former-build.ts";
 import { journalDisk } from "./boot-disk.ts";
 import { eventsIn, roundsIn } from "./ceph-vm.ts";
 import { eventually } from "./eventually.ts";
+import { withRecords } from "../conformance/vm/disk-records.ts";
 
 const waitMs = 60_000;
 const bytes = 2 ** 20;
@@ -53,8 +54,8 @@ interface Launch {
 class Guest {
   readonly #parent = mkdtempSync(join(tmpdir(), "blixard-pauses-"));
   readonly #uuid = randomUUID();
-  readonly dir = { path: join(this.#parent, this.#uuid) };
-  readonly #copyDir = { path: join(this.#parent, "copy") };
+  readonly dir = withRecords({ path: join(this.#parent, this.#uuid) });
+  readonly #copyDir = withRecords({ path: join(this.#parent, "copy") });
   readonly server = new CopyServer(this.#copyDir);
   identity = { pid: 0, startTime: "" };
   control!: QemuControl;

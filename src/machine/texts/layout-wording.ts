@@ -44,4 +44,9 @@ export const obstacleTexts: Readonly<Record<Obstacle, string>> = {
   unconfirmed: "the worker of the VM has not confirmed that its own file is intact",
   "last-side": "the other side of its move between pools is missing or older",
   layout: "it does not have the recorded disks",
+  "not-understood": "it is no regular file, or cannot be examined",
+  unexamined: "it has not been found to be older than its replacement",
+  "not-kept": "it could not be kept as a snapshot",
+  snapshot: "it is also a snapshot",
+  untraced: "only a daemon can record its change in the trace",
 };

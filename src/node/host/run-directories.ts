@@ -16,11 +16,12 @@ import {
   listRunDirectories,
   makeRunDirectory,
   runDirectory,
+  uuidOf,
   volumePath,
 } from "../../vm/run-directory.ts";
 import type { VolumeHome } from "../../vm/volumes/volume-choice.ts";
-import { linkedPools } from "../../vm/volumes/volume-directory.ts";
-import { undoReplacements } from "../../vm/snapshots/volume-snapshots.ts";
+import { linkedPools, poolOf } from "../../vm/volumes/volume-directory.ts";
+import { undoReplacement } from "../../vm/snapshots/volume-snapshots.ts";
 import type { VolumeStore } from "../../vm/volumes/volume-store.ts";
 import { hasNoDeadline } from "../../vm/lease-file.ts";
 import type { DaemonConfig } from "./config.ts";
@@ -50,16 +51,22 @@ export function openMountOrder({ dataDir }: Pick<DaemonConfig, "dataDir">, pools
   return new MountOrder({ dataDir, pools, clock: () => performance.now(), warn });
 }
 
-export function openPools({ dataDir }: Pick<DaemonConfig, "dataDir">, log: Log): Promise<MachinePools> {
-  const recover = (pool: string): Promise<void> => removeRemains(join(dataDir, "vms"), pool);
-  return MachinePools.open({ dataDir, recover }, (problem) =>
+export function openPools(
+  { dataDir }: Pick<DaemonConfig, "dataDir">,
+  runs: () => RunDirectories,
+  log: Log,
+): Promise<MachinePools> {
+  return MachinePools.open({ dataDir, recover: (pool) => removeRemains(runs(), pool) }, (problem) =>
     log.error("the list of pools cannot be read; add them again with `blixard pool add`", { problem }),
   );
 }
 
-async function removeRemains(parent: string, pool: string | null): Promise<void> {
-  await removeIncomingVolumes(parent, pool);
-  await undoReplacements(parent, pool);
+/** Removes what a crash has left of the VMs whose volumes are in `pool`, or in none. */
+async function removeRemains(runs: RunDirectories, pool: string | null): Promise<void> {
+  await removeIncomingVolumes(join(runs.dataDir, "vms"), pool);
+  for (const dir of await runs.list())
+    // The pool counts as available only after this work.
+    if (poolOf(dir) === pool) await undoReplacement({ ...runs.of(uuidOf(dir)), pools: undefined });
 }
 
 interface VolumeLocator {
@@ -77,7 +84,7 @@ export function openRunDirectories(
   storage?: VolumeLocator,
 ): RunDirectories {
   const parent = join(dataDir, "vms");
-  return {
+  const runs: RunDirectories = {
     dataDir,
     of: (uuid, chosen): VolumeHome => {
       const wanted = (): Name | null => {
@@ -99,7 +106,8 @@ export function openRunDirectories(
       return volumePath(dir);
     },
     hasNoDeadline,
-    removeIncoming: () => removeRemains(parent, null),
+    removeIncoming: () => removeRemains(runs, null),
     forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
   };
+  return runs;
 }

@@ -1,12 +1,11 @@
 /** Connects the executor to the drivers, disks and images of this machine, and to the trace of the daemon. */
 
 import { randomUUID } from "node:crypto";
-import { passedOverAt } from "../../machine/decisions/disks/data-loss.ts";
 import type { Guest } from "../../machine/decisions/migrations/planned-move.ts";
 import { disksOf } from "../../machine/model/disks/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import { hangMs, within, briefMs } from "../../base/time-limits.ts";
+import { hangMs, within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
 import { isUuid } from "../../vm/vm-name.ts";
@@ -97,10 +96,7 @@ export class LocalExecutor {
     this.#mover = new VolumeMover(options, this.#vms, (uuid) =>
       Promise.all([this.poolDuty.report(), this.snapshotDuty.noteChange(uuid)]),
     );
-    this.#copyKeeper = new CopyKeeper(options, this.#vms, (uuid) => {
-      this.#mover.requireSettled(uuid);
-      return this.#keepPassedOver(uuid);
-    });
+    this.#copyKeeper = new CopyKeeper(options, this.#vms, (uuid) => this.#mover.requireSettled(uuid));
     this.snapshots = new Snapshots(options, this.#vms, this.pointInTimeViews, (uuid) =>
       this.snapshotDuty.noteChange(uuid),
     );
@@ -155,18 +151,7 @@ export class LocalExecutor {
 
   /** Returns what the gate for disks needs to know about the files of a VM. */
   diskRecordsOf(uuid: string): DiskRecords {
-    const { disks } = this.#vms;
-    return diskRecordsOf(this.#options, uuid, {
-      examineCopy: async (isUrgent) => {
-        if (!isUrgent) await this.#options.requests.linearize(briefMs);
-        await this.#keepPassedOver(uuid);
-        await disks.beforeFill(uuid);
-      },
-      keep: async () => {
-        const vm = getVmByUuid(this.#options.machine(), uuid);
-        if (vm !== undefined) await disks.keep(vm, "damaged");
-      },
-    });
+    return diskRecordsOf(this.#options, uuid, this.#vms.disks);
   }
 
   /** Must be called when the applied state has changed. */
@@ -333,7 +318,6 @@ export class LocalExecutor {
       case "keep-image":
         return void (await this.#images.keep(request.image, signal));
       case "fetch-memory":
-        await this.#keepPassedOver(request.question.uuid);
         return request.diskMib > 0 ? this.#fetchWithVolume(request, signal) : this.memory.fetch(request, signal);
       case "copy-volume":
         return this.#copyVolume(request, signal);
@@ -374,7 +358,6 @@ export class LocalExecutor {
 
   async #fetchWithVolume(request: Extract<Request, { kind: "fetch-memory" }>, signal: AbortSignal): Promise<Result> {
     const { own } = this.#vms.disks.stamps;
-    await this.#vms.disks.beforeFill(request.question.uuid);
     const fetched = await this.memory.fetch(request, signal);
     await promiseOf(own.afterArrival(request.question.uuid));
     return fetched;
@@ -385,23 +368,9 @@ export class LocalExecutor {
     const { disks } = this.#vms;
     const isInSync = (await promiseOf(disks.stamps.copies.beforeMove(uuid))) && request.isInSync;
     if (request.isInSync && !isInSync) await disks.find(uuid); // reports a damaged copy
-    await this.#keepPassedOver(uuid);
-    if (!isInSync) await disks.beforeFill(uuid);
     const received = await this.transfers.fetch({ ...request, isInSync }, signal);
     if (received.kind !== "complete" || isInSync) return received;
     return { ...received, stamps: await disks.advanceStamp(uuid, "placed", signal) };
-  }
-
-  /**
-   * Keeps a copy that a start has skipped as a snapshot. Precedes each resync and migration to this worker, whose
-   * source may lack some of its data.
-   */
-  async #keepPassedOver(uuid: string): Promise<void> {
-    const { machine, self, log } = this.#options;
-    const index = passedOverAt(machine(), uuid, self);
-    const vm = getVmByUuid(machine(), uuid);
-    const snapshot = index === 0 || vm === undefined ? null : await this.snapshots.setAside(vm, index);
-    if (snapshot !== null) log.warn("a copy of a disk that was passed over is kept as a snapshot", { uuid, snapshot });
   }
 
   /** The file may have been damaged while a live migration sent it. */

@@ -96,7 +96,7 @@ export function* beforeFill(node: SimulatedNode, uuid: string, confirmed?: Stamp
   const { parts, host, id } = node;
   if (parts === null) throw noAnswer;
   if (passedOverAt(parts.groupMember.machine, uuid, id) !== 0) host.volumes.keep(uuid);
-  return yield* parts.vms.stamps.copies.beforeFill(uuid, confirmed);
+  return (yield* parts.vms.stamps.copies.beforeFill(uuid, confirmed)).found;
 }
 
 /** Runs a task in the daemon of another host. */

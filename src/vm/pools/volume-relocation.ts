@@ -19,14 +19,13 @@ import type { RunDir } from "../driver.ts";
 import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import { copyViewToFile, type OnBytes } from "../snapshots/view-copy.ts";
 import { openOfflineView } from "../snapshots/point-in-time-view.ts";
-import { stampFile, readStampIn } from "../replicas/stamp-file.ts";
+import { stampFile } from "../replicas/stamp-file.ts";
 import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volumes/volume-directory.ts";
 import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
-import { changeFile, forDraft, type Permit, removeTree, removeTemporary } from "../permits/destructive-calls.ts";
+import { changeFile, forDraft, removeTree, removeTemporary } from "../permits/destructive-calls.ts";
 import { admit } from "../volumes/disk-gate.ts";
 import { layoutFile } from "../volumes/layout-file.ts";
-import { isBefore, type Stamp } from "../../machine/model/disks/stamp-record.ts";
 
 const markerFile = "relocating";
 const { next: nextLink, former: formerLink } = otherLinks;
@@ -81,33 +80,17 @@ export async function endRelocation(dir: RunDir): Promise<void> {
     if (target === present) await removeTemporary(join(dir.path, name));
     else if (target !== null) {
       await dir.pools?.confirm(dirname(target));
-      await deleteLinked(await admitLeaving(dir, target), dir, name);
+      await deleteLinked(await admit(dir, { kind: "leave-pool", link: name }), dir, name);
     }
   }
   const names = present === null ? [] : await readdir(dir.path);
   const own = names.filter((name) => name.startsWith(volumeFile) || name === snapshotFolderName);
   if (own.length > 0) {
-    const permit = await admitLeaving(dir, dir.path);
+    const permit = await admit(dir, { kind: "leave-pool" });
     for (const name of own) await removeTree(permit, join(dir.path, name));
   }
   await syncDirectory(dir.path);
   await removeTemporary(join(dir.path, markerFile));
-}
-
-/** The links may have gone back in time with the data directory, and an admin may have deleted the side that stays. */
-async function admitLeaving(dir: RunDir, unused: string): Promise<Permit> {
-  await confirmPool(dir);
-  const leaves = await versionIn(unused);
-  const stays = await versionIn(volumeDirectory(dir));
-  const isOlder = stays?.stamp !== undefined && leaves?.stamp !== undefined && isBefore(stays.stamp, leaves.stamp);
-  const isCovered = leaves === undefined || (stays !== undefined && stays.bytes > 0 && !isOlder);
-  return admit(dir, { kind: "leave-pool", isCovered }, { hasData: leaves !== undefined });
-}
-
-async function versionIn(directory: string): Promise<{ readonly bytes: number; readonly stamp?: Stamp } | undefined> {
-  const file = await stat(join(directory, volumeFile)).catch(recover(undefined, "absent"));
-  const stamp = await readStampIn(directory);
-  return file && { bytes: file.size, ...(stamp && { stamp }) };
 }
 
 /** Returns the volume with its notes, and the snapshots with their descriptions. All other files are drafts. */
@@ -159,7 +142,7 @@ async function copyOne(from: string, to: string, { mtimeMs }: MovedFile, options
     const source = await openOfflineView(from, () => false);
     await copyViewToFile(source, to, { ...options, requireSpace }).finally(() => source.release());
   }
-  await changeFile(forDraft, to, "r+", async (file) => {
+  await changeFile(forDraft(to), to, "r+", async (file) => {
     // The middle of the millisecond, so that no rounding changes it.
     const seconds = (Math.floor(mtimeMs) + 0.5) / 1_000;
     await file.utimes(seconds, seconds);

@@ -182,16 +182,22 @@ export class TpmWriter {
  */
 export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promise<boolean> {
   if (!existsSync(join(dir.path, tpmName))) return false;
+  let isLeft = false;
   try {
     const missing = (await isOwn()) ? await missingRecord(dir) : null;
     if (missing === null) return false;
+    // Only a daemon gets a permit of the gate. The next one finds the state here.
+    isLeft = dir.records === undefined;
+    if (isLeft) return true;
     await new FileVolume(dir).write(missing.position + missing.offset, missing.data);
     return true;
   } catch (error) {
     logUnexpected(error);
     return true; // the volume has the former state, or a part of the new record
   } finally {
-    await releaseDirectory(tpmDirectory(dir));
-    await removeTree(forTemporary, join(dir.path, tpmName));
+    if (!isLeft) {
+      await releaseDirectory(tpmDirectory(dir));
+      await removeTree(forTemporary, join(dir.path, tpmName));
+    }
   }
 }

@@ -17,7 +17,9 @@ import { chunkBytes, ChunkReader } from "../volumes/chunk-reader.ts";
 import { chunkRecordBytes, clusterBytes, writeChunk, writeEmptyImage } from "./patch-files.ts";
 import { commitPatch, patchDirectory, patchFiles, removeDraft, requirePatchSpace } from "./volume-patch.ts";
 import { confirmSize, hashSection, type ReceiveOptions, SectionFetcher } from "../volumes/volume-transfer.ts";
-import type { Permit } from "../permits/destructive-calls.ts";
+import { otherNamesOfVolume } from "../volumes/volume-names.ts";
+import type { RunDir } from "../driver.ts";
+import type { DiskPermit } from "../permits/destructive-calls.ts";
 
 /** Number of chunks after which the draft is synced, and the free space is checked. */
 const checkEveryChunks = 16;
@@ -134,20 +136,21 @@ export class PatchDraft {
    * Applies the patch to the replica. QEMU has sent `sentBytes` to the image, whose server must have ended. A killed
    * server loses qcow2 table entries, so the patch is refused unless the tables cover `sentBytes`.
    */
-  async commit(permit: Permit, sentBytes: number): Promise<void> {
+  async commit(permit: DiskPermit, sentBytes: number): Promise<void> {
     const { bytes } = this;
     const formerBytes = Number(this.#former.size);
     const marker = { formerBytes, bytes, chunks: this.#chunkCount, blocks: Math.ceil(sentBytes / clusterBytes) };
     await this.#sync();
-    await commitPatch(permit, this.#volume, marker, () => this.#requireOwnFile());
+    await commitPatch(permit, this.#volume, marker, () => this.#requireOwnFile(permit.dir));
   }
 
-  async #requireOwnFile(): Promise<void> {
+  async #requireOwnFile(dir: RunDir): Promise<void> {
     const { ino, size, mtimeNs, nlink } = await stat(this.#volume, { bigint: true });
     const former = this.#former;
     if (this.#isClosed || ino !== former.ino || size !== former.size || mtimeNs !== former.mtimeNs)
       throw new UserError("CONFLICT", "the copy of the disk has changed during its resync");
-    if (nlink !== 1n) throw new UserError("CONFLICT", "the copy of the disk has become a snapshot during its resync");
+    if (nlink !== 1n || (await otherNamesOfVolume(dir)).length > 0)
+      throw new UserError("CONFLICT", "the copy of the disk has become a snapshot during its resync");
   }
 
   /** Deletes the patch, unless it is committed and not complete. */

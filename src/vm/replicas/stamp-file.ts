@@ -19,7 +19,6 @@ import { bootDateMs, presentBoot } from "../present-boot.ts";
 import { confirmPool, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { forTemporary, openToChange } from "../permits/destructive-calls.ts";
 import { readText } from "../run-directory.ts";
-import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
 
 export const stampFile = `${volumeFile}.stamp.json`;
 const sectorBytes = 512;
@@ -39,9 +38,9 @@ export function readStamped(dir: RunDir): Promise<Omit<StampedFile, "isOpen"> | 
   });
 }
 
-/** Returns the stamp in a directory to which no link needs to lead; undefined if there is none. */
-export async function readStampIn(directory: string): Promise<Stamp | undefined> {
-  return parseNote(await readText({ path: directory }, stampFile))?.stamp;
+/** Returns the note in a directory to which no link needs to lead; null if there is none. */
+export async function readNoteIn(directory: string): Promise<StampNote | null> {
+  return parseNote(await readText({ path: directory }, stampFile));
 }
 
 export function writeStampNote(dir: RunDir, note: StampNote): Promise<void> {

@@ -20,10 +20,11 @@ import { promisify } from "node:util";
 import { UserError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
-import { isError, logUnexpected, recover } from "../../system/expected-errors.ts";
+import { logUnexpected, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 import { writeAll } from "../../system/write-all.ts";
+import { volumePath } from "../run-directory.ts";
 import { chunkBytes, zeros } from "../volumes/chunk-reader.ts";
 import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } from "./patch-files.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
@@ -32,7 +33,9 @@ import {
   forTemporary,
   openToChange,
   type Permit,
-  punchCommand,
+  punchHole,
+  requireUnchanged,
+  type DiskPermit,
   removeFile,
   removeTemporary,
   removeTree,
@@ -77,7 +80,8 @@ export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T
 }
 
 /** Runs `replace`, which replaces or deletes the file. First deletes a half-patched file that cannot be completed. */
-export function replacingVolume<T>(permit: Permit, volume: string, replace: () => Promise<T>): Promise<T> {
+export function replacingVolume<T>(permit: DiskPermit, replace: () => Promise<T>): Promise<T> {
+  const volume = volumePath(permit.dir);
   return withLock(volume, async () => {
     await complete(volume).catch(async (error: unknown) => {
       if (!(await hasMarker(volume))) throw error;
@@ -113,6 +117,9 @@ export function commitPatch(
 ): Promise<void> {
   return withLock(volume, async () => {
     await requireOwnFile();
+    if (!permit.calls.includes("write"))
+      throw new UserError("CONFLICT", "the copy of the disk has become a snapshot during its resync");
+    await requireUnchanged(permit);
     const writtenBytes = await measure(volume, marker);
     if (marker.chunks + marker.blocks === 0 && marker.formerBytes === marker.bytes) return;
     // Each write may need a new block, in a hole or on a file system that never overwrites.
@@ -153,7 +160,7 @@ async function complete(volume: string): Promise<boolean> {
   const { size } = await stat(volume);
   if (size !== marker.formerBytes && size !== marker.bytes) throw damagedPatch("they are for a file of another size");
   await measure(volume, marker);
-  await apply(forMarkedPatch, volume, marker);
+  await apply(forMarkedPatch(volume), volume, marker);
   return true;
 }
 
@@ -222,7 +229,7 @@ async function apply(permit: Permit, volume: string, marker: PatchMarker): Promi
   const copy = await openToChange(permit, volume, "r+");
   try {
     if ((await copy.stat()).size < marker.bytes) await copy.truncate(marker.bytes);
-    await forEachLayer(volume, marker, (file, extents) => writeExtents(permit, volume, copy, file, extents));
+    await forEachLayer(volume, marker, (file, extents) => writeExtents(volume, copy, file, extents));
     await copy.sync();
   } catch (error) {
     if (!isDiskFull(error)) throw error;
@@ -235,18 +242,12 @@ async function apply(permit: Permit, volume: string, marker: PatchMarker): Promi
   await removePatch(volume);
 }
 
-async function writeExtents(
-  permit: Permit,
-  volume: string,
-  copy: FileHandle,
-  file: FileHandle,
-  extents: AsyncIterable<Extent>,
-) {
+async function writeExtents(volume: string, copy: FileHandle, file: FileHandle, extents: AsyncIterable<Extent>) {
   const buffer = Buffer.allocUnsafe(chunkBytes);
   const token = join(patchDirectory(volume), `${tokenPrefix}${randomUUID()}`);
   let unsyncedBytes = 0;
   for await (const extent of extents) {
-    if (becomesHole(extent) && (await punchHole(permit, volume, token, extent))) continue;
+    if (becomesHole(extent) && (await punchExtent(copy, volume, token, extent))) continue;
     for (let done = 0; done < extent.length; done += chunkBytes) {
       const length = Math.min(chunkBytes, extent.length - done);
       const data = (extent.offset === null ? zeros : buffer).subarray(0, length);
@@ -265,33 +266,27 @@ async function writeExtents(
  * Returns false if the file system cannot do that. The program may outlive a killed daemon. So it holds a lock on the
  * patch, and does nothing once its token is revoked.
  */
-async function punchHole(
-  permit: Permit,
-  volume: string,
-  token: string,
-  { position, length }: Extent,
-): Promise<boolean> {
+async function punchExtent(copy: FileHandle, volume: string, token: string, extent: Extent): Promise<boolean> {
   const script = 'test -e "$1" && shift && exec "$@"';
   try {
     await writeFile(token, "", { mode: 0o600 });
-    await whileLocked(volume, ["sh", "-c", script, "sh", token, ...punchCommand(permit, volume, position, length)]);
-    return true;
   } catch (error) {
-    // `fallocate` exits with 1 if the file system has no holes.
-    if (!isError(error, 1)) logUnexpected(error);
+    logUnexpected(error);
     return false;
   }
+  return punchHole(copy, extent.position, extent.length, ["flock", lockOf(volume), "sh", "-c", script, "sh", token]);
 }
 
 /** Afterwards, no program of an earlier attempt changes the copy. */
 async function revokeTokens(volume: string): Promise<void> {
   const directory = patchDirectory(volume);
   for (const name of await readdir(directory))
-    if (name.startsWith(tokenPrefix)) await whileLocked(volume, ["rm", "-f", "--", join(directory, name)]);
+    if (name.startsWith(tokenPrefix))
+      await promisify(execFile)("flock", [lockOf(volume), "rm", "-f", "--", join(directory, name)]);
 }
 
-function whileLocked(volume: string, command: readonly string[]): Promise<unknown> {
-  return promisify(execFile)("flock", [join(patchDirectory(volume), patchFiles.chunks), ...command]);
+function lockOf(volume: string): string {
+  return join(patchDirectory(volume), patchFiles.chunks);
 }
 
 /** Durably removes the marker first, because applying a partly deleted patch would corrupt the replica. */

@@ -1,29 +1,22 @@
 /**
- * Keeps the file of a volume or of a copy as a snapshot, before something replaces it. The snapshot is a hard link, so
- * it takes no time. A resync or a migration then writes a new file, and leaves the old one to the snapshot.
+ * Keeps the file of a volume or of a copy as a snapshot, before something replaces it. The snapshot is a second name
+ * (`volume-names.ts`). A resync or a migration then writes a new file, and leaves the old one to the snapshot.
  */
 
-import { link, lstat } from "node:fs/promises";
+import { lstat } from "node:fs/promises";
 
 import { assert } from "../../base/assert.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
-import { ignore, recover } from "../../system/expected-errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { openOfflineView } from "./point-in-time-view.ts";
 import { makeRunDirectory, readJson, volumeDirectory, volumePath, writeJson } from "../run-directory.ts";
 import { installVolume, removeVolume } from "../volumes/volume-integrity.ts";
 import { whileWhole, completePatch } from "../replicas/volume-patch.ts";
-import {
-  copyForVolume,
-  describeSnapshot,
-  listSnapshots,
-  otherNamesOfVolume,
-  snapshotFolder,
-  snapshotPath,
-  deleteSnapshot,
-} from "./volume-snapshots.ts";
+import { copyForVolume, describeSnapshot, listSnapshots, deleteSnapshot } from "./volume-snapshots.ts";
 import { freeAt, sparedBytes } from "../volumes/volume-transfer.ts";
+import { canBeKept, nameAsSnapshot, otherNamesOfVolume, snapshotFolder } from "../volumes/volume-names.ts";
 import { admit } from "../volumes/disk-gate.ts";
 import { readContent } from "../volumes/layout-file.ts";
 import { withinBytes } from "./view-reading.ts";
@@ -32,7 +25,7 @@ const asideFile = "set-aside.json";
 
 /** Returns the name of the snapshot: `wanted`, unless the file is kept already. Null if there is no file. */
 export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): Promise<string | null> {
-  if ((await lstat(volumePath(dir)).catch(recover(null, "absent")))?.isFile() !== true) return null;
+  if (!(await canBeKept(dir))) return null;
   const [kept] = await otherNamesOfVolume(dir);
   const taken = new Set((await listSnapshots(dir)).map((one) => one.name));
   let name = kept ?? wanted;
@@ -40,7 +33,7 @@ export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): P
   if (kept === undefined) {
     await completePatch(volumePath(dir));
     await describeSnapshot(dir, name, await readContent(dir, layout));
-    await whileWhole(volumePath(dir), () => link(volumePath(dir), snapshotPath(dir, name)));
+    await whileWhole(volumePath(dir), () => nameAsSnapshot(dir, name));
   }
   for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   return name;
@@ -67,8 +60,8 @@ export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: numbe
   if ((await freeAt(volumeDirectory(dir))) + file.blocks * 512 < usedBytes + sparedBytes) return null;
   const permit = await admit(dir, { kind: "give-up" });
   // The copy goes last, so that another call completes the work of an interrupted one.
-  for (const name of names) await deleteSnapshot(permit, dir, name);
-  await removeVolume(permit, dir);
+  for (const name of names) await deleteSnapshot(dir, name, false);
+  await removeVolume(permit);
   return names;
 }
 
@@ -80,5 +73,5 @@ export async function separateVolume(dir: RunDir, mostBytes = Infinity): Promise
   if ((await otherNamesOfVolume(dir)).length === 0) return;
   const source = withinBytes(await openOfflineView(volumePath(dir), () => false), mostBytes);
   const copy = await copyForVolume(dir, source, { onBytes: () => undefined }).finally(() => source.release());
-  await installVolume(await admit(dir, { kind: "replace" }), dir, copy);
+  await installVolume(await admit(dir, { kind: "replace" }), copy);
 }

@@ -31,7 +31,7 @@ export interface ViewCopyOptions {
  */
 export async function copyViewToFile(volume: PointInTimeView, path: string, options: ViewCopyOptions): Promise<void> {
   const isReflinked = (await volume.reflinkTo?.(path)) === true;
-  await changeFile(forDraft, path, isReflinked ? "r+" : "wx", async (file) => {
+  await changeFile(forDraft(path), path, isReflinked ? "r+" : "wx", async (file) => {
     if (!isReflinked) await copyData(volume, file, options);
     await file.sync();
   });

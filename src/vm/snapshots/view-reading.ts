@@ -26,8 +26,8 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
   };
   const reflinkTo = async (path: string): Promise<boolean> => {
     if ((await view.reflinkTo?.(path)) !== true) return false;
-    if (await punchRanges(forDraft, path, gaps)) return true;
-    await removeFile(forDraft, path);
+    if (await punchRanges(forDraft(path), path, gaps)) return true;
+    await removeFile(forDraft(path), path);
     return false;
   };
   return { ...view, read, nextData, ...(view.reflinkTo && { reflinkTo }) };

@@ -8,11 +8,11 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { link, lstat, mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { assert } from "../../base/assert.ts";
-import { fallBack, ignore, recover } from "../../system/expected-errors.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
@@ -34,19 +34,25 @@ import { inspectVolume, installVolume } from "../volumes/volume-integrity.ts";
 import type { RunDir } from "../driver.ts";
 import { copyViewToFile, type ViewCopyOptions, type OnBytes } from "./view-copy.ts";
 import { type PointInTimeView, openOfflineView } from "./point-in-time-view.ts";
-import { confirmPool, poolOf, snapshotFolderName, volumeDirectory } from "../volumes/volume-directory.ts";
+import { confirmPool, volumeDirectory } from "../volumes/volume-directory.ts";
+import {
+  canBeKept,
+  nameAsSnapshot,
+  otherNamesOfVolume,
+  snapshotEnding,
+  snapshotFolder,
+  snapshotPath,
+} from "../volumes/volume-names.ts";
 import {
   removeTemporary,
   forTemporary,
   openToChange,
-  type Permit,
   removeFile,
   renameToFreeName,
 } from "../permits/destructive-calls.ts";
 import { admit } from "../volumes/disk-gate.ts";
 import { readContent } from "../volumes/layout-file.ts";
 
-const ending = ".raw";
 /** Begins the names of the snapshots that have the content from before a replacement. */
 export const formerPrefix = "before-";
 /** Leaves room for a number in a name of 63 characters. */
@@ -71,14 +77,14 @@ export function isSameSnapshot(one: Omit<VolumeSnapshot, "name">, other: Omit<Vo
   return one.createdMs === other.createdMs && one.bytes === other.bytes;
 }
 
-export const snapshotFolder = (dir: RunDir): string => join(volumeDirectory(dir), snapshotFolderName);
-export const snapshotPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), name + ending);
 const descriptionPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), `${name}.json`);
 
 export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
   const names = await readdir(snapshotFolder(dir)).catch(ignore("absent"));
   if (names === undefined) return confirmPool(dir).then(() => []);
-  const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
+  const found = names
+    .filter((file) => file.endsWith(snapshotEnding))
+    .map((file) => file.slice(0, -snapshotEnding.length));
   const snapshots = await Promise.all(
     found.sort().map(async (name) => {
       const file = await stat(snapshotPath(dir, name)).catch((error: NodeJS.ErrnoException) => {
@@ -202,53 +208,35 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   await refuseExisting(dir, former);
   // This completes an interrupted resync. The volume may be damaged or lost.
   await inspectVolume(dir);
-  const present = await lstat(volumePath(dir)).catch(recover(null, "absent"));
   try {
-    if (present?.isFile() === true) {
+    if (await canBeKept(dir)) {
       await describeSnapshot(dir, former, await readContent(dir, layout));
       await syncDirectory(volumeDirectory(dir));
-      await link(volumePath(dir), snapshotPath(dir, former));
+      await nameAsSnapshot(dir, former);
       await syncDirectory(snapshotFolder(dir));
     }
-    await installVolume(await admit(dir, { kind: "replace" }), dir, copy);
+    await installVolume(await admit(dir, { kind: "replace" }), copy);
   } catch (error) {
     await undoReplacement(dir);
     throw error;
   }
 }
 
-/** Removes what a crash in `replaceVolume` has left of the VMs in `parent` whose volumes are in `pool`, or in none. */
-export async function undoReplacements(parent: string, pool: string | null = null): Promise<void> {
-  for (const name of await readdir(parent).catch(fallBack([], "absent"))) {
-    const dir = { path: join(parent, name) };
-    if (poolOf(dir) === pool) await undoReplacement(dir);
-  }
-}
-
-/** Removes `before-` snapshots that are still hard links to the volume, and would change with it. */
-async function undoReplacement(dir: RunDir): Promise<void> {
+/** Removes `before-` snapshots of a failed `replaceVolume`. They are the volume, and would change with it. */
+export async function undoReplacement(dir: RunDir): Promise<void> {
   for (const name of (await otherNamesOfVolume(dir)).filter((one) => one.startsWith(formerPrefix)))
-    await deleteSnapshot(await admit(dir, { kind: "delete-snapshot", isRequested: false }), dir, name);
-}
-
-/** Returns the snapshots that are the same file as the volume. */
-export async function otherNamesOfVolume(dir: RunDir): Promise<readonly string[]> {
-  const volume = await stat(volumePath(dir), { bigint: true }).catch(fallBack(null, "absent"));
-  if (volume === null || volume.nlink === 1n) return [];
-  const names: string[] = [];
-  for (const { name } of await listSnapshots(dir))
-    if ((await stat(snapshotPath(dir, name), { bigint: true })).ino === volume.ino) names.push(name);
-  return names;
+    await deleteSnapshot(dir, name, false);
 }
 
 /** With `createdMs`, a snapshot of another time is not deleted. */
 export async function removeSnapshot(dir: RunDir, name: string, createdMs?: number): Promise<void> {
   await existing(dir, name, createdMs);
-  await deleteSnapshot(await admit(dir, { kind: "delete-snapshot", isRequested: true }, { hasData: true }), dir, name);
+  await deleteSnapshot(dir, name, true);
 }
 
-export async function deleteSnapshot(permit: Permit, dir: RunDir, name: string): Promise<void> {
-  await removeFile(permit, snapshotPath(dir, name));
+/** Without a request, the gate lets only a second name of the volume go. */
+export async function deleteSnapshot(dir: RunDir, name: string, isRequested: boolean): Promise<void> {
+  await removeFile(await admit(dir, { kind: "delete-snapshot", name, isRequested }), snapshotPath(dir, name));
   await removeTemporary(descriptionPath(dir, name));
   await syncDirectory(snapshotFolder(dir));
 }

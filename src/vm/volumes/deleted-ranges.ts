@@ -8,6 +8,7 @@ import type { RunDir } from "../driver.ts";
 import { removeEqualMarker } from "../replicas/equal-marker.ts";
 import { volumePath } from "../run-directory.ts";
 import { gapsWithData, rangesWithData } from "./volume-fitting.ts";
+import { otherNamesOfVolume } from "./volume-names.ts";
 import { whileWhole } from "../replicas/volume-patch.ts";
 import { freeUnusedRanges } from "./volume-arrangement.ts";
 
@@ -22,7 +23,8 @@ export async function hasDeletedData(dir: RunDir, layout: Volume): Promise<boole
 export function freeDeletedRanges(dir: RunDir, layout: Volume, isRead: () => boolean): Promise<Freeing> {
   const path = volumePath(dir);
   return whileWhole(path, async () => {
-    if (isRead() || (await stat(path)).nlink !== 1) return "deferred";
+    const hasOtherName = (await stat(path)).nlink !== 1 || (await otherNamesOfVolume(dir)).length > 0;
+    if (isRead() || hasOtherName) return "deferred";
     // The marker and the bitmaps depend on the file's timestamp, which punching holes changes.
     const forgetTimestamp = (): Promise<void> => removeEqualMarker(dir).then(() => dropRestingBitmaps(dir));
     const isFreed = await freeUnusedRanges(dir, layout, (gaps) => rangesWithData(path, gaps), forgetTimestamp);

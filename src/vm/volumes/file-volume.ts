@@ -26,6 +26,7 @@ import { arrangeDisks, cutCopy } from "../snapshots/rollback-layout.ts";
 import { makeRunDirectory, runDirectoryExists, volumeName, volumePath } from "../run-directory.ts";
 import { deleteLinked, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 import { ensureVolume, volumeExists } from "./volume-file.ts";
+import { snapshotFolder } from "./volume-names.ts";
 import { gapsWithData } from "./volume-fitting.ts";
 import { inspectVolume, installVolume, removeSizeRecord, removeVolume } from "./volume-integrity.ts";
 import { forEachVersion } from "../snapshots/volume-versions.ts";
@@ -41,12 +42,11 @@ import {
   installSnapshot,
   removeSnapshot,
   replaceVolume,
-  snapshotFolder,
   type VolumeSnapshot,
 } from "../snapshots/volume-snapshots.ts";
 import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "./volume-store.ts";
 import { changeFile, enlargeFile, forTemporary, punchRanges, removeTree } from "../permits/destructive-calls.ts";
-import { admit, admitDeletion } from "./disk-gate.ts";
+import { admit } from "./disk-gate.ts";
 import { freeUnusedRanges } from "./volume-arrangement.ts";
 import { withFile } from "../../system/open-file.ts";
 
@@ -110,14 +110,14 @@ export class FileVolume implements VolumeStore {
   async remove(): Promise<void> {
     const dir = this.#dir;
     if (!(await runDirectoryExists(dir))) return;
-    const permit = await admitDeletion(dir);
+    const permit = await admit(dir, { kind: "delete" });
     // The marker and the bitmaps identify the volume by its inode number, which a later file may reuse.
     await removeEqualMarker(dir);
     await dropRestingBitmaps(dir);
     await removeSizeRecord(dir);
     if (linkTarget(dir) !== null) return deleteLinked(permit, dir);
     await removeTree(permit, snapshotFolder(dir));
-    await removeVolume(permit, dir);
+    await removeVolume(permit);
   }
 
   grantAccess(): Promise<void> {
@@ -202,7 +202,7 @@ export class FileVolume implements VolumeStore {
       const copy = await copyForVolume(dir, view, copying);
       await completeCopy(copy, async () =>
         snapshot === null
-          ? installVolume(await admit(dir, { kind: "replace" }), dir, copy)
+          ? installVolume(await admit(dir, { kind: "replace" }), copy)
           : installSnapshot(dir, copy, snapshot),
       );
     });

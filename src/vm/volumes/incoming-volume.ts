@@ -98,7 +98,7 @@ export class IncomingVolume {
       const path = volumePath(draft);
       const isFilled = await fill(path, wanted, requireSpaceFor);
       if (!isFilled) await createSparse(path, bytes);
-      return new IncomingVolume(dir, await openToChange(forDraft, path, "r+"), wanted, isFilled);
+      return new IncomingVolume(dir, await openToChange(forDraft(path), path, "r+"), wanted, isFilled);
     } catch (error) {
       const explained = explain(error, draft);
       await removeDraft(draft);
@@ -162,7 +162,7 @@ export class IncomingVolume {
   /** Deletes the complete volume, because its VM was not created. */
   async withdraw(): Promise<void> {
     this.#completion = null;
-    await deleteRunDirectory(await admit(this.#dir, { kind: "withdraw" }), this.#dir);
+    await deleteRunDirectory(await admit(this.#dir, { kind: "withdraw" }));
   }
 
   /** Deletes what has arrived, unless it is complete. */
@@ -219,8 +219,8 @@ function draftOf(dir: RunDir): RunDir {
 
 /** If the pool is unavailable, the draft stays until the next start of the daemon. */
 async function removeDraft(draft: RunDir): Promise<void> {
-  await deleteLinked(forDraft, draft).catch(ignore("POOL_UNAVAILABLE"));
-  if (poolOf(draft) === null) await removeTree(forDraft, draft.path);
+  await deleteLinked(forDraft(draft.path), draft).catch(ignore("POOL_UNAVAILABLE"));
+  if (poolOf(draft) === null) await removeTree(forDraft(draft.path), draft.path);
 }
 
 /** Deletes the incomplete volumes that an earlier daemon left in `parent`: those in `pool`, or those in none. */

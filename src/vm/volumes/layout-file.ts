@@ -55,6 +55,20 @@ export function checkLayout(dir: RunDir, layout: Volume): Promise<LayoutCheck> {
   });
 }
 
+/** Like `checkLayout`, for a request that may be older than the log. That is right until the file outgrows it. */
+export async function checkRequestedLayout(dir: RunDir, volume: Volume): Promise<LayoutCheck> {
+  const found = await checkLayout(dir, latestLayout(dir, volume));
+  return found.verdict !== "other" && found.bytes > volume.diskMib * mebibyte
+    ? { ...found, verdict: "enlarged" }
+    : found;
+}
+
+/** Returns the disks that the log has, if they have grown from `volume`. */
+export function latestLayout(dir: RunDir, volume: Volume): Volume {
+  const latest = dir.records?.().layout();
+  return latest !== undefined && continuesLayout(volume, latest) ? latest : volume;
+}
+
 /** Like `checkLayout`, but it neither writes nor reads the file. So it takes any enlargement for a misfit. */
 export function seemsToFit(dir: RunDir, layout: Volume): Promise<boolean> {
   return queues.run(dir.path, async () => {

@@ -2,15 +2,15 @@
 
 import { constants } from "node:fs";
 
-import { continuesLayout } from "../../machine/model/disks/layout-lineage.ts";
+import { allowsChange } from "../../machine/model/disks/destruction.ts";
 import { gapsOf, type Range, relocationsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import type { RunDir } from "../driver.ts";
 import { changeFile, punchRanges } from "../permits/destructive-calls.ts";
-import { admit } from "./disk-gate.ts";
+import { admit, refusal } from "./disk-gate.ts";
 import { volumePath } from "../run-directory.ts";
 import { type BlockDevice, fileDevice } from "./block-device.ts";
-import { allowSize, checkLayout, type LayoutCheck } from "./layout-file.ts";
+import { allowSize, checkRequestedLayout, latestLayout } from "./layout-file.ts";
 import { prepareVariables } from "./uefi-variables.ts";
 import { fitVolume } from "./volume-fitting.ts";
 
@@ -18,9 +18,8 @@ const mebibyte = 2 ** 20;
 
 /** Creates the file unless it exists, relocates and enlarges its disks, and syncs it. No process may use it. */
 export async function arrangeVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
-  const { verdict, note, bytes } = await checkFor(dir, volume);
-  const hasData = bytes > 0 && relocationsOf(volume, Math.min(bytes, note.mostBytes) / mebibyte).length > 0;
-  const permit = await admit(dir, { kind: "relocate", layout: verdict }, { hasData });
+  const permit = await admit(dir, { kind: "relocate", layout: volume });
+  const { note, bytes } = await checkRequestedLayout(dir, volume);
   await changeFile(permit, volumePath(dir), constants.O_RDWR | constants.O_CREAT, async (file) => {
     await fitVolume(notingDevice(dir, fileDevice(file), volume, Math.min(bytes, note.mostBytes)), volume);
     await prepareVariables(fileDevice(file), volume);
@@ -46,10 +45,10 @@ function notingDevice(dir: RunDir, device: BlockDevice, volume: Volume, trueByte
 
 /** Must precede each change of the disks of a running guest. Throws unless the file has grown from these disks. */
 export async function allowGrowth(dir: RunDir, volume: Volume): Promise<void> {
-  const { verdict, note, bytes } = await checkFor(dir, volume);
+  const { verdict, note, bytes } = await checkRequestedLayout(dir, volume);
   // A single disk only grows in place, so its size implies nothing.
   if (verdict === "enlarged" && volume.disks === undefined) return;
-  await admit(dir, { kind: "free", layout: verdict }, { hasData: false });
+  if (!allowsChange("free", verdict)) throw refusal(dir, "layout");
   const wantedBytes = volume.diskMib * mebibyte;
   if (wantedBytes > note.mostBytes && relocationsOf(volume, bytes / mebibyte).length === 0)
     await allowSize(dir, latestLayout(dir, volume), wantedBytes);
@@ -66,23 +65,10 @@ export async function freeUnusedRanges(
   beforeChange = async (): Promise<void> => {},
 ): Promise<boolean> {
   if (gapsOf(volume).length === 0) return true;
-  const { verdict, bytes } = await checkFor(dir, volume);
+  const { bytes } = await checkRequestedLayout(dir, volume);
   const gaps = await choose(gapsOf(volume, bytes / mebibyte));
   if (gaps.length === 0) return true;
-  const permit = await admit(dir, { kind: "free", layout: verdict });
+  const permit = await admit(dir, { kind: "free", layout: volume });
   await beforeChange();
   return punchRanges(permit, volumePath(dir), gaps);
-}
-
-/** A request may be older than the log. It is still right for a file that has not grown beyond it. */
-async function checkFor(dir: RunDir, volume: Volume): Promise<LayoutCheck> {
-  const found = await checkLayout(dir, latestLayout(dir, volume));
-  return found.verdict !== "other" && found.bytes > volume.diskMib * mebibyte
-    ? { ...found, verdict: "enlarged" }
-    : found;
-}
-
-function latestLayout(dir: RunDir, volume: Volume): Volume {
-  const latest = dir.records?.().layout();
-  return latest !== undefined && continuesLayout(volume, latest) ? latest : volume;
 }

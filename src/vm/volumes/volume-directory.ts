@@ -17,7 +17,7 @@ import { syncDirectory } from "../../system/own-directory.ts";
 import { firstDescriptor, type Inherited, inheritedPath } from "../confinement/confined-command.ts";
 import { confinedUser } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
-import { removeTemporary, type Permit, removeTree } from "../permits/destructive-calls.ts";
+import { type Permit, removeLinkedTree, removeTemporary } from "../permits/destructive-calls.ts";
 
 export const poolLink = "pool";
 /** These exist while the volume moves to another pool (`pools/volume-relocation.ts`). */
@@ -128,7 +128,7 @@ export async function deleteLinked(permit: Permit, dir: RunDir, name = poolLink)
   const target = linkTarget(dir, name);
   if (target === null) return;
   await dir.pools?.confirm(dirname(target));
-  await removeTree(permit, target);
+  await removeLinkedTree(permit, join(dir.path, name));
   // This fails if the pool was unmounted meanwhile. Then the link stays, for the next attempt.
   await syncDirectory(dirname(target));
   await removeTemporary(join(dir.path, name));

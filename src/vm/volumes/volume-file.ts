@@ -74,6 +74,10 @@ export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<
   await changeFile(forTemporary, arrivingPath(dir), "w", (file) => file.truncate(diskMib * 1024 * 1024));
 }
 
+export async function hasArrivingVolume(dir: RunDir): Promise<boolean> {
+  return (await stat(arrivingPath(dir)).catch(ignore("absent"))) !== undefined;
+}
+
 /** Makes what has arrived so far durable. Returns the free space beside it. */
 export async function syncArrivingVolume(dir: RunDir): Promise<number> {
   await changeFile(forTemporary, arrivingPath(dir), "r+", (file) => file.sync());
@@ -83,7 +87,7 @@ export async function syncArrivingVolume(dir: RunDir): Promise<number> {
 
 /** Installs the received volume, and replaces any older copy. The process of the VM keeps the file open. */
 export async function installArrivedVolume(dir: RunDir): Promise<void> {
-  await installVolume(await admit(dir, { kind: "fill" }, { isUrgent: true }), dir, arrivingPath(dir));
+  await installVolume(await admit(dir, { kind: "fill", isUrgent: true }), arrivingPath(dir));
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {

@@ -22,7 +22,15 @@ import { makeRunDirectory, readJson, volumePath, writeJson } from "../run-direct
 import { keepingStamp, noteOwnWrite } from "../replicas/stamp-file.ts";
 import { confirmPool, volumeDirectory } from "./volume-directory.ts";
 import { completePatch, replacingVolume, hasMarkedPatch } from "../replicas/volume-patch.ts";
-import { forTemporary, openToChange, type Permit, removeFile, renameOver } from "../permits/destructive-calls.ts";
+import {
+  createUnlessPresent,
+  type DiskPermit,
+  forTemporary,
+  type Permit,
+  removeFile,
+  renameOver,
+  requireUnchanged,
+} from "../permits/destructive-calls.ts";
 import { admit } from "./disk-gate.ts";
 import { keepingLayout, removeLayoutNote } from "./layout-file.ts";
 
@@ -132,16 +140,17 @@ export async function noteSize(dir: RunDir): Promise<void> {
 export async function acceptVolume(dir: RunDir): Promise<void> {
   await makeRunDirectory(dir);
   const path = volumePath(dir);
-  const permit = await admit(dir, { kind: "replace" }, { hasData: await hasMarkedPatch(path) });
-  const file = await replacingVolume(permit, path, () => openToChange(permit, path, "a"));
-  const { size } = await file.stat().finally(() => file.close());
-  await writeJson(dir, recordFile, { bytes: size }, "durable");
+  const create = (): Promise<number> => createUnlessPresent(path);
+  const isHalfPatched = await hasMarkedPatch(path);
+  const bytes = await (isHalfPatched ? replacingVolume(await admit(dir, { kind: "replace" }), create) : create());
+  await writeJson(dir, recordFile, { bytes }, "durable");
 }
 
 /** Deletes the record first, so that the file never counts as missing. */
-export async function removeVolume(permit: Permit, dir: RunDir): Promise<void> {
+export async function removeVolume(permit: DiskPermit): Promise<void> {
+  const { dir } = permit;
   await removeSizeRecord(dir);
-  await replacingVolume(permit, volumePath(dir), () => removeDurably(permit, volumePath(dir)));
+  await replacingVolume(permit, () => removeDurably(permit, volumePath(dir)));
   await removeLayoutNote(dir);
 }
 
@@ -155,12 +164,15 @@ async function removeDurably(permit: Permit, path: string): Promise<void> {
 }
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
-export async function installVolume(permit: Permit, dir: RunDir, file: string): Promise<void> {
+export async function installVolume(permit: DiskPermit, file: string): Promise<void> {
+  const { dir } = permit;
   assert(file !== volumePath(dir), "the new content of a volume is in another file until it is complete");
+  // The notes that follow would hide a change.
+  await requireUnchanged(permit);
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
   const replace = async (): Promise<void> => {
-    await replacingVolume(permit, volumePath(dir), () => renameOver(permit, file, volumePath(dir)));
+    await replacingVolume(permit, () => renameOver(permit, file, volumePath(dir)));
     await syncDirectory(volumeDirectory(dir));
   };
   await keepingLayout(dir, file, () => keepingStamp(dir, replace));

@@ -1,6 +1,8 @@
 /** What a cluster would say about the files of a VM, for tests that have none. */
 
+import type { RunDirectories } from "../../../src/node/host/run-directories.ts";
 import type { DiskRecords, RunDir } from "../../../src/vm/driver.ts";
+import { admit } from "../../../src/vm/volumes/disk-gate.ts";
 
 /** By default the VM is deleted, so the gate lets its files go. */
 export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunDir {
@@ -9,10 +11,20 @@ export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunD
     layout: () => undefined,
     mayRollBack: () => false,
     askOwner: async () => undefined,
-    examineCopy: async () => {},
+    examineCopy: async () => ({ finding: "older", found: null }),
     keep: async () => {},
     trace: () => {},
     ...given,
   };
   return { ...dir, records: () => records };
+}
+
+/** Like `withRecords`, for all directories of a node. */
+export function allWithRecords(runs: RunDirectories): RunDirectories {
+  return { ...runs, of: (...asked) => withRecords(runs.of(...asked)) };
+}
+
+/** Returns a permit of the gate for files that the cluster has released. */
+export async function permitFor(dir: RunDir, kind: "fill" | "delete") {
+  return admit(withRecords(dir), { kind });
 }

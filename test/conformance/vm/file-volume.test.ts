@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe } from "vitest";
 import { FileVolume } from "../../../src/vm/volumes/file-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { newFileVolume, volumeContract } from "./volume-contract.ts";
+import { withRecords } from "./disk-records.ts";
 
 describe("a volume in files", () => {
   let scratch: string;
@@ -15,7 +16,7 @@ describe("a volume in files", () => {
   volumeContract({
     scratch: () => scratch,
     forVm: () => newFileVolume(scratch),
-    forDraft: async () => new FileVolume(runDirectory(scratch, randomUUID())),
+    forDraft: async () => new FileVolume(withRecords(runDirectory(scratch, randomUUID()))),
     use: () => Promise.resolve(),
     remove: (store) => store.remove(),
   });

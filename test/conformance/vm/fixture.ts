@@ -18,6 +18,7 @@ import { findVmProcess, recognize, signalVm } from "../../../src/vm/vm-process.t
 import { bundledScript } from "../../bundled-script.ts";
 import { removeWithProcesses } from "../../system/own-processes.ts";
 import { makeDriver } from "./make-driver.ts";
+import { withRecords } from "./disk-records.ts";
 
 let daemonScript: Promise<string> | undefined;
 
@@ -86,7 +87,7 @@ export class Fixture {
     };
     // Longer than the path of a Unix socket may be (107 bytes), because users may choose any data directory.
     const parent = join(this.#root, "a-deep-data-directory".repeat(5), "vms");
-    return { uuid, dir: runDirectory(parent, uuid), spec: { ...spec, ...change } };
+    return { uuid, dir: withRecords(runDirectory(parent, uuid)), spec: { ...spec, ...change } };
   }
 
   /** Starts the VM from a separate process, which then waits to be killed. */

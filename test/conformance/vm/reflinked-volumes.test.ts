@@ -21,6 +21,7 @@ import { IncomingVolume } from "../../../src/vm/volumes/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { canReflink } from "../../../src/vm/snapshots/reflink.ts";
 import { sampleBytes } from "../../seeds.ts";
+import { withRecords } from "./disk-records.ts";
 
 const mib = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "blixard-shared-"));
@@ -44,7 +45,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     rmSync(root, { recursive: true });
   });
   beforeEach(() => {
-    dir = runDirectory(directory, randomUUID());
+    dir = withRecords(runDirectory(directory, randomUUID()));
     disk = join(dir.path, "disk.raw");
     mkdirSync(dir.path);
   });
@@ -62,7 +63,7 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   }
 
   async function cloneOf(view: PointInTimeView): Promise<string> {
-    const clone = runDirectory(directory, randomUUID());
+    const clone = withRecords(runDirectory(directory, randomUUID()));
     const incoming = await IncomingVolume.open(clone, { bytes: view.bytes, dataBytes: 0, like: view });
     expect(incoming.isFilled).toBe(true);
     await incoming.complete(0);

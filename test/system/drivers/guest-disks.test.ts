@@ -17,6 +17,7 @@ import { QemuDisks } from "../../../src/vm/qemu/disks/qemu-disks.ts";
 import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { disksOf } from "../../../src/machine/model/disks/volume-layout.ts";
+import { withRecords } from "../../conformance/vm/disk-records.ts";
 
 const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work().then(() => true) };
 
@@ -27,7 +28,7 @@ const uuid = "0b5c0d6e-7a8f-4b1c-9d2e-3f4a5b6c7d8e";
 /** Starts a machine like a PC, which finds nothing to boot. */
 async function startMachine(spec: VmSpec): Promise<{ dir: { path: string }; ask: AskQemu }> {
   const parent = mkdtempSync(join(tmpdir(), "blixard-disks-"));
-  const dir = { path: join(parent, uuid) };
+  const dir = withRecords({ path: join(parent, uuid) });
   mkdirSync(dir.path);
   for (const name of ["seed.iso", "events.in", "events.out"]) writeFileSync(join(dir.path, name), "");
   await ensureVolume(dir, spec);

@@ -27,6 +27,7 @@ import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages
 import type { Init } from "../../../src/transport/wire.ts";
 import { create, name } from "../../unit/machine/machine-log.ts";
 import { Scenario } from "../../unit/worker/vms/scenario.ts";
+import { allWithRecords } from "../../conformance/vm/disk-records.ts";
 
 const mib = 1024 * 1024;
 const db = name("db");
@@ -45,7 +46,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const runsOf = (node: string): RunDirectories => openRunDirectories({ dataDir: join(root, node) } as DaemonConfig);
+const runsOf = (node: string): RunDirectories =>
+  allWithRecords(openRunDirectories({ dataDir: join(root, node) } as DaemonConfig));
 const diskOn = (node: string): string => volumePath(runsOf(node).of(uuid));
 const vm = (): VmRecord => getVm(run.log.state, db)!;
 const vmReport = (observed: "running" | "stopped"): Command => ({

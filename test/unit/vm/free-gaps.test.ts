@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Volume } from "../../../src/machine/model/disks/volume-layout.ts";
 import { gapsWithData } from "../../../src/vm/volumes/volume-fitting.ts";
 import { ensureVolume } from "../../../src/vm/volumes/volume-file.ts";
+import { withRecords } from "../../conformance/vm/disk-records.ts";
 
 const mib = 2 ** 20;
 
@@ -18,8 +19,8 @@ test("a small gap is freed once, and then left alone", async () => {
   truncateSync(path, 3 * mib);
   const volume = { diskMib: 3, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 1 }] } as Volume;
   expect(await gapsWithData(path, volume)).toEqual([{ offsetMib: 1, diskMib: 2 }]);
-  await ensureVolume({ path: directory }, volume);
+  await ensureVolume(withRecords({ path: directory }), volume);
   utimesSync(path, 1, 1);
-  await ensureVolume({ path: directory }, volume);
+  await ensureVolume(withRecords({ path: directory }), volume);
   expect([await gapsWithData(path, volume), statSync(path).mtimeMs]).toEqual([[], 1_000]);
 });

@@ -20,6 +20,7 @@ import { hashesAt, listDataAt, readSection, receiveVolume } from "../../../src/v
 import { skipWithout } from "../../optional-programs.ts";
 import { countSearches, makeSparse, mib, scratchDirectory, textsAt } from "./sparse-files.ts";
 import { forDraft } from "../../../src/vm/permits/destructive-calls.ts";
+import { withRecords } from "../../conformance/vm/disk-records.ts";
 
 const sizeMib = 2 ** 21;
 const content = { 0: "first", 700: "second", 1_000_001: "third", [sizeMib - 1]: "last" };
@@ -36,7 +37,7 @@ let requests: number;
 
 beforeEach((context) => {
   skipWithout(context, "perl");
-  dir = { path: scratchDirectory() };
+  dir = withRecords({ path: scratchDirectory() });
   disk = makeSparse(join(dir.path, "disk.raw"), sizeMib, content);
   other = join(scratchDirectory(), "disk.raw");
   requests = 0;
@@ -103,7 +104,7 @@ test("a move over a small copy from before a resize", async () => {
 test("the comparison of a replica", async () => {
   const draft = await PatchDraft.begin(makeSparse(other, sizeMib, older), sizeMib * mib);
   await draft.compare(ask);
-  await draft.commit(forDraft, 0).finally(() => draft.close());
+  await draft.commit({ ...forDraft(other), dir }, 0).finally(() => draft.close());
   expectCopy(other);
   expect(requests).toBe(3);
 });

@@ -24,13 +24,13 @@ import {
   receiveSnapshot,
   removeSnapshot,
   replaceVolume,
-  undoReplacements,
+  undoReplacement,
 } from "../../../src/vm/snapshots/volume-snapshots.ts";
 import { openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/snapshots/kept-volume.ts";
 import { installVolume } from "../../../src/vm/volumes/volume-integrity.ts";
 import { sampleBytes } from "../../seeds.ts";
-import { forDraft } from "../../../src/vm/permits/destructive-calls.ts";
+import { permitFor, withRecords } from "../../conformance/vm/disk-records.ts";
 
 const mib = 1024 * 1024;
 let root: string;
@@ -39,7 +39,7 @@ let disk: string;
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "blixard-snapshots-"));
-  dir = { path: join(root, randomUUID()) };
+  dir = withRecords({ path: join(root, randomUUID()) });
   mkdirSync(dir.path);
   disk = join(dir.path, "disk.raw");
 });
@@ -107,7 +107,7 @@ test("a failed operation changes neither the disk nor the snapshots", async () =
 
 /** Makes the snapshot `one` in the directory of another worker. */
 async function elsewhere(content: Buffer, seconds: number): Promise<SnapshotSource> {
-  const other = { path: join(root, randomUUID()) };
+  const other = withRecords({ path: join(root, randomUUID()) });
   mkdirSync(join(other.path, "snapshots"), { recursive: true });
   writeFileSync(join(other.path, "snapshots/one.raw"), content);
   utimesSync(join(other.path, "snapshots/one.raw"), seconds, seconds);
@@ -171,13 +171,13 @@ test("a replacement that fails or crashes before its rename leaves no snapshot t
   await expect(replaceVolume(dir, join(root, "missing"), "before-failure", layout)).rejects.toThrow(/ENOENT/);
   linkSync(disk, join(dir.path, "snapshots/before-crash.raw"));
   expect(await names()).toEqual(["before-crash", "one"]);
-  await undoReplacements(root);
+  await undoReplacement(dir);
   expect([await names(), readFileSync(disk, "utf8")]).toEqual([["one"], "present"]);
 });
 
 async function fill(content: string): Promise<void> {
   writeFileSync(`${disk}.part`, content);
-  await installVolume(forDraft, dir, `${disk}.part`);
+  await installVolume(await permitFor(dir, "fill"), `${disk}.part`);
 }
 
 test("a copy that was passed over becomes a snapshot once, and the file that replaces it stays", async () => {
@@ -195,7 +195,7 @@ test("a copy that was passed over becomes a snapshot once, and the file that rep
 test("a kept file survives a restart of the daemon, and a guest that starts with it does not change it", async () => {
   writeFileSync(disk, "other version");
   for (const name of ["scrub-1", "scrub-2"]) expect(await keepVolume(dir, name, layout)).toBe("scrub-1");
-  await undoReplacements(root);
+  await undoReplacement(dir);
   await separateVolume(dir);
   writeFileSync(disk, "guest", { flag: "r+" });
   expect([await names(), String(contentOf("scrub-1")), readFileSync(disk, "utf8")]).toEqual([

@@ -43,9 +43,18 @@ export type Standing =
 /** What the owner of a VM finds in its file. `doubtful`: another program may have changed it. */
 export type OwnFile = "sound" | "doubtful" | "damaged";
 
+/**
+ * What the examination of a copy has found. `older`: its stamp and its time show that the source of a fill is as new.
+ * `remnant`: it is truncated or unreadable. `distinct`: it may have data that the source lacks.
+ */
+export type CopyFinding = "older" | "remnant" | "distinct";
+
 export type Destruction =
-  /** A resync or a move replaces or patches the file. Its sender has checked the source after the last read. */
-  | { readonly kind: "fill" }
+  /**
+   * A resync or a move replaces or patches the file. Its sender has checked the source after the last read. `finding`
+   * is absent if the file could not be examined.
+   */
+  | { readonly kind: "fill"; readonly finding?: CopyFinding | undefined }
   /** The file is replaced by other content, as in a restore. */
   | { readonly kind: "replace" }
   /** The file and its snapshots are deleted. `ownFile` is absent if the owner was not asked, or has not answered. */
@@ -68,9 +77,13 @@ export interface DestructionFacts {
   readonly hasData: boolean;
   /** Whether the file is also a snapshot. */
   readonly isKept: boolean;
+  /** Whether the step would write or replace something that is no regular file, or that cannot be examined. */
+  readonly isUnknown?: boolean;
 }
 
-export type Obstacle = "own" | "in-sync" | "only" | "not-released" | "unconfirmed" | "last-side" | "layout";
+export type Obstacle =
+  | ("own" | "in-sync" | "only" | "not-released" | "unconfirmed" | "last-side" | "layout")
+  | ("not-understood" | "unexamined" | "not-kept" | "snapshot" | "untraced");
 
 export type Ruling =
   | { readonly kind: "permit"; readonly ground: Ground }
@@ -81,14 +94,17 @@ export type Ruling =
 const permit = (ground: Ground): Ruling => ({ kind: "permit", ground });
 const refuse = (obstacle: Obstacle): Ruling => ({ kind: "refuse", obstacle });
 
-export function decideDestruction(step: Destruction, { standing, hasData, isKept }: DestructionFacts): Ruling {
-  if ("layout" in step && !(step.layout === "fits" || (step.layout === "padded" && step.kind === "relocate")))
-    return refuse("layout");
+export function decideDestruction(step: Destruction, facts: DestructionFacts): Ruling {
+  const { standing, hasData, isKept, isUnknown } = facts;
+  if (isUnknown === true) return refuse("not-understood");
+  if ("layout" in step && !allowsChange(step.kind, step.layout)) return refuse("layout");
   if (!hasData) return permit("empty");
   switch (step.kind) {
     case "fill":
       if (standing === "own" || standing === "in-sync" || standing === "only") return refuse(standing);
-      return permit(isKept ? "kept" : "superseded");
+      if (isKept) return permit("kept");
+      if (step.finding === undefined) return refuse("unexamined");
+      return step.finding === "distinct" ? { kind: "keep" } : permit("superseded");
     case "replace":
       return isKept ? permit("kept") : { kind: "keep" };
     case "delete":
@@ -104,12 +120,17 @@ export function decideDestruction(step: Destruction, { standing, hasData, isKept
       return step.isCovered ? permit("superseded") : refuse("last-side");
     case "relocate":
     case "free":
-      return permit("layout");
+      return isKept ? refuse("snapshot") : permit("layout");
     case "store-tpm":
-      return permit("tpm");
+      return isKept ? refuse("snapshot") : permit("tpm");
     default:
       return unreachable(step);
   }
+}
+
+/** Returns whether the disks of a file with this verdict may be moved, or its unused ranges be freed. */
+export function allowsChange(step: "relocate" | "free", verdict: LayoutVerdict): boolean {
+  return verdict === "fits" || (verdict === "padded" && step === "relocate");
 }
 
 function decideDeletion(standing: Standing, ownFile: OwnFile | undefined): Ruling {

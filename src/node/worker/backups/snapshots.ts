@@ -14,7 +14,6 @@ import type { SectionRequest } from "../../../system/disk-section.ts";
 import { ignore } from "../../../system/expected-errors.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
-import { setVolumeAside } from "../../../vm/snapshots/kept-volume.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
 import { confirmHome } from "../../../vm/volumes/volume-directory.ts";
 import {
@@ -230,13 +229,6 @@ export class Snapshots {
     } catch (error) {
       throw atNode(this.#self, error);
     }
-  }
-
-  /** Keeps the local copy as a snapshot, once for each start that skipped this copy. Returns the name, or null. */
-  async setAside({ uuid, spec }: VmRecord, index: number): Promise<string | null> {
-    const name = await setVolumeAside(this.#runs.of(uuid), index, layoutOf(spec));
-    if (name !== null) await this.#onChange(uuid);
-    return name;
   }
 
   /** With `createdMs`, a snapshot of another time is not deleted. */

@@ -22,7 +22,7 @@ import { type Task, wait } from "../../../shell/task.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { isWrittenSinceMarker, removeEqualMarker } from "../../../vm/replicas/equal-marker.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
-import { giveUpVolume, keepVolume, separateVolume } from "../../../vm/snapshots/kept-volume.ts";
+import { giveUpVolume, keepVolume, separateVolume, setVolumeAside } from "../../../vm/snapshots/kept-volume.ts";
 import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
 import { hadVolume, requireVolume } from "../../../vm/volumes/volume-file.ts";
@@ -44,9 +44,11 @@ import { checkLayout, seemsToFit } from "../../../vm/volumes/layout-file.ts";
 import { findMisfit, isOnlyLonger, mayHaveOtherData, type Misfit, settleMisfit } from "./layout-checks.ts";
 import { isMismatch } from "../../../machine/model/disks/stamp-note.ts";
 import { mismatchDamage } from "../../../machine/texts/stamp-wording.ts";
-import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
+import { unlessStalled, volumeDirectory } from "../../../vm/volumes/volume-directory.ts";
 import { isFileError } from "../../../vm/volumes/volume-transfer.ts";
-import type { FoundCopy } from "../../../shell/copy-stamps.ts";
+import type { ExaminedCopy } from "../../../vm/driver.ts";
+import { passedOverAt } from "../../../machine/decisions/disks/data-loss.ts";
+import { readNoteIn } from "../../../vm/replicas/stamp-file.ts";
 import { containsData } from "../../../machine/model/disks/volume-record.ts";
 import { isSameLayout } from "../../../machine/model/disks/layout-lineage.ts";
 
@@ -137,17 +139,47 @@ export class DiskChecks {
       throw new UserError("DISK_FAILED", misfit.detail, { node: this.#options.self });
   }
 
-  /** Must precede each resync and each move to this worker. Makes the file a snapshot if it may have newer data. */
-  async beforeFill(uuid: string, confirmed?: Stamp): Promise<FoundCopy | null> {
-    const found = await promiseOf(this.stamps.copies.beforeFill(uuid, confirmed));
+  /**
+   * Examines a file that a resync or a move would overwrite, for the gate. Makes it a snapshot if it may have data that
+   * the source lacks. `confirmed` is the latest stamp that it has confirmed to the owner.
+   */
+  async examineCopy(uuid: string, confirmed?: Stamp): Promise<ExaminedCopy> {
+    const isPassedOver = await this.#keepPassedOver(uuid);
+    const isStranger = await this.#keepStranger(uuid);
+    const { finding, found } = await promiseOf(this.stamps.copies.beforeFill(uuid, confirmed));
     // The fill repairs a file that cannot be read.
     const misfit = await findMisfit(this.#options, uuid).catch((error: unknown) => {
       if (!isFileError(error)) throw error;
       return null;
     });
-    if (misfit === null || !mayHaveOtherData(misfit) || found?.isKept === true) return found;
+    if (misfit === null || !mayHaveOtherData(misfit) || finding === "distinct")
+      return { finding: isPassedOver || isStranger ? "distinct" : finding, found };
     await this.keep(misfit.vm, "newer");
-    return found && { ...found, isKept: true };
+    return { finding: "distinct", found: found && { ...found, isKept: true } };
+  }
+
+  /** Keeps a copy that a start has skipped, once. The VM has gone on without some of its data. */
+  async #keepPassedOver(uuid: string): Promise<boolean> {
+    const { machine, self, runs, log } = this.#options;
+    const index = passedOverAt(machine(), uuid, self);
+    const vm = getVmByUuid(machine(), uuid);
+    const snapshot =
+      index === 0 || vm === undefined ? null : await setVolumeAside(runs.of(uuid), index, layoutOf(vm.spec));
+    if (snapshot === null) return false;
+    this.#users.onSnapshot(uuid);
+    log.warn("a copy of a disk that was passed over is kept as a snapshot", { uuid, snapshot });
+    return true;
+  }
+
+  /** Keeps a file of which neither the log nor this worker has any record. */
+  async #keepStranger(uuid: string): Promise<boolean> {
+    const { machine, self, runs } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    const dir = runs.of(uuid);
+    const isListed = listCopies(machine(), uuid).some((copy) => copy.node === self && containsData(copy));
+    if (vm?.stamps === undefined || isListed || recordedStamp(vm, self) !== undefined) return false;
+    if ((await hasSizeRecord(dir)) || (await readNoteIn(volumeDirectory(dir)))?.uuid === uuid) return false;
+    return (await this.keep(vm, "damaged")) !== null;
   }
 
   /**

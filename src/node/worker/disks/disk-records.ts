@@ -1,5 +1,6 @@
 /** Connects the gate (`vm/volumes/disk-gate.ts`) to the log, the trace and the other workers. */
 
+import { briefMs } from "../../../base/time-limits.ts";
 import type { OwnFile } from "../../../machine/model/disks/destruction.ts";
 import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
 import { layoutLevel, levelOf } from "../../../machine/model/level.ts";
@@ -8,17 +9,21 @@ import { getVmByUuid } from "../../../machine/state/query.ts";
 import { destructionLine } from "../../../shell/destruction-line.ts";
 import type { DiskRecords } from "../../../vm/driver.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
+import type { DiskChecks } from "./disk-checks.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "askOwner">;
+type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "askOwner" | "requests">;
 
-export function diskRecordsOf(
-  options: Options,
-  uuid: string,
-  files: Pick<DiskRecords, "examineCopy" | "keep">,
-): DiskRecords {
+export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks): DiskRecords {
   const { self, machine, trace, group } = options;
   return {
-    ...files,
+    async examineCopy({ isUrgent, confirmed }) {
+      if (!isUrgent) await options.requests.linearize(briefMs);
+      return disks.examineCopy(uuid, confirmed);
+    },
+    async keep() {
+      const vm = getVmByUuid(machine(), uuid);
+      if (vm !== undefined) await disks.keep(vm, "damaged");
+    },
     standing: () => standingOf(machine(), uuid, self),
     layout() {
       const spec = getVmByUuid(machine(), uuid)?.spec;

@@ -37,6 +37,7 @@ import {
   type SectionRequest,
   unwritable,
 } from "../../../vm/volumes/volume-transfer.ts";
+import { announceFill } from "../../../vm/volumes/disk-gate.ts";
 import { joinedVm, mayFill, mayReopen } from "../../../worker/vms/replica.ts";
 import { streamAndClose } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
@@ -59,11 +60,11 @@ type Answer = Promise<Init<LinkCopyResponse>>;
 export class CopyKeeper {
   readonly #options: Options;
   readonly #vms: LocalVms;
-  readonly #beforeFill: (uuid: string) => Promise<void>;
+  readonly #requireSettled: (uuid: string) => void;
 
-  /** `beforeFill` must precede each replacement of the copy. */
-  constructor(options: Options, vms: LocalVms, beforeFill: (uuid: string) => Promise<void>) {
-    this.#beforeFill = beforeFill;
+  /** `requireSettled` throws while the copy moves to another pool. */
+  constructor(options: Options, vms: LocalVms, requireSettled: (uuid: string) => void) {
+    this.#requireSettled = requireSettled;
     this.#options = options;
     this.#vms = vms;
   }
@@ -118,9 +119,9 @@ export class CopyKeeper {
       if (!fillingSteps.has(step))
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
-      await this.#beforeFill(uuid);
+      this.#requireSettled(uuid);
       if (step === "fill" || step === "open") {
-        const found = await this.#vms.disks.beforeFill(uuid, parseGiven(request.stamp)?.confirmed);
+        const found = await announceFill(runs.of(uuid), parseGiven(request.stamp)?.confirmed);
         const answer =
           step === "open" ? await this.#open(request, link, fetch, over) : await this.#fill(request, fetch);
         return { ...answer, stamp: found === null ? "" : JSON.stringify(found) };

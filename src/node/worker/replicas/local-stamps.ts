@@ -19,6 +19,7 @@ import { readStamped, writeStampNote } from "../../../vm/replicas/stamp-file.ts"
 import { digestOfData } from "../../../vm/replicas/volume-digest.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
+import { hasArrivingVolume } from "../../../vm/volumes/volume-file.ts";
 import { inspectVolume } from "../../../vm/volumes/volume-integrity.ts";
 import { isFileError, listDataAt, syncVolume } from "../../../vm/volumes/volume-transfer.ts";
 import { callAndClose } from "../../host/member-call.ts";
@@ -108,9 +109,12 @@ export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): P
   return file !== null && isMismatch(stampVerdict(vm.uuid, recordedStamp(vm, former), { ...file, isOpen: false }));
 }
 
-async function readFile({ runs }: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
-  const dir = runs.of(uuid);
-  const isOpen = isRunning || (await new CopyServer(dir).isServing());
+async function readFile(options: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
+  const dir = options.runs.of(uuid);
+  // A guest that arrives with its volume has another file open, until that replaces this one.
+  const isOwner = getVmByUuid(options.machine(), uuid)?.owner === options.self;
+  const isUsed = isRunning && (isOwner || !(await hasArrivingVolume(dir)));
+  const isOpen = isUsed || (await new CopyServer(dir).isServing());
   if (!isOpen && (await inspectVolume(dir, false)) !== null) return null;
   const file = await readStamped(dir);
   return file && { ...file, isOpen };

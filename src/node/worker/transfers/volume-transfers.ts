@@ -87,7 +87,7 @@ export class VolumeTransfers {
       await this.#vms.endCopyServer(uuid);
       const path = await runs.newVolume(runs.of(uuid));
       const install = async (file: string): Promise<void> =>
-        installVolume(await admit(runs.of(uuid), { kind: "fill" }), runs.of(uuid), file);
+        installVolume(await admit(runs.of(uuid), { kind: "fill" }), file);
       const { sent, total } = await receiveVolume({ path, install, ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });

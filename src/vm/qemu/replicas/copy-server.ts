@@ -27,7 +27,7 @@ import type { CopyTarget, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
 import { patchProgress, removeDraft, requirePatchSpace } from "../../replicas/volume-patch.ts";
-import { otherNamesOfVolume } from "../../snapshots/volume-snapshots.ts";
+import { otherNamesOfVolume } from "../../volumes/volume-names.ts";
 import { inspectVolume, noteSize, installVolume } from "../../volumes/volume-integrity.ts";
 import {
   freeAt,
@@ -136,7 +136,7 @@ export class CopyServer {
     if (received?.link !== link) throw new UserError("NOT_FOUND", "its resync was interrupted");
     try {
       await this.#endServers();
-      const permit = await admit(this.#dir, { kind: "fill" }, { isUrgent: link !== stoppedLink });
+      const permit = await admit(this.#dir, { kind: "fill", isUrgent: link !== stoppedLink });
       await allowSizeOfOwner(this.#dir, received.draft.bytes);
       await received.draft.commit(permit, sentBytes);
     } finally {
@@ -158,7 +158,8 @@ export class CopyServer {
     const { size, blocks, nlink } = await stat(volume);
     // New data is stored twice for a moment, in the patch and in the copy.
     const isMostlyNew = usedBytes > 2 * blocks * 512 + sparedBytes;
-    if (nlink !== 1 || size > bytes || isMostlyNew) return null;
+    const hasOtherName = nlink !== 1 || (await otherNamesOfVolume(this.#dir)).length > 0;
+    if (hasOtherName || size > bytes || isMostlyNew) return null;
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     try {
       await requirePatchSpace(volume, 2 * Math.min(changedBytes, usedBytes));
@@ -246,8 +247,10 @@ export class CopyServer {
     await removeTemporary(this.#base);
   }
 
+  /** Returns whether a server has the replica itself open. That of a resync has only a patch or a new file. */
   async isServing(): Promise<boolean> {
-    return existsSync(this.#own) && (await this.#serverOf("")) !== undefined;
+    if (!existsSync(this.#own) || (await this.#serverOf("")) === undefined) return false;
+    return !drafts.has(this.#dir.path) && (await sizeOf(this.#part)) === undefined;
   }
 
   /** Returns whether the copy lacks only the changes that the owner knows. */
@@ -305,7 +308,7 @@ export class CopyServer {
     await makeRunDirectory(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     await receiveVolume({ path: this.#part, older: volumePath(this.#dir), ask, other });
-    await installVolume(await admit(this.#dir, { kind: "fill" }), this.#dir, this.#part);
+    await installVolume(await admit(this.#dir, { kind: "fill" }), this.#part);
   }
 
   /** Returns the hashes of chunks of the copy that this link writes. */
@@ -352,9 +355,9 @@ export class CopyServer {
   async complete(link: string, base: string): Promise<void> {
     // Check twice: the first sync may take long, and a concurrent one may get the kernel's only error report.
     await this.check(link);
-    const permit = await admit(this.#dir, { kind: "fill" }, { isUrgent: true });
+    const permit = await admit(this.#dir, { kind: "fill", isUrgent: true });
     await this.check(link);
-    await installVolume(permit, this.#dir, this.#part);
+    await installVolume(permit, this.#part);
     await writeFile(this.#base, base || link, { mode: 0o600 });
   }
 

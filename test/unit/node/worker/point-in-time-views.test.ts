@@ -17,6 +17,7 @@ import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 import { skipWithout } from "../../../optional-programs.ts";
 import { countSearches, makeSparse, scratchDirectory, textsAt } from "../../vm/sparse-files.ts";
 import { startedWorker } from "./job-worker.ts";
+import { allWithRecords } from "../../../conformance/vm/disk-records.ts";
 
 const sizeMib = 8_192;
 const texts = { 0: "root", 100: "deleted", 5_000: "deleted", 8_000: "logs" };
@@ -34,7 +35,7 @@ beforeEach((context) => skipWithout(context, "perl", "fallocate"));
 
 /** With `changed`, the VM runs, and its driver knows these changes. */
 async function workerWith(layout: object, changed?: Uint8Array) {
-  const runs = openRunDirectories({ dataDir: scratchDirectory() } as DaemonConfig);
+  const runs = allWithRecords(openRunDirectories({ dataDir: scratchDirectory() } as DaemonConfig));
   const uuid = randomUUID();
   const dir = runs.of(uuid);
   mkdirSync(dir.path, { recursive: true });

@@ -12,7 +12,7 @@ import { ensureVolume, findData, hadVolume } from "../../../../src/vm/volumes/vo
 import { acceptVolume, inspectVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { listSnapshots } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { TestPools } from "./test-pools.ts";
-import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
+import { permitFor } from "../../../conformance/vm/disk-records.ts";
 import type { RunDir } from "../../../../src/vm/driver.ts";
 
 const unavailable = { code: "POOL_UNAVAILABLE" };
@@ -24,7 +24,7 @@ test.for([
   ["findData", (dir) => findData(dir, { driver: "qemu" })],
   ["acceptVolume", acceptVolume],
   ["makeRunDirectory", makeRunDirectory],
-  ["deleteRunDirectory", (dir: RunDir) => deleteRunDirectory(forDraft, dir)],
+  ["deleteRunDirectory", async (dir: RunDir) => deleteRunDirectory(await permitFor(dir, "delete"))],
 ] satisfies [string, typeof makeRunDirectory | ((...given: Parameters<typeof hadVolume>) => Promise<unknown>)][])(
   "%s notices a pool that was unmounted since its last check, and writes nothing",
   async ([, use]) => {

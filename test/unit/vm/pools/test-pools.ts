@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import type { RunDir } from "../../../../src/vm/driver.ts";
 import { MachinePools } from "../../../../src/vm/pools/machine-pools.ts";
+import { withRecords } from "../../../conformance/vm/disk-records.ts";
 
 export class TestPools {
   readonly root = mkdtempSync(join(tmpdir(), "blixard-pools-"));
@@ -46,7 +47,7 @@ export class TestPools {
   }
 
   runDir(pool: string | null, uuid: string = randomUUID()): RunDir {
-    return { path: join(this.dataDir, "vms", uuid), pools: this.pools.access(() => pool) };
+    return withRecords({ path: join(this.dataDir, "vms", uuid), pools: this.pools.access(() => pool) });
   }
 
   /** Leaves an empty mount point. Returns a function that brings the pool back, unless something was written there. */

@@ -7,9 +7,10 @@ import type { RunDir } from "../../../../src/vm/driver.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../../../src/vm/pools/volume-relocation.ts";
 import { deleteRunDirectory, makeRunDirectory, volumePath } from "../../../../src/vm/run-directory.ts";
 import { poolOf } from "../../../../src/vm/volumes/volume-directory.ts";
-import { describeSnapshot, listSnapshots, snapshotPath } from "../../../../src/vm/snapshots/volume-snapshots.ts";
+import { describeSnapshot, listSnapshots } from "../../../../src/vm/snapshots/volume-snapshots.ts";
+import { snapshotPath } from "../../../../src/vm/volumes/volume-names.ts";
 import { TestPools } from "./test-pools.ts";
-import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
+import { permitFor } from "../../../conformance/vm/disk-records.ts";
 
 /** A daemon that dies changes nothing more, not even to clean up. So all changes from `diesAt` on fail. */
 const crash = vi.hoisted(() => ({ diesAt: Infinity, calls: 0 }));
@@ -73,7 +74,7 @@ test.for([
     if (poolOf(dir) !== target) await relocateVolume(dir, target, options);
     expect(await contentOf(dir), `step ${step}`).toEqual(before);
     expect(volumesOn(machine)).toEqual([target === null ? dir.path : join(target, basename(dir.path))]);
-    await deleteRunDirectory(forDraft, dir);
+    await deleteRunDirectory(await permitFor(dir, "delete"));
   }
   expect(locations.size).toBe(2);
 });
@@ -103,7 +104,7 @@ test("no move leaves or enters an unmounted pool, and files that no link names a
   mkdirSync(foreign);
   writeFileSync(join(foreign, "disk.raw"), "unknown");
   await relocateVolume(dir, machine.directory("slow"), options);
-  await deleteRunDirectory(forDraft, dir);
-  await deleteRunDirectory(forDraft, await vmIn(machine, "slow", basename(dir.path)));
+  await deleteRunDirectory(await permitFor(dir, "delete"));
+  await deleteRunDirectory(await permitFor(await vmIn(machine, "slow", basename(dir.path)), "delete"));
   expect(readFileSync(join(foreign, "disk.raw"), "utf8")).toBe("unknown");
 });

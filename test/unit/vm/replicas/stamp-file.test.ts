@@ -10,7 +10,7 @@ import { isMismatchOf } from "../../../../src/node/worker/replicas/local-stamps.
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { readStamped, stampFile, writeStampNote } from "../../../../src/vm/replicas/stamp-file.ts";
 import { installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
-import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
+import { permitFor } from "../../../conformance/vm/disk-records.ts";
 
 const uuid = "3f0c1a52-8c1e-4c58-9d0b-2a6f0e7b9c11";
 const stamp = { run: Number.MAX_SAFE_INTEGER, tick: Number.MAX_SAFE_INTEGER };
@@ -54,7 +54,7 @@ test("a brought file must have the stamp that the log has for its former worker"
 
 test("a file that the worker puts in place keeps the stamp", async () => {
   writeFileSync(at("next"), "other content");
-  await installVolume(forDraft, dir, at("next"));
+  await installVolume(await permitFor(dir, "fill"), at("next"));
   expect(await verdict()).toBe("matches");
   expect((await readStamped(dir))?.note?.file?.inode).toBe(String(statSync(at("disk.raw")).ino));
 });

@@ -27,11 +27,12 @@ import { blockExtents, chunkExtents, clusterBytes, writeEmptyImage } from "../..
 import { CopyServer } from "../../../../src/vm/qemu/replicas/copy-server.ts";
 import { requireVolume } from "../../../../src/vm/volumes/volume-file.ts";
 import { inspectVolume, installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
-import { replaceVolume, snapshotPath } from "../../../../src/vm/snapshots/volume-snapshots.ts";
+import { replaceVolume } from "../../../../src/vm/snapshots/volume-snapshots.ts";
+import { snapshotPath } from "../../../../src/vm/volumes/volume-names.ts";
 import { readSection, type SectionRequest } from "../../../../src/vm/volumes/volume-transfer.ts";
 import { remainsDuring, writeRemains } from "../power-cuts.ts";
 import { seed } from "../../../seeds.ts";
-import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
+import { permitFor, withRecords } from "../../../conformance/vm/disk-records.ts";
 
 const mib = 2 ** 20;
 const layout = { diskMib: 3 };
@@ -49,7 +50,7 @@ const chunksOf = (path: string): number[] => {
 function pair(former: number[], next: number[]) {
   const root = mkdtempSync(join(tmpdir(), "blixard-patch-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const dir = { path: join(root, randomUUID()) };
+  const dir = withRecords({ path: join(root, randomUUID()) });
   const volume = join(root, "volume.raw");
   const copy = join(dir.path, "disk.raw");
   mkdirSync(dir.path);
@@ -83,7 +84,11 @@ async function mixture(first = 2) {
     if (args[3] === 2 * mib) return Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC" }));
     return real.apply(this, args);
   });
-  await expect(draft.commit(forDraft, 0).finally(() => spy.mockRestore())).rejects.toMatchObject({ code: "DISK_FULL" });
+  await expect(
+    draft.commit(await permitFor(both.dir, "fill"), 0).finally(() => spy.mockRestore()),
+  ).rejects.toMatchObject({
+    code: "DISK_FULL",
+  });
   await draft.close();
   await both.server.end();
   expect(chunksOf(both.copy)).toEqual([first, 1, 1]);
@@ -103,7 +108,7 @@ test("a power cut after any step leaves the former copy or the new one", async (
   const all = await remainsDuring(dir.path, async () => {
     const draft = await PatchDraft.begin(copy, bytes);
     await compareInOrder(draft);
-    await draft.commit(forDraft, 0);
+    await draft.commit(await permitFor(dir, "fill"), 0);
     await draft.close();
   });
   const outcomes = new Set<string>();
@@ -193,7 +198,7 @@ test("the new file of an interrupted fill is resumed, not replaced by a patch", 
 test("a patch is never applied to the file that replaces its copy", async () => {
   const { dir, copy } = await mixture();
   writeFileSync(join(dir.path, "arrived"), contentOf(7, 7, 7));
-  await installVolume(forDraft, dir, join(dir.path, "arrived"));
+  await installVolume(await permitFor(dir, "fill"), join(dir.path, "arrived"));
   expect([await inspectVolume(dir), chunksOf(copy)]).toEqual([null, [7, 7, 7]]);
 });
 
@@ -211,11 +216,13 @@ test("a copy that is also a snapshot is neither patched nor served to a guest", 
 });
 
 test("a copy that becomes a snapshot while its patch arrives stays as it is", async () => {
-  const { root, copy, bytes, compare } = pair([1, 1], [2, 3]);
+  const { root, dir, copy, bytes, compare } = pair([1, 1], [2, 3]);
   const draft = await PatchDraft.begin(copy, bytes);
   await draft.compare(compare);
   linkSync(copy, join(root, "snapshot"));
-  await expect(draft.commit(forDraft, 0).finally(() => draft.close())).rejects.toThrow("has become a snapshot");
+  await expect(draft.commit(await permitFor(dir, "fill"), 0).finally(() => draft.close())).rejects.toThrow(
+    "has become a snapshot",
+  );
   expect([chunksOf(copy), existsSync(`${copy}.patch`)]).toEqual([[1, 1], false]);
 });
 

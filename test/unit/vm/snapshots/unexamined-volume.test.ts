@@ -1,7 +1,7 @@
 /** A volume that cannot be examined may have data, so it does not count as missing (row D2). */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { lstat } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -14,7 +14,7 @@ test("an error of the disk does not let a resync go on without the kept file", a
   onTestFinished(() => rmSync(dir.path, { recursive: true }));
   expect(await keepVolume(dir, "newer", { diskMib: 1 })).toBeNull();
   writeFileSync(join(dir.path, "disk.raw"), "content");
-  vi.mocked(lstat).mockRejectedValueOnce(Object.assign(new Error("EIO"), { code: "EIO" }));
-  await expect(keepVolume(dir, "newer", { diskMib: 1 })).rejects.toThrow("EIO");
+  vi.mocked(open).mockRejectedValueOnce(Object.assign(new Error("EIO"), { code: "EIO" }));
+  await expect(keepVolume(dir, "newer", { diskMib: 1 })).rejects.toThrow("cannot be examined");
   expect(await keepVolume(dir, "newer", { diskMib: 1 })).toBe("newer");
 });

@@ -1,17 +1,35 @@
 /** The gate for steps that destroy data, with real files (row D2). */
 
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { InvariantViolation } from "../../../../src/base/assert.ts";
 import type { OwnFile, Standing } from "../../../../src/machine/model/disks/destruction.ts";
 import type { DiskRecords } from "../../../../src/vm/driver.ts";
-import { removeTemporary, renameToFreeName } from "../../../../src/vm/permits/destructive-calls.ts";
+import {
+  changeFile,
+  removeFile,
+  removeTemporary,
+  renameOver,
+  renameToFreeName,
+} from "../../../../src/vm/permits/destructive-calls.ts";
 import { endRelocation } from "../../../../src/vm/pools/volume-relocation.ts";
 import { keepVolume } from "../../../../src/vm/snapshots/kept-volume.ts";
-import { admit, admitDeletion } from "../../../../src/vm/volumes/disk-gate.ts";
+import { admit, announceFill } from "../../../../src/vm/volumes/disk-gate.ts";
+import { installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { withRecords } from "../../../conformance/vm/disk-records.ts";
 
 function copyWith(standing: Standing, more: Partial<DiskRecords> = {}) {
@@ -38,8 +56,8 @@ test.each<[Standing, OwnFile | undefined, string | RegExp]>([
   ),
 ])("the deletion of files that are %s, if the owner's is %s: %s", async (standing, ownFile, outcome) => {
   const { dir, lines } = copyWith(standing, { askOwner: async () => ownFile });
-  if (typeof outcome === "string") await admitDeletion(dir);
-  else await expect(admitDeletion(dir)).rejects.toThrow(outcome);
+  if (typeof outcome === "string") await admit(dir, { kind: "delete" });
+  else await expect(admit(dir, { kind: "delete" })).rejects.toThrow(outcome);
   expect(lines).toEqual(typeof outcome === "string" ? [outcome] : []);
 });
 
@@ -47,9 +65,10 @@ test("a snapshot alone is data, and a directory without data needs no line", asy
   const { dir, path, lines } = copyWith("unrecorded");
   await keepVolume(dir, "kept", { diskMib: 1 });
   rmSync(path);
-  await expect(admitDeletion(dir)).rejects.toThrow("no command has released it");
+  await expect(admit(dir, { kind: "delete" })).rejects.toThrow("no command has released it");
   rmSync(join(dir.path, "snapshots"), { recursive: true });
-  expect([await admitDeletion(dir), lines]).toEqual([{ ground: "empty" }, []]);
+  await admit(dir, { kind: "delete" });
+  expect(lines).toEqual([]);
 });
 
 test.each(["own", "in-sync", "only"] as const)("no fill overwrites a file that is %s", async (standing) => {
@@ -59,10 +78,104 @@ test.each(["own", "in-sync", "only"] as const)("no fill overwrites a file that i
 test("a fill examines the file right before it overwrites it", async () => {
   const older = copyWith("older");
   const newer = copyWith("older", {
-    examineCopy: async () => void (await keepVolume(newer.dir, "newer", { diskMib: 1 })),
+    examineCopy: async () => ({ finding: "distinct", found: null }),
+    keep: async () => void (await keepVolume(newer.dir, "newer", { diskMib: 1 })),
   });
   for (const { dir } of [older, newer]) await admit(dir, { kind: "fill" });
   expect([older.lines, newer.lines]).toEqual([["fill superseded"], ["fill kept"]]);
+});
+
+test("a fill is refused if a file with data of its own cannot be kept", async () => {
+  const { dir, lines } = copyWith("older", { examineCopy: async () => ({ finding: "distinct", found: null }) });
+  await expect(admit(dir, { kind: "fill" })).rejects.toThrow("could not be kept");
+  expect(lines).toEqual([]);
+});
+
+test("a fill is refused if the file changes while it is examined", async () => {
+  const { dir, path } = copyWith("older", {
+    examineCopy: async () => (appendFileSync(path, "more"), { finding: "older", found: null }),
+  });
+  await expect(admit(dir, { kind: "fill" })).rejects.toThrow("has not been found to be older");
+});
+
+test("no step destroys data unless its line is written", async () => {
+  const { dir } = copyWith("own");
+  await expect(admit({ path: dir.path }, { kind: "fill" })).rejects.toThrow("is left as it is");
+  await expect(admit({ path: dir.path }, { kind: "store-tpm" })).rejects.toThrow("only a daemon can record");
+  const trace = (): never => {
+    throw new Error("the trace is full");
+  };
+  await expect(admit(copyWith("older", { trace }).dir, { kind: "fill" })).rejects.toThrow("the trace is full");
+});
+
+test("the file behind a symbolic link has data, and is kept where it is", async () => {
+  const { root, dir, path, lines } = copyWith("older", {
+    examineCopy: async () => ({ finding: "distinct", found: null }),
+    keep: async () => void (await keepVolume(dir, "kept", { diskMib: 1 })),
+  });
+  renameSync(path, join(root, "large.raw"));
+  symlinkSync("../large.raw", path);
+  const permit = await admit(dir, { kind: "fill" });
+  await expect(changeFile(permit, path, "r+", (file) => file.write("new"))).rejects.toThrow(InvariantViolation);
+  writeFileSync(`${path}.part`, "new");
+  await installVolume(permit, `${path}.part`);
+  const texts = [path, join(dir.path, "snapshots/kept.raw")].map((one) => readFileSync(one, "utf8"));
+  expect([lines, texts]).toEqual([["fill kept"], ["new", "data"]]);
+});
+
+test.each<[string, (path: string, folder: string) => void]>([
+  ["a hard link that is no snapshot", (path) => linkSync(path, `${path}.old`)],
+  ["a snapshot that is a symbolic link to its name", (path, folder) => symlinkSync(path, join(folder, "kept.raw"))],
+])("%s does not keep a file", async (_title, name) => {
+  const { dir, path } = copyWith("own");
+  mkdirSync(join(dir.path, "snapshots"));
+  name(path, join(dir.path, "snapshots"));
+  await expect(admit(dir, { kind: "replace" })).rejects.toThrow("could not be kept");
+});
+
+test.each<[string, (path: string) => void]>([
+  ["a directory", (path) => mkdirSync(path)],
+  ["a link to a device", (path) => symlinkSync("/dev/null", path)],
+])("%s in the place of a disk is not written or replaced", async (_title, make) => {
+  const { dir, path } = copyWith("older");
+  rmSync(path);
+  make(path);
+  for (const kind of ["fill", "replace", "store-tpm"] as const)
+    await expect(admit(dir, { kind })).rejects.toThrow("no regular file");
+  await expect(announceFill(dir)).rejects.toThrow("no regular file");
+  await expect(keepVolume(dir, "kept", { diskMib: 1 })).rejects.toThrow("cannot be kept");
+});
+
+test("a file that is also a snapshot is not written in place", async () => {
+  const { dir } = copyWith("own");
+  await keepVolume(dir, "kept", { diskMib: 1 });
+  await expect(admit(dir, { kind: "store-tpm" })).rejects.toThrow("is also a snapshot");
+  await expect(admit(dir, { kind: "free", layout: { diskMib: 1 } })).rejects.toThrow("is also a snapshot");
+});
+
+test("a permit is for one path and one step", async () => {
+  const one = copyWith("own");
+  const other = copyWith("discarded");
+  const permit = await admit(one.dir, { kind: "store-tpm" });
+  await expect(changeFile(permit, other.path, "r+", async () => {})).rejects.toThrow("one path");
+  await expect(removeFile(permit, one.path)).rejects.toThrow("one step");
+  const deletion = await admit(other.dir, { kind: "delete" });
+  await expect(removeFile(deletion, one.path)).rejects.toThrow("one path");
+  await expect(renameOver(deletion, one.path, other.path)).rejects.toThrow("one step");
+});
+
+test("a permit is only for the file that the gate has examined", async () => {
+  const { dir, path } = copyWith("older");
+  const permit = await admit(dir, { kind: "fill" });
+  writeFileSync(`${path}.part`, "older");
+  appendFileSync(path, " and more");
+  await expect(installVolume(permit, `${path}.part`)).rejects.toThrow("has changed since it was examined");
+  writeFileSync(`${path}.tmp`, "newest");
+  renameSync(`${path}.tmp`, path);
+  await expect(changeFile(permit, path, "r+", (file) => file.write("old"))).rejects.toThrow("has changed");
+  await expect(renameOver(permit, `${path}.part`, path)).rejects.toThrow("has changed");
+  await expect(removeFile(permit, path)).rejects.toThrow("has changed");
+  expect(readFileSync(path, "utf8")).toBe("newest");
 });
 
 test("a replacement makes the file a snapshot first, and is refused if that fails", async () => {
@@ -75,6 +188,7 @@ test("a replacement makes the file a snapshot first, and is refused if that fail
 test.each([
   ["is missing", undefined, false],
   ["is older", 1, false],
+  ["has no stamp", 0, false],
   ["is as new", 2, true],
 ])("after a move between pools, if the side that stays %s", async (_title, run, isDeleted) => {
   const { root, dir, path } = copyWith("own");

@@ -47,7 +47,7 @@ async function volume({ level = 9 } = {}) {
     async fitAsFormerRelease(layout: Volume) {
       const file = await open(path, "r+");
       await fitVolume(fileDevice(file), layout).finally(() => file.close());
-      await punchRanges(forDraft, path, await gapsWithData(path, layout));
+      await punchRanges(forDraft(path), path, await gapsWithData(path, layout));
     },
   };
 }

@@ -109,7 +109,7 @@ test("only the room of ranges that no disk uses is freed", async () => {
   await file.write(Buffer.alloc(5 * mebibyte, "x"), 0, 5 * mebibyte, 0);
   volume = { ...volume, disks: disksOf(volume).filter(({ name }) => name !== "data") };
   expect(gapsOf(volume)).toEqual([{ offsetMib: 2, diskMib: 2 }]);
-  await punchRanges(forDraft, path, await gapsWithData(path, volume));
+  await punchRanges(forDraft(path), path, await gapsWithData(path, volume));
   const texts = [0, 1, 2, 3, 4].map(async (mib) =>
     String((await file.read(Buffer.alloc(1), 0, 1, mib * mebibyte)).buffer),
   );

@@ -23,14 +23,14 @@ import { ensureVolume, requireVolume } from "../../../../src/vm/volumes/volume-f
 import { inspectVolume, installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { findDamage } from "../../../../src/vm/replicas/volume-scrub.ts";
 import { receiveVolume } from "../../../../src/vm/volumes/volume-transfer.ts";
-import { forDraft } from "../../../../src/vm/permits/destructive-calls.ts";
+import { permitFor, withRecords } from "../../../conformance/vm/disk-records.ts";
 
 const mib = 1024 * 1024;
 
 async function volumeOf(diskMib: number) {
   const root = mkdtempSync(join(tmpdir(), "blixard-integrity-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const dir = { path: join(root, randomUUID()) };
+  const dir = withRecords({ path: join(root, randomUUID()) });
   mkdirSync(dir.path);
   await ensureVolume(dir, { diskMib });
   return { dir, path: join(dir.path, "disk.raw") };
@@ -54,7 +54,7 @@ test("a file that was truncated under a guest stays damaged when it grows again,
   truncateSync(path, 4 * mib);
   expect(await inspectVolume(dir)).toMatchObject({ kind: "truncated" });
   writeFileSync(`${path}.part`, Buffer.alloc(2 * mib));
-  await installVolume(forDraft, dir, `${path}.part`);
+  await installVolume(await permitFor(dir, "fill"), `${path}.part`);
   expect(await inspectVolume(dir)).toBeNull();
 });
 
@@ -117,7 +117,7 @@ test("an image does not replace a volume that cannot be read", async () => {
 test("a call that would destroy the only copy of data violates an invariant", async () => {
   const { dir, path } = await volumeOf(1);
   const ask = () => expect.unreachable();
-  await expect(installVolume(forDraft, dir, path)).rejects.toThrow(InvariantViolation);
+  await expect(installVolume(await permitFor(dir, "fill"), path)).rejects.toThrow(InvariantViolation);
   await expect(receiveVolume({ path, older: `${path}.part`, ask })).rejects.toThrow(InvariantViolation);
   await expect(giveUpVolume(dir, "", 0)).rejects.toThrow(InvariantViolation);
   expect(statSync(path).size).toBe(mib);
