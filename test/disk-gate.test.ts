@@ -30,6 +30,7 @@ const exempt: Readonly<Record<string, readonly RegExp[]>> = {
   "vm/pools/machine-pools.ts": [/^writeWhole\(/],
   "vm/pools/pool-directory.ts": [/^writeWhole\(join\(directory, markerFile\)/],
   "vm/pools/volume-relocation.ts": [/^renameSync\(at\(\w+Link\), at\(\w+Link\)\)$/, /^copyFile\(from, to\)$/],
+  "vm/replicas/file-users.ts": [/^open\(join\(folderOf\(dir\), user\)/],
   "vm/replicas/stamp-file.ts": [/^writeWhole\(path, sector/],
   "vm/replicas/volume-patch.ts": [/^writeWhole\(join\(patchDirectory\(volume\), markerFile\)/],
   "vm/run-directory.ts": [/^unlinkSync\(join\(dir\.path, socketName\)\)$/, /^writeWhole\(join\(dir\.path, file\)/],

@@ -25,7 +25,7 @@ import {
   stampIn,
   unsealed,
   barsTakeover,
-  isWrittenAfterCrash,
+  lastWriteOf,
 } from "../machine/model/disks/stamp-note.ts";
 import { hasLostRecord, mayBeOnlyCopied, provesLostEntries } from "../machine/model/disks/stamp-note.ts";
 import type { StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
@@ -87,7 +87,7 @@ export class CopyStamps {
     const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
     if (examined === null) return { verdict: "damaged" };
     if (isMismatch(examined.verdict)) yield* tried(this.#report(uuid, examined.verdict));
-    return { verdict: examined.verdict, stamp: stampIn(uuid, examined.file) };
+    return { verdict: examined.verdict, stamp: stampIn(uuid, examined.file), lastWrite: lastWriteOf(examined.file) };
   }
 
   /** Takes a stamp from the owner. The answer has the stamp that the file has afterwards. */
@@ -112,9 +112,7 @@ export class CopyStamps {
       throw new UserError("CONFLICT", "the disk on this worker is newer than its record");
     // A late request must neither lower the stamp, nor end the link of the next run.
     const isLate = present !== undefined && !isBefore(present, stamp);
-    // With a sealed note, or one from before a reboot, the guest's writes would look like those of another program.
-    const allowsWrites = file.note?.isSealed !== true && (file.note?.file ?? file.facts).boot === file.facts.boot;
-    if (isLate && (allowsWrites || seals === true)) return { verdict, stamp: present };
+    if (isLate && (allowsWrites(file) || seals === true)) return { verdict, stamp: present };
     const taken = isLate ? present : stamp;
     if (seals === true) yield* wait(this.#ports.settle(uuid));
     const facts = seals === true ? (yield* wait(this.#ports.read(uuid)))?.facts : file.facts;
@@ -128,11 +126,14 @@ export class CopyStamps {
    */
   *distrust(uuid: string): Task<void> {
     const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
-    if (examined === null || !isDoubt(examined.verdict)) return;
+    if (examined === null) return;
+    const isSuspect = examined.verdict === "matches" && lastWriteOf(examined.file).doubt !== undefined;
+    const verdict = isSuspect ? "written" : examined.verdict;
+    if (!isDoubt(verdict)) return;
     // After a crash, two intact copies differ, too. A file in doubt takes no stamp, so a resync follows.
-    if (mayBeOnlyCopied(examined.verdict) && examined.file.note?.isSealed !== true) return;
+    if (mayBeOnlyCopied(verdict) && examined.file.note?.isSealed !== true) return;
     yield* wait(this.#ports.keep(uuid, "damaged"));
-    yield* this.#report(uuid, examined.verdict);
+    yield* this.#report(uuid, verdict);
   }
 
   /** Examines a file that a resync or a move would overwrite, and keeps it if it is `distinct`. */
@@ -153,14 +154,15 @@ export class CopyStamps {
     const isAhead = provesLostEntries(uuid, file, record, latestRun(vm));
     const verdict = isAhead ? "newer" : examined.verdict;
     const isBeforeFork = (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
-    const reason = reasonToKeep({ verdict, wasReplica: file.note?.isCopy === true, isBeforeFork });
+    const reason = reasonToKeep({ verdict, isBeforeFork });
     const isKept = reason !== null;
-    if (verdict !== "matches" || isWrittenAfterCrash(file)) yield* wait(ports.forgetBase(uuid));
+    const isCertain = verdict === "matches" && lastWriteOf(file).doubt === undefined;
+    if (!isCertain) yield* wait(ports.forgetBase(uuid));
     if (isKept) yield* wait(ports.keep(uuid, reason));
     if (isAhead) yield* wait(ports.report(uuid, aheadCopyDamage(ports.pathOf(uuid)), {}));
-    else if (verdict === "copied") yield* this.#reportUnverified(uuid, isKept);
+    else if (verdict === "copied") yield* this.#reportUnverified(uuid);
     else if (verdict !== "relocated") yield* this.#report(uuid, verdict);
-    const isCurrent = verdict === "matches" && file.note?.isSealed !== true && !isWrittenAfterCrash(file);
+    const isCurrent = isCertain && allowsWrites(file);
     if (file.note !== null && !isCurrent && !isMismatch(verdict))
       yield* wait(ports.write(uuid, unsealed(file.note, file.facts)));
     return { finding: isKept ? "distinct" : "older", found: { stamp, isKept } };
@@ -236,11 +238,11 @@ export class CopyStamps {
   }
 
   /** The replica is out of sync anyway, so no comparison can tell whether the file was changed or merely copied. */
-  *#reportUnverified(uuid: string, isKept: boolean): Task<void> {
+  *#reportUnverified(uuid: string): Task<void> {
     const ports = this.#ports;
     const path = ports.pathOf(uuid);
     const isProven = hasDamage(getVmByUuid(ports.machine(), uuid)?.damages, ports.self, mismatchDamage("copied", path));
-    if (!isProven) yield* wait(ports.report(uuid, unverifiedDamage(path, isKept ? "kept" : "compared"), {}));
+    if (!isProven) yield* wait(ports.report(uuid, unverifiedDamage(path, "kept"), {}));
   }
 
   *#report(uuid: string, verdict: StampVerdict): Task<void> {
@@ -251,6 +253,11 @@ export class CopyStamps {
     const effects = isInSync && verdict !== "newer" ? ({ excludes: true } as const) : {};
     yield* wait(ports.report(uuid, mismatchDamage(verdict, ports.pathOf(uuid)), effects));
   }
+}
+
+/** With a sealed note, or one from before a reboot, a write would look like that of another program. */
+function allowsWrites({ note, facts }: StampedFile): boolean {
+  return note?.isSealed !== true && (note?.file ?? facts).boot === facts.boot;
 }
 
 function copyNote(uuid: string, stamp: Stamp): StampNote {

@@ -34,6 +34,7 @@ import {
 } from "../machine/model/disks/stamp-note.ts";
 import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/disks/stamp-note.ts";
 import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/disks/stamp-note.ts";
+import { exceedsCrash, type LastWrite, lastWriteOf, suspectOf } from "../machine/model/disks/stamp-note.ts";
 import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/disks/stamp-record.ts";
 import type { PlacedStamp, Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
 import { type CopyRecord, hasVolume, containsData } from "../machine/model/disks/volume-record.ts";
@@ -147,11 +148,11 @@ export class OwnStamps {
   }
 
   /** Checks the file against its replica. Only that reveals a rollback within a run whose stamp was never sealed. */
-  *#checkWithCopy(uuid: string, file: StampedFile, verdict: "matches" | Doubt): Task<Damage | null> {
+  *#checkWithCopy(uuid: string, file: StampedFile, byNote: "matches" | Doubt): Task<Damage | null> {
     const ports = this.#ports;
     // An out-of-sync replica may still have the same content, which would show that this file is unchanged.
     const isAtSameRest = this.#isBehindAtSameRest(uuid, file.note);
-    const copy = this.#reachableCopy(uuid, verdict === "matches" && !isAtSameRest ? "in-sync" : "any");
+    const copy = this.#reachableCopy(uuid, byNote === "matches" && !isAtSameRest ? "in-sync" : "any");
     const shown = copy && (yield* tried(wait(ports.ask(copy.node, uuid, { kind: "show" }))));
     const own = stampIn(uuid, file);
     const isOvertaken = own !== undefined && shown?.stamp?.run === own.run && isBefore(own, shown.stamp);
@@ -161,10 +162,14 @@ export class OwnStamps {
       copy?.state === "in-sync" && isAheadOfLog(shown?.stamp, recordedStamp(vm, copy.node), latestRun(vm));
     if (yield* this.#holdsInLatestState(uuid, isCopyAhead))
       return yield* this.#refuse(uuid, "older", overtakenDamage(ports.pathOf(uuid)));
-    const isCopyInDoubt = shown !== undefined && shown.verdict !== "damaged" && isDoubt(shown.verdict);
+    const areBothUnproven = byNote === "matches" && shown?.verdict === "matches" && copy?.state === "in-sync";
+    const suspect = areBothUnproven ? yield* this.#suspect(copy, file, shown.lastWrite) : null;
+    const verdict = suspect === "own" ? "written" : byNote;
+    const isCopyInDoubt =
+      suspect === "copy" || (shown !== undefined && shown.verdict !== "damaged" && isDoubt(shown.verdict));
     if (verdict === "matches" && !isCopyInDoubt) return null;
     const isComparable = copy !== undefined && (isCopyInDoubt || shown?.verdict === "matches");
-    const isBarred = barsTakeover(verdict) && this.#hasTakenOver(uuid, file);
+    const isBarred = barsTakeover(byNote) && this.#hasTakenOver(uuid, file);
     const isKnown = isBarred && this.#differing.get(uuid) === file.facts.modifiedMs;
     const isEqual = isComparable && !isKnown ? yield* tried(wait(ports.isEqual(copy))) : undefined;
     if (isBarred && isEqual !== true) {
@@ -180,6 +185,18 @@ export class OwnStamps {
     else if (copy !== undefined && isEqual === false)
       yield* tried(wait(ports.ask(copy.node, uuid, { kind: "distrust" })));
     return null;
+  }
+
+  /** Looks for a second sign that another program has written one of two copies, whose times prove nothing. */
+  *#suspect(copy: CopyRecord, file: StampedFile, ofCopy: LastWrite | undefined): Task<"own" | "copy" | null> {
+    if (ofCopy === undefined || file.note?.isStart === true) return null;
+    if ((lastWriteOf(file).doubt ?? ofCopy.doubt) === undefined) return null;
+    // Both ages must be of the same moment.
+    const present = yield* wait(this.#ports.read(copy.uuid));
+    const suspect = present && suspectOf(lastWriteOf(present), ofCopy);
+    if (suspect === null || !suspect.needsSample) return suspect?.file ?? null;
+    const sample = yield* tried(wait(this.#ports.sample(copy)));
+    return sample !== undefined && exceedsCrash(sample) ? suspect.file : null;
   }
 
   /** Whether the file is a replica that has become the volume, and no operator has given up the former one for it. */
@@ -318,6 +335,7 @@ export class OwnStamps {
       stamp,
       file: facts,
       ...(seals && { isSealed: true }),
+      ...(occasion === "start" && { isStart: true }),
       ...(shared && { shared }),
       ...(record && { recordedRun: record.run }),
     };
@@ -348,8 +366,12 @@ export class OwnStamps {
     if (examined?.verdict !== "matches" || examined.file.note === null || !examined.file.isOpen) return undefined;
     const { note, facts } = examined.file;
     const shared = this.#sharedWith(copy, note);
-    if (shared === undefined || !isSameStamp(note.stamp, shared)) return { note, hasWritten: isDue };
     const hasWritten = facts.modifiedMs !== note.file?.modifiedMs;
+    if (shared === undefined || !isSameStamp(note.stamp, shared)) {
+      // A write that the replica may lack must not look like that of another program.
+      if (hasWritten) yield* wait(this.#ports.write(uuid, unsealed(note, facts)));
+      return { note, hasWritten: isDue || hasWritten };
+    }
     if (!hasWritten && !isDue) return { note, hasWritten };
     const next = { ...unsealed(note, facts), stamp: { run: shared.run, tick: shared.tick + 1 }, shared };
     yield* this.#write(next);
@@ -401,7 +423,7 @@ export class OwnStamps {
   }
 
   /**
-   * Runs `change`, in which this worker itself writes the file. A sealed note is unsealed first and sealed again
+   * Runs `change`, in which this worker itself writes the file. The note is unsealed first, and gets the new time
    * afterwards, so that the write does not look like that of another program.
    */
   whileChanging<Value>(uuid: string, change: Task<Value>): Task<Value> {
@@ -413,11 +435,11 @@ export class OwnStamps {
     const examined = getVmByUuid(ports.machine(), uuid)?.stamps === undefined ? null : yield* this.#examine(uuid);
     if (examined === null) return yield* change;
     if (examined.verdict !== "matches") throw new UserError("CONFLICT", "the disk does not match its stamp");
-    const { note, facts } = examined.file;
-    if (note?.isSealed !== true) return yield* change;
+    const { note, facts, isOpen } = examined.file;
+    if (note === null || (isOpen && note.isSealed !== true)) return yield* change;
     yield* wait(ports.write(uuid, unsealed(note, facts)));
     const result = yield* change;
-    yield* wait(ports.settle(uuid));
+    if (note.isSealed === true) yield* wait(ports.settle(uuid));
     const changed = yield* wait(ports.read(uuid));
     if (changed !== null) yield* wait(ports.write(uuid, { ...note, file: changed.facts }));
     return result;

@@ -2,7 +2,7 @@
 
 import type { Damage, DamageEffects } from "../machine/model/disks/damage-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import type { StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
+import type { LastWrite, Sample, StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
 import type { Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
 import type { CopyRecord } from "../machine/model/disks/volume-record.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -31,6 +31,8 @@ export interface StampAnswer {
   /** `damaged`: the file is missing, truncated or unreadable. */
   readonly verdict: StampVerdict | "damaged";
   readonly stamp?: Stamp | undefined;
+  /** Only in the answer of a replica to `show`. */
+  readonly lastWrite?: LastWrite | undefined;
 }
 
 /** Each result fails with a `UserError` if a disk, a worker or the quorum does. */
@@ -55,6 +57,8 @@ export interface StampPorts {
   forgetBase(uuid: string): Pending<void>;
   /** Compares the file here with the copy. No guest writes them. */
   isEqual(copy: CopyRecord): Pending<boolean>;
+  /** Like `isEqual`, for a few chunks, so it takes about the same time for each size. */
+  sample(copy: CopyRecord): Pending<Sample>;
   ask(node: NodeId, uuid: string, question: StampQuestion): Pending<StampAnswer>;
   /** These three end when this node has applied the entry, or all earlier ones. */
   report(uuid: string, damage: Damage, effects: DamageEffects): Pending<void>;

@@ -27,6 +27,7 @@
  *     equal.json            the volume is equal to its replica, while the VM is stopped
  *     resting-marks.json    dirty bitmaps for backups, while the VM is stopped; inherited-marks.json: while it runs
  *     admission.json        QEMU has opened a Ceph volume; admitted.json: it may write it; ceph.log: of its client
+ *     users/                who has the volume open, or which time it had when they closed it
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     unconfined            why the VM has the rights of the daemon

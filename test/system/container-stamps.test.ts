@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { isWrittenAfterCrash, stampVerdict } from "../../src/machine/model/disks/stamp-note.ts";
+import { stampVerdict } from "../../src/machine/model/disks/stamp-note.ts";
 import { readStamped, writeStampNote } from "../../src/vm/replicas/stamp-file.ts";
 import { missingForMachines } from "./power.ts";
 import { programUnderTest } from "./program.ts";
@@ -14,13 +14,12 @@ const run = useRun();
 const uuid = "3f0c1a52-8c1e-4c58-9d0b-2a6f0e7b9c11";
 const stamp = { run: 1, tick: 0 };
 
-/** The time of a file that was in use proves no damage. But after a later time, a resync compares all of the file. */
-function findingInNewContainer(): { verdict: string; isComparedWhole: boolean } {
+function verdictInNewContainer(before = "true"): string {
   const script = `import(process.argv[1]).then((it) => it.readStamped({ path: "." })).then(JSON.stringify).then(console.log)`;
   const program = [process.execPath, "-e", script, join(programUnderTest, "dist/vm/replicas/stamp-file.js")];
-  const read = execFileSync("unshare", ["--pid", "--fork", "--mount-proc", ...program], { cwd: run.directory });
-  const file = { ...JSON.parse(read.toString()), isOpen: false };
-  return { verdict: stampVerdict(uuid, { ...stamp, node: "n1" }, file), isComparedWhole: isWrittenAfterCrash(file) };
+  const machine = ["--pid", "--fork", "--mount-proc", "sh", "-c", `${before} && exec "$@"`, "sh", ...program];
+  const file = JSON.parse(execFileSync("unshare", machine, { cwd: run.directory }).toString());
+  return stampVerdict(uuid, { ...stamp, node: "n1" }, { ...file, isOpen: false, isTimeUncertain: false });
 }
 
 test.skipIf(missingForMachines() !== null)("only a write after the restart of a container is in doubt", async () => {
@@ -30,7 +29,7 @@ test.skipIf(missingForMachines() !== null)("only a write after the restart of a 
   writeFileSync(disk, "content");
   dateAt(Date.now() - 1_000);
   await writeStampNote(dir, { uuid, stamp, file: (await readStamped(dir))!.facts });
-  expect(findingInNewContainer()).toEqual({ verdict: "matches", isComparedWhole: false });
-  dateAt(Date.now() + 600_000);
-  expect(findingInNewContainer()).toEqual({ verdict: "matches", isComparedWhole: true });
+  dateAt(Date.now());
+  expect(verdictInNewContainer()).toBe("matches");
+  expect(verdictInNewContainer("sleep 0.3 && touch disk.raw")).toBe("written");
 });

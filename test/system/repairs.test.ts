@@ -37,6 +37,8 @@ const diskOn = (name: string, id = uuid): string => join(directoryOn(name, id), 
 const textAt = (path: string, atMib: number): string =>
   readFileSync(path).toString("latin1", atMib * mib, atMib * mib + 5);
 
+const stampOn = (name: string): string => readFileSync(join(directoryOn(name), "disk.raw.stamp.json"), "utf8");
+
 function snapshotsOn(name: string): readonly string[] {
   const folder = join(directoryOn(name), "snapshots");
   return (existsSync(folder) ? readdirSync(folder) : [])
@@ -275,11 +277,10 @@ describe.skipIf(lacksQemu)("with a replica", () => {
 
   test("the patrol repairs an overwritten replica, and finds a touched one equal", async () => {
     await createWithReplica();
-    const stampOnN3 = () => readFileSync(join(directoryOn("n3"), "disk.raw.stamp.json"), "utf8");
-    await until(() => stampOnN3().includes("isSealed"), "the replica is at rest");
-    const before = stampOnN3();
+    await until(() => stampOn("n3").includes("isSealed"), "the replica is at rest");
+    const before = stampOn("n3");
     touch(diskOn("n3"));
-    await until(() => stampOnN3() !== before, "the replica has a new stamp");
+    await until(() => stampOn("n3") !== before, "the replica has a new stamp");
     expect([(await vm()).damages, snapshotsOn("n3")]).toEqual([undefined, []]);
     (await overwriteReplica())();
     await isNamed(/another program has changed/);
@@ -308,7 +309,10 @@ describe.skipIf(lacksQemu)("with a replica", () => {
     },
   );
 
-  /** Leaves the files as a power cut and the replay of ZFS do: the note is of another boot, and the time is new. */
+  /**
+   * Leaves the files as a power cut and the replay of ZFS do: the note is of another boot, and the time is new. That
+   * time is no evidence on any file system, because the boot seems to precede the note, as with a wrong clock.
+   */
   function cutPower(name: string): void {
     const path = join(directoryOn(name), "disk.raw.stamp.json");
     const note = JSON.parse(readFileSync(path, "utf8"));
@@ -332,6 +336,54 @@ describe.skipIf(lacksQemu)("with a replica", () => {
     await cluster.revive();
     await isInSync();
     expect([(await vm()).damages, snapshotsOn("n2"), snapshotsOn("n3")]).toEqual([undefined, [], []]);
+  });
+
+  test.for([
+    { differing: 1, kept: [] },
+    { differing: 6, kept: ["newer"] },
+  ])("after a replay, $differing of 8 MiB differ: the replica is kept as $kept", async ({ differing, kept }) => {
+    await createWithReplica(" --failover never");
+    await must("vm start db", ...waits);
+    await isInSync();
+    for (const name of ["n2", "n3"]) writeAt(diskOn(name), 6 * mib, "newer");
+    await until(() => !stampOn("n2").includes("isStart"), "the stamp has advanced under the guest");
+    await turnOff(cluster.node("n2"));
+    for (let at = 7 - differing; at < 7; at += 1) writeAt(diskOn("n2"), at * mib, "older");
+    cutPower("n2");
+    await cluster.revive();
+    await must("vm start db", ...waits);
+    await until(() => textAt(diskOn("n3"), 6) === "older", "the replica is filled again");
+    expect(snapshotsOn("n3").map((path) => textAt(path, 6))).toEqual(kept);
+    expect((await vm()).damages?.length ?? 0).toBe(kept.length);
+  });
+
+  test("the server of an excluded replica notes its closing time, so a later write is named and kept", async () => {
+    await createWithReplica();
+    await must("vm start db", ...waits);
+    const n3 = cluster.node("n3");
+    for (const isWritten of [false, true]) {
+      await isInSync();
+      await n3.stop();
+      const entry = join(n3.dataDir, "vms", uuid, "users/server-1");
+      await until(async () => (await vm()).secondCopy.state === "behind", "the replica is excluded");
+      await until(() => readFileSync(entry, "utf8").includes(uuid), "its server has ended");
+      if (isWritten) writeAt(diskOn("n3"), 6 * mib, "other");
+      await n3.start();
+      await isInSync();
+      expect(snapshotsOn("n3").map((path) => textAt(path, 6))).toEqual(isWritten ? ["other"] : []);
+      expect((await vm()).damages?.length ?? 0).toBe(Number(isWritten));
+    }
+    expect(textAt(diskOn("n3"), 6)).not.toBe("other");
+  });
+
+  test("a live migration keeps an older copy that another program has written", async () => {
+    await createWithReplica();
+    await must("vm set db --replicas 1");
+    await until(async () => (await vm()).secondCopy === undefined, "the replica is an older copy");
+    writeAt(diskOn("n3"), 6 * mib, "other");
+    await must("vm start db", ...waits);
+    await must("vm migrate db --to n3 --live", ...waits);
+    expect(snapshotsOn("n3").map((path) => textAt(path, 6))).toEqual(["other"]);
   });
 
   test("chmod and chown cost no comparison", async () => {

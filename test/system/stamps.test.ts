@@ -133,7 +133,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("stamps", () => {
     await expectNamed("n2", "outdated", /went back in time/);
   });
 
-  test("another file in the place of a copy that is behind is named, and compared whole", async () => {
+  test("another file in the place of a copy that is behind is named, and kept", async () => {
     await create();
     const n2 = cluster.node("n2");
     await n2.kill9();
@@ -147,7 +147,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("stamps", () => {
     await n2.start();
     await expectEqualCopies();
     await expectNamed("n2", "unverified", /copied or replaced the disk/);
-    expect(snapshotsOn("n2")).toEqual([]);
+    expect(snapshotsOn("n2").map((path) => readFileSync(path).includes("another content"))).toEqual([true]);
   });
 
   const older = join(saved, "disk.raw");

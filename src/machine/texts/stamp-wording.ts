@@ -40,7 +40,6 @@ export function changedDamage(verdict: Doubt, path: string, hasCopy: boolean): D
 const fates = {
   used: "the VM goes on with it, and the second copy becomes a snapshot before its resync",
   kept: "it becomes a snapshot before its resync",
-  compared: "it is a second copy, so its resync compares it whole and repairs it",
 } as const;
 
 export function unverifiedDamage(path: string, fate: keyof typeof fates): Damage {

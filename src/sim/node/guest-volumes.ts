@@ -40,6 +40,8 @@ export class GuestVolumes {
   readonly #inodes = new WeakMap<GuestVolume, string>();
   #files = 0;
   #boot = { count: 0, atMs: 0 };
+  /** Whether the file system may give a file a new time after a power cut. */
+  replays = false;
   /** The stamps that are stored beside the files. */
   readonly notes = new Map<string, StampNote>();
   /** The file to which the owner's dirty bitmap refers. This record is in the data directory, not in the pool. */
@@ -175,7 +177,8 @@ export class GuestVolumes {
     const file = this.#volumes.get(uuid);
     this.advance(uuid);
     if (file === undefined) return null;
-    return { note: this.notes.get(uuid) ?? null, facts: this.#factsOf(file), bootedMs: this.#boot.atMs, isOpen };
+    const times = { bootedMs: this.#boot.atMs, readMs: this.#world.scheduler.nowMs, isTimeUncertain: this.replays };
+    return { note: this.notes.get(uuid) ?? null, facts: this.#factsOf(file), ...times, isOpen };
   }
 
   #factsOf(file: GuestVolume): FileFacts {

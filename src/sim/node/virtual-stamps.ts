@@ -5,6 +5,7 @@ import { passedOverAt } from "../../machine/decisions/disks/data-loss.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { type Damage, hasDamage } from "../../machine/model/disks/damage-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
+import type { Sample } from "../../machine/model/disks/stamp-note.ts";
 import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { lastingIndex } from "../../raft/forgotten.ts";
@@ -52,6 +53,7 @@ export function virtualStamps(node: SimulatedNode, groupMember: GroupMember): St
     keep: (uuid) => now(() => host.volumes.keep(uuid)),
     forgetBase: (uuid) => now(() => void host.volumes.bases.delete(uuid)),
     isEqual: ({ uuid, node: to }) => call(node, to, (other) => isEqual(node, other, uuid)),
+    sample: ({ uuid, node: to }) => call(node, to, (other) => sample(node, other, uuid)),
     ask: (to, uuid, question) => call(node, to, (_, stamps) => stamps.answer(uuid, self, question)),
     report(uuid, damage, effects) {
       const vm = getVmByUuid(groupMember.machine, uuid);
@@ -71,6 +73,12 @@ export function virtualStamps(node: SimulatedNode, groupMember: GroupMember): St
 function* isEqual(node: SimulatedNode, other: SimulatedNode, uuid: string): Task<boolean> {
   const [own, copy] = [node, other].map(({ host }) => host.volumes.fileOf(uuid));
   return own?.records === copy?.records && own?.origin === copy?.origin;
+}
+
+/** Files of another origin differ everywhere. Otherwise only the last records do. */
+function* sample(node: SimulatedNode, other: SimulatedNode, uuid: string): Task<Sample> {
+  const [own, copy] = [node, other].map(({ host }) => host.volumes.fileOf(uuid)?.origin);
+  return { compared: 64, differing: own === copy ? Number(!(yield* isEqual(node, other, uuid))) : 64 };
 }
 
 /** Runs a task for a request of the worker. A `UserError` makes the request fail. */

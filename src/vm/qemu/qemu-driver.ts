@@ -58,6 +58,7 @@ import { pcArguments } from "./pc-arguments.ts";
 import { certificateObstacle } from "./pc-obstacles.ts";
 import { withTpm } from "./tpm.ts";
 import { type Access, endConfined, grant, releaseDirectory } from "../confinement/confined-directory.ts";
+import { noteGuest } from "../replicas/file-users.ts";
 import { readTail } from "../log-tail.ts";
 import { inScope } from "../vm-scope.ts";
 import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confinement.ts";
@@ -213,6 +214,8 @@ async function prepare(
   const extras = options.extras?.(spec, waits !== false) ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
   const isDirect = !store.isInCeph && (await prepareDirectIo(program(options), spec, dir, waits));
+  // A guest that arrives with its volume opens another file.
+  if (spec.diskMib > 0 && !store.isInCeph && waits !== true) await noteGuest(dir, waits === false);
   const volumeFile = volumeName(dir);
   const machine = {
     name,

@@ -27,6 +27,7 @@ import { parentLink, vmEnvironment } from "../guard.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { noteOwnWrite } from "../replicas/stamp-file.ts";
 import { readJson, writeJson } from "../run-directory.ts";
 import { volumeOf } from "../volumes/volume-choice.ts";
 import { blockNodes } from "./disks/block-nodes.ts";
@@ -190,6 +191,7 @@ export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promis
     isLeft = dir.records === undefined;
     if (isLeft) return true;
     await new FileVolume(dir).write(missing.position + missing.offset, missing.data);
+    await noteOwnWrite(dir);
     return true;
   } catch (error) {
     logUnexpected(error);

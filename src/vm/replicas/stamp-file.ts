@@ -16,12 +16,14 @@ import type { FileFacts, StampedFile, StampNote } from "../../machine/model/disk
 import { writeWhole } from "../../system/whole-file.ts";
 import type { RunDir } from "../driver.ts";
 import { bootDateMs, presentBoot } from "../present-boot.ts";
-import { confirmPool, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
+import { confirmPool, stampFile, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { forTemporary, openToChange } from "../permits/destructive-calls.ts";
+import { maySetTimes, noteUnused, readClosing } from "./file-users.ts";
 import { readText } from "../run-directory.ts";
 
-export const stampFile = `${volumeFile}.stamp.json`;
 const sectorBytes = 512;
+/** The time of the boot is known only by coarse clocks. */
+const bootErrorMs = 50;
 /** Errors that the file or its disk cause. */
 const lostCodes = new Set(["ENOENT", "EIO", "EISDIR", "EBADMSG", "EUCLEAN"]);
 /** Serializes access by run directory, so that a reader sees stamp and volume file at the same moment. */
@@ -32,9 +34,26 @@ const notePath = (dir: RunDir): string => join(volumeDirectory(dir), stampFile);
 /** Returns null if the volume is missing. */
 export function readStamped(dir: RunDir): Promise<Omit<StampedFile, "isOpen"> | null> {
   return queues.run(dir.path, async () => {
-    const note = await readNote(dir);
+    const text = await readNoteText(dir);
+    const note = parseNote(text);
+    const boot = note?.isSealed === true ? undefined : note?.file?.boot;
+    // This precedes the time of the file, which a user may still change.
+    const closing = boot === undefined ? undefined : await readClosing(dir, text, boot);
     const found = await statOf(dir).catch((error: unknown) => ifLost(dir, error));
-    return found && { note, facts: factsIn(found), changedMs: Number(found.ctimeMs), bootedMs: bootDateMs() };
+    if (found === null) return null;
+    const times = { changedMs: Number(found.ctimeMs), bootedMs: bootDateMs() + bootErrorMs, readMs: Date.now() };
+    const isTimeUncertain = boot !== undefined && (await maySetTimes(dir));
+    return { note, facts: factsIn(found), ...times, closing, isTimeUncertain };
+  });
+}
+
+/** Notes the time of a file that was in use at a crash, so that a later write is evident on every file system. */
+export function closeAfterCrash(dir: RunDir): Promise<void> {
+  return queues.run(dir.path, async () => {
+    const text = await readNoteText(dir);
+    const note = parseNote(text);
+    if (note?.file !== undefined && note.isSealed !== true && note.file.boot !== presentBoot())
+      await noteUnused(dir, text);
   });
 }
 
@@ -62,7 +81,7 @@ export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise
   });
 }
 
-/** Notes the time that the file has after this worker has completed a patch, so that its resync can continue. */
+/** Notes the time that the file has after a write of this worker, which must not look like that of another program. */
 export function noteOwnWrite(dir: RunDir): Promise<void> {
   return queues.run(dir.path, async () => {
     const note = await readNote(dir);
@@ -81,8 +100,11 @@ function factsIn({ ino, size, birthtimeNs, ctimeNs, mtimeMs }: BigIntStats): Fil
 }
 
 async function readNote(dir: RunDir): Promise<StampNote | null> {
-  const text = await readFile(notePath(dir), "utf8").catch((error: unknown) => ifLost(dir, error));
-  return text === null ? null : parseNote(text);
+  return parseNote(await readNoteText(dir));
+}
+
+async function readNoteText(dir: RunDir): Promise<string> {
+  return (await readFile(notePath(dir), "utf8").catch((error: unknown) => ifLost(dir, error))) ?? "";
 }
 
 async function ifLost(dir: RunDir, error: unknown): Promise<null> {

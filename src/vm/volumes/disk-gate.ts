@@ -22,6 +22,7 @@ import { obstacleTexts } from "../../machine/texts/layout-wording.ts";
 import type { DiskRecords, ExaminedCopy, RunDir } from "../driver.ts";
 import type { Call, DiskPermit } from "../permits/destructive-calls.ts";
 import { type ExaminedFile, examineFile, mayHaveData } from "../permits/examined-file.ts";
+import { forgetClosings } from "../replicas/file-users.ts";
 import { readNoteIn } from "../replicas/stamp-file.ts";
 import { checkRequestedLayout } from "./layout-file.ts";
 import { confirmPool, linkTarget, snapshotFolderName, volumeDirectory, volumeFile } from "./volume-directory.ts";
@@ -61,7 +62,9 @@ export async function admit(dir: RunDir, wanted: DiskStep): Promise<DiskPermit> 
       if (records === undefined) throw refusal(dir, "untraced");
       records.trace(step.kind, ruling.ground);
     }
-    return { dir, path, file, calls: callsOf(step.kind, ruling.ground) } as DiskPermit;
+    const calls = callsOf(step.kind, ruling.ground);
+    if (calls.includes("write")) await forgetClosings(dir);
+    return { dir, path, file, calls } as DiskPermit;
   }
 }
 

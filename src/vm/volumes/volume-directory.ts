@@ -23,6 +23,7 @@ export const poolLink = "pool";
 /** These exist while the volume moves to another pool (`pools/volume-relocation.ts`). */
 export const otherLinks = { next: "pool.next", former: "pool.former" } as const;
 export const volumeFile = "disk.raw";
+export const stampFile = `${volumeFile}.stamp.json`;
 export const snapshotFolderName = "snapshots";
 /** Above the descriptors of the images and of all network interfaces. */
 const volumeDescriptor = firstDescriptor + 100;

@@ -19,6 +19,7 @@ import { rangesWithData } from "./volume-fitting.ts";
 import { noteSize, installVolume, requireIntactVolume } from "./volume-integrity.ts";
 import { confirmPool, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 import { removeTemporary, changeFile, forTemporary } from "../permits/destructive-calls.ts";
+import { noteGuest } from "../replicas/file-users.ts";
 import { admit } from "./disk-gate.ts";
 import { arrangeVolume, freeUnusedRanges } from "./volume-arrangement.ts";
 
@@ -88,6 +89,7 @@ export async function syncArrivingVolume(dir: RunDir): Promise<number> {
 /** Installs the received volume, and replaces any older copy. The process of the VM keeps the file open. */
 export async function installArrivedVolume(dir: RunDir): Promise<void> {
   await installVolume(await admit(dir, { kind: "fill", isUrgent: true }), arrivingPath(dir));
+  await noteGuest(dir, true);
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {

@@ -61,7 +61,7 @@ export async function hasSizeRecord(dir: RunDir): Promise<boolean> {
 export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Damage | null> {
   const path = volumePath(dir);
   try {
-    if (!isWritten && (await completePatch(path))) await noteOwnWrite(dir).catch(ignore("disk-full"));
+    if (!isWritten && (await hasMarkedPatch(path))) await completeOwnPatch(dir);
     // The record is read first, because the file may grow meanwhile.
     const record = await readRecord(dir);
     const { size, ino } = await (isWritten ? stat(path, { bigint: true }) : probe(path));
@@ -81,6 +81,14 @@ export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Dam
     if (!unreadableCodes.has(code)) throw error;
     return { kind: "unreadable", detail: `the disk ${path} cannot be read: ${code}` };
   }
+}
+
+/** The first note has the present boot, so that no failure leaves a time that looks like a write after a crash. */
+async function completeOwnPatch(dir: RunDir): Promise<void> {
+  const noteWrite = (): Promise<void> => noteOwnWrite(dir).catch(ignore("disk-full", "absent"));
+  await noteWrite();
+  await completePatch(volumePath(dir));
+  await noteWrite();
 }
 
 /** Returns whether a release without such records may have replaced the file (`outdated-record.ts`). */

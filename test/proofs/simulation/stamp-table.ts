@@ -67,6 +67,15 @@ export const changes = {
     node.disk.wipe();
     node.state = "lost";
   },
+  /** As by ZFS after a power cut. */
+  "file was replayed"(node) {
+    node.host.volumes.replays = true;
+    node.host.volumes.fileOf(uuid)!.modifiedMs = fresh(node).modifiedMs;
+  },
+  "file is another one, where a replay may set the time"(node) {
+    node.host.volumes.replays = true;
+    put(node, fresh(node), imageOf(node).facts.inode);
+  },
   "file was only copied, with its time"(node) {
     const { records, modifiedMs = 0 } = node.host.volumes.fileOf(uuid)!;
     put(node, { records, modifiedMs });

@@ -24,22 +24,9 @@ function isBarred({ place, moment, operation }: Cell): boolean {
   return place === "copy" && moment === "while the VM is stopped" && operation === "failover";
 }
 
-/**
- * Without a comparison, a copied file and another one are the same to a worker. So both must have this outcome. If the
- * VM had the changed file as its own, either version may be the wanted one.
- */
-function unverifiedCost({ place }: Cell) {
-  return { kinds: ["unverified"], snapshots: place === "owner" ? 1 : 0 };
-}
-
-/** The time of a file that was open at a crash proves nothing. `damage.md` lists this case as not noticed. */
-function isWrittenAfterCrash({ change, moment }: Cell): boolean {
-  return change === "file is another one, written in its place" && moment !== "while the VM is stopped";
-}
-
-/** Whether the VM then continues with that file, and its replica follows it. */
-function losesNewest(cell: Cell): boolean {
-  return isWrittenAfterCrash(cell) && cell.place === "owner" && cell.moment === "in a short outage";
+/** Without a comparison, a copied file and another one are the same to a worker. So both must have this outcome. */
+function unverifiedCost(cell: Cell) {
+  return { kinds: ["unverified"], snapshots: isBarred(cell) ? 0 : 1 };
 }
 
 type Expectation = (outcome: Outcome, cell: Cell) => void;
@@ -52,8 +39,7 @@ function named(kind: RegExp): Expectation {
 const expectations: Record<Cell["change"], Expectation> = {
   "file went back in time": named(/outdated|changed/),
   "file is another one, written in its place"(outcome, cell) {
-    if (isWrittenAfterCrash(cell)) expect.soft(costOf(outcome), titleOf(cell)).toEqual(free);
-    else named(isBarred(cell) ? /^unverified$/ : /changed/)(outcome, cell);
+    named(isBarred(cell) ? /^unverified$/ : /changed/)(outcome, cell);
   },
   "file is another one, renamed to its place"(outcome, cell) {
     if (isComparable(cell)) named(/^changed$/)(outcome, cell);
@@ -70,10 +56,21 @@ const expectations: Record<Cell["change"], Expectation> = {
     expect.soft([namesRollback(outcome), outcome.usesChanged], titleOf(cell)).toEqual([true, false]),
   "data directory is another one": (outcome, cell) =>
     expect.soft(outcome, titleOf(cell)).toMatchObject({ hasFailed: true, damages: [], snapshots: 0 }),
+  "file was replayed"(outcome, cell) {
+    // No replay changes a file at rest, so there it is a `touch`, which only a comparison clears.
+    const isTouched = cell.moment === "while the VM is stopped";
+    if (!isTouched || isComparable(cell)) expect.soft(costOf(outcome), titleOf(cell)).toEqual(free);
+  },
+  "file is another one, where a replay may set the time"(outcome, cell) {
+    // The VM has gone on with the other copy, or the replica was behind. A resync then compares the file whole.
+    const isUnused =
+      cell.moment === "in a long outage" || (cell.place === "copy" && cell.moment === "in a short outage");
+    if (!isUnused) named(isBarred(cell) ? /^unverified$/ : /changed/)(outcome, cell);
+  },
   "file was only copied, with its time"(outcome, cell) {
     // A crash leaves no exact time, so the VM may go on with an earlier moment of its run.
     const isUsedAfterCrash = cell.place === "owner" && cell.moment === "in a short outage";
-    expect.soft(costOf(outcome), titleOf(cell)).toEqual(isUsedAfterCrash ? unverifiedCost(cell) : free);
+    expect.soft(costOf(outcome), titleOf(cell)).toEqual(isUsedAfterCrash ? unverifiedCost : free);
   },
   "file was only copied": (outcome, cell) =>
     expect.soft(costOf(outcome), titleOf(cell)).toEqual(isComparable(cell) ? free : unverifiedCost(cell)),
@@ -84,7 +81,7 @@ test.each(Object.keys(changes))("%s", { timeout: 900_000 }, async (change) => {
     const { outcome, result } = playCell(cell);
     const title = titleOf(cell);
     expect.soft(result.problems, title).toEqual([]);
-    expect.soft(outcome, title).toMatchObject({ hasNewest: !losesNewest(cell), isEqual: true });
+    expect.soft(outcome, title).toMatchObject({ hasNewest: true, isEqual: true });
     if (outcome === undefined) continue;
     if (isBarred(cell) && change.startsWith("file is another")) expect.soft(outcome.hasRunOnChanged, title).toBe(false);
     expectations[cell.change](outcome, cell);
@@ -114,6 +111,18 @@ test.each(["owner", "copy"] as const)(
     expect(outcome?.damages.at(-1)?.detail).toMatch(/data directory went back in time.*becomes a snapshot/);
   },
 );
+
+test.each<[Cell["place"], Cell["moment"]]>([
+  ["owner", "in a short outage"],
+  ["owner", "in a short outage of both"],
+  ["owner", "in a long outage"],
+  ["copy", "in a long outage"],
+  ["copy", "in an outage of both"],
+])("a replay that gives the file of the %s a new time %s is no damage", (place, moment) => {
+  const { outcome, result } = playCell({ change: "file was replayed", place, moment, operation: "start" });
+  expect(result.problems).toEqual([]);
+  expect(outcome).toMatchObject({ hasNewest: true, isEqual: true, isRepaired: true, damages: [], snapshots: 0 });
+});
 
 test("a replica that is copied with its time after a power cut of both machines costs only a comparison", () => {
   const change = "file was only copied, with its time";

@@ -149,16 +149,14 @@ export function ownFileBy(verdict: StampVerdict | "damaged"): OwnFile {
 /** What the stamp says about a file that a resync or a move would overwrite. */
 export interface OverwrittenCopy {
   readonly verdict: StampVerdict;
-  /** Whether its stamp came from another worker. An operator may have replaced the VM's own file on purpose. */
-  readonly wasReplica: boolean;
   /** Whether the VM has gone on from an earlier moment than this file has. */
   readonly isBeforeFork: boolean;
 }
 
-const mayHaveOtherData: ReadonlySet<StampVerdict> = new Set(["unstamped", "foreign", "replaced", "written"]);
+const mayHaveOtherData: ReadonlySet<StampVerdict> = new Set(["unstamped", "foreign", "replaced", "written", "copied"]);
 
 /** Returns why the source of a fill does not supersede this file, which must then become a snapshot; or null. */
-export function reasonToKeep({ verdict, wasReplica, isBeforeFork }: OverwrittenCopy): "newer" | "damaged" | null {
-  if (mayHaveOtherData.has(verdict) || (verdict === "copied" && !wasReplica)) return "damaged";
+export function reasonToKeep({ verdict, isBeforeFork }: OverwrittenCopy): "newer" | "damaged" | null {
+  if (mayHaveOtherData.has(verdict)) return "damaged";
   return verdict === "newer" || isBeforeFork ? "newer" : null;
 }

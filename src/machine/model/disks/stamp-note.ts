@@ -2,6 +2,10 @@
  * The stamp note: metadata beside a volume file that detects a rollback or replacement of the file. If a pool or
  * directory is rolled back, so is the note, and its stamp is older than the recorded one. If only the file is replaced,
  * it differs from its description in the note. Nothing is stored inside the volume file.
+ *
+ * A note that is not sealed has the time of an earlier moment, because the file was in use. Its last user has ended by
+ * its closing time, or with its machine. So a time after that closing, or after the next boot, shows another program.
+ * Without either, the time proves nothing, and only the other copy can give a second sign (`suspectOf`).
  */
 
 import { isBefore, type PlacedStamp, type Stamp, type StampRecord } from "./stamp-record.ts";
@@ -25,6 +29,8 @@ export interface StampNote {
   readonly file?: FileFacts;
   /** The file was durable, and nothing may write it before the note changes. */
   readonly isSealed?: true;
+  /** The worker may still prepare this file for its guest, which changes only this copy. */
+  readonly isStart?: true;
   /** The stamp came from the owner. */
   readonly isCopy?: true;
   /** The latest stamp that the replica has confirmed. */
@@ -35,11 +41,24 @@ export interface StampNote {
   readonly logIndex?: number;
 }
 
+/** The time of a file when its last user had ended. */
+export interface Closing {
+  readonly modifiedMs: number;
+  readonly boot: string;
+  /** It was noted at that very moment. Otherwise another program may have written the file before. */
+  readonly isWitnessed: boolean;
+}
+
 export interface StampedFile {
   readonly note: StampNote | null;
   readonly facts: FileFacts;
   /** When the machine has booted, by the clock of `modifiedMs`. */
   readonly bootedMs: number;
+  /** When these facts were read, by the same clock. */
+  readonly readMs: number;
+  readonly closing?: Closing | undefined;
+  /** Whether the file system may give a file a time by itself after a crash, as ZFS does when it replays its log. */
+  readonly isTimeUncertain?: boolean;
   /** When the file or its attributes were last changed. No program can set this time. */
   readonly changedMs?: number;
   /** Whether a guest, or the link from a guest, has the file open. */
@@ -67,6 +86,8 @@ export type StampVerdict = "matches" | Mismatch | Doubt;
 const lostTimeMs = 60_000;
 /** Some programs and file systems round the mtime to one or two seconds. */
 const coarseTimeMs = 2_000;
+/** A write reaches the other copy, and the notes of running daemons, within this time. */
+const unnotedMs = 5_000;
 
 export function isDoubt(verdict: StampVerdict): verdict is Doubt {
   return verdict === "backdated" || verdict === "written" || mayBeOnlyCopied(verdict);
@@ -127,16 +148,75 @@ function fileVerdict({ file: noted, isSealed }: StampNote, file: StampedFile): S
   const lostMs = isSealed === true || isSameBoot ? 0 : lostTimeMs;
   const roundedMs = facts.modifiedMs % 1_000 === 0 ? coarseTimeMs : 0;
   if (facts.modifiedMs < noted.modifiedMs - lostMs - roundedMs && !isClockBehind) return "backdated";
-  if (isSameFile) return wasInUse ? "matches" : "written";
+  if (isSameFile) return wasInUse ? verdictAfterUse(noted, file) : "written";
   // A guest may have written for a moment after the last note, but not after the next boot.
   const laterMs = isSealed === true ? roundedMs : Math.max(lostMs, coarseTimeMs);
   const isAfterBoot = !isSameBoot && facts.modifiedMs > bootedMs;
   return isAfterBoot || facts.modifiedMs > noted.modifiedMs + laterMs ? "copied" : "relocated";
 }
 
-/** Returns whether a file that was in use at a crash has a time after the boot. That proves nothing in either way. */
-export function isWrittenAfterCrash({ note, facts, bootedMs }: StampedFile): boolean {
+function verdictAfterUse(noted: FileFacts, file: StampedFile): StampVerdict {
+  const { facts, bootedMs, readMs, closing, isTimeUncertain = false } = file;
+  const isClockBehind = bootedMs < noted.modifiedMs || readMs + 1 < facts.modifiedMs;
+  if (isWrittenAfterCrash(file) && !isTimeUncertain && !isClockBehind) return "written";
+  if (closing === undefined || closing.modifiedMs === facts.modifiedMs) return "matches";
+  const isLater = facts.modifiedMs > closing.modifiedMs;
+  if (closing.boot === facts.boot) return isLater ? "written" : "backdated";
+  // A power cut may have taken the latest time, or a replay may have set it.
+  return isLater && !isTimeUncertain ? "written" : "matches";
+}
+
+/** Returns whether a file that was in use at a crash has a time after the boot. */
+function isWrittenAfterCrash({ note, facts, bootedMs }: StampedFile): boolean {
   return note?.file !== undefined && note.file.boot !== facts.boot && facts.modifiedMs > bootedMs;
+}
+
+/** What the time of a file that `matches` says about its last write. */
+export interface LastWrite {
+  /** How long ago that was. Unlike a time, this can be compared between machines. */
+  readonly ageMs: number;
+  /** Whether a power cut may have taken a later time. */
+  readonly mayBeLater: boolean;
+  /**
+   * Set if the write may be that of another program. `unnoted`: no daemon and no witness has seen it. `after-boot`: its
+   * time is after a crash, but the file system or a wrong clock may have given it.
+   */
+  readonly doubt?: "unnoted" | "after-boot" | undefined;
+}
+
+export function lastWriteOf(file: StampedFile): LastWrite {
+  const { note, facts, readMs, closing, isOpen } = file;
+  const ageMs = readMs - facts.modifiedMs;
+  if (note?.file === undefined || note.isSealed === true) return { ageMs, mayBeLater: false };
+  const write = { ageMs, mayBeLater: note.file.boot !== facts.boot };
+  const isWitnessed = closing?.isWitnessed === true && facts.modifiedMs <= closing.modifiedMs;
+  if (isOpen || isWitnessed || note.isStart === true) return write;
+  if (isWrittenAfterCrash(file)) return { ...write, doubt: "after-boot" };
+  return facts.modifiedMs > note.file.modifiedMs + unnotedMs ? { ...write, doubt: "unnoted" } : write;
+}
+
+/**
+ * Returns which of two copies in sync another program may have written, by a second sign. A guest writes both at once,
+ * so one that was written much later than the other is suspect. A time after the boot allows no such conclusion:
+ * then `needsSample` is set, and the file is suspect only if `exceedsCrash`.
+ */
+export function suspectOf(own: LastWrite, copy: LastWrite): { file: "own" | "copy"; needsSample: boolean } | null {
+  const isAlone = (one: LastWrite, other: LastWrite): boolean =>
+    one.doubt === "unnoted" && other.ageMs - one.ageMs > (other.mayBeLater ? lostTimeMs : unnotedMs);
+  if (isAlone(own, copy) || own.doubt === "after-boot") return { file: "own", needsSample: own.doubt !== "unnoted" };
+  if (isAlone(copy, own) || copy.doubt === "after-boot") return { file: "copy", needsSample: copy.doubt !== "unnoted" };
+  return null;
+}
+
+/** How many chunks with data, spread over two copies, were compared, and how many of them differ. */
+export interface Sample {
+  readonly compared: number;
+  readonly differing: number;
+}
+
+/** Returns whether two copies differ in more than the last writes before a crash explain. */
+export function exceedsCrash({ compared, differing }: Sample): boolean {
+  return differing >= 4 && differing > compared / 10;
 }
 
 /** Returns whether no VM may start from a replica with this verdict, unless an operator accepts that. */
@@ -181,6 +261,6 @@ export function isComplete(record: StampRecord | undefined): boolean {
 
 /** Returns the note for a file that its worker is about to change, or has changed. */
 export function unsealed(note: StampNote, file: FileFacts): StampNote {
-  const { isSealed: _, ...open } = note;
+  const { isSealed: _, isStart: __, ...open } = note;
   return { ...open, file };
 }

@@ -48,7 +48,7 @@ import { unlessStalled, volumeDirectory } from "../../../vm/volumes/volume-direc
 import { isFileError } from "../../../vm/volumes/volume-transfer.ts";
 import type { ExaminedCopy } from "../../../vm/driver.ts";
 import { passedOverAt } from "../../../machine/decisions/disks/data-loss.ts";
-import { readNoteIn } from "../../../vm/replicas/stamp-file.ts";
+import { closeAfterCrash, readNoteIn } from "../../../vm/replicas/stamp-file.ts";
 import { containsData } from "../../../machine/model/disks/volume-record.ts";
 import { isSameLayout } from "../../../machine/model/disks/layout-lineage.ts";
 
@@ -365,6 +365,7 @@ export class DiskChecks {
       if (levelOf(machine()) < damageLevel) await removeSizeRecord(dir);
     }
     if (!this.#users.isRunning(uuid)) await inspectVolume(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
+    await closeAfterCrash(dir);
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(volumePath(dir)).catch(ignore("absent"));
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await noteSize(dir);

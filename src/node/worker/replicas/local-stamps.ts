@@ -6,7 +6,7 @@ import { UserError } from "../../../base/errors.ts";
 import { briefMs, hangMs } from "../../../base/time-limits.ts";
 import { isOneOf, isTrue, shape, shapeProblem } from "../../../machine/model/check-value.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
-import { isMismatch, type StampedFile, stampVerdict } from "../../../machine/model/disks/stamp-note.ts";
+import { isMismatch, type Sample, type StampedFile, stampVerdict } from "../../../machine/model/disks/stamp-note.ts";
 import { isStamp, recordedStamp, type StampReport } from "../../../machine/model/disks/stamp-record.ts";
 import type { CopyRecord } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, workerName } from "../../../machine/state/query.ts";
@@ -38,6 +38,8 @@ type Users = Pick<StampPorts, "keep" | "report"> & {
 
 /** A start or a stop waits this long for the worker of the copy. */
 const askMs = 2_000;
+/** A sample has at most this many chunks. */
+const sampleChunks = 64;
 
 const questionShape = shape(
   { kind: isOneOf("show", "take", "distrust", "verify") },
@@ -97,6 +99,7 @@ export function localStampPorts(options: StampOptions, users: Users): StampPorts
       isEqual(options, copy, (text) => onComparison(copy.uuid, text))
         .catch(explain)
         .finally(() => onComparison(copy.uuid, null)),
+    sample: (copy) => sample(options, copy).catch(explain),
     ask: (node, uuid, question) => ask(options, node, uuid, question),
     record: (uuid, stamps) => record(options, uuid, stamps),
     catchUp: () => options.requests.linearize(briefMs),
@@ -154,6 +157,28 @@ function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord, 
     }
     await renewEqualMarker(runs.of(uuid), sinceIndex);
     return true;
+  });
+}
+
+/** Divides the volume into equal parts, and compares the first chunk of each in which either file has data. */
+function sample(options: StampOptions, { uuid, node }: CopyRecord): Promise<Sample> {
+  return withPeer(options, node, async (peer) => {
+    const path = volumePath(options.runs.of(uuid));
+    const count = Math.ceil((await stat(path)).size / 2 ** 20);
+    const partChunks = Math.ceil(count / sampleChunks);
+    const found = { compared: 0, differing: 0 };
+    for (let first = 0; first < count; first += partChunks) {
+      const listed = peer.vm.linkCopy({ step: "hash", uuid, listsData: true, first });
+      const [data, { dataPlaces }] = await Promise.all([listDataAt(path, first), listed]);
+      const index = Math.min(data.places[0] ?? count, dataPlaces[0] ?? count);
+      if (index >= Math.min(count, first + partChunks)) continue;
+      const places = [index, index + 1];
+      const asked = peer.vm.linkCopy({ step: "digest", uuid, places });
+      const [own, { hashes }] = await Promise.all([digestFrom(options, uuid, places), asked]);
+      found.compared += 1;
+      if (!own.equals(hashes)) found.differing += 1;
+    }
+    return found;
   });
 }
 

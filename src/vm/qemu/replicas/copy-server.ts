@@ -25,6 +25,7 @@ import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { kill } from "../../confinement/confined-user.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
+import { startWitness } from "../../replicas/file-users.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
 import { patchProgress, removeDraft, requirePatchSpace } from "../../replicas/volume-patch.ts";
 import { otherNamesOfVolume } from "../../volumes/volume-names.ts";
@@ -90,7 +91,10 @@ export class CopyServer {
     this.#dir = dir;
     this.#own = join(dir.path, "copy-server");
     this.#base = join(this.#own, "base");
-    this.#servers = [new NbdProcess(this.#own), new NbdProcess(join(this.#own, "second"))];
+    this.#servers = [
+      new NbdProcess(this.#own, () => startWitness(dir, "server-1")),
+      new NbdProcess(join(this.#own, "second"), () => startWitness(dir, "server-2")),
+    ];
   }
 
   /** Path of the new replica while it is incomplete. */

@@ -5,6 +5,7 @@ import { randomBytes, randomInt } from "node:crypto";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { Writable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { nextBackoffMs } from "../../../base/backoff.ts";
@@ -54,9 +55,12 @@ export interface ServerOrder {
 export class NbdProcess {
   /** Contains the server's key, pid file and log. */
   readonly #directory: string;
+  readonly #startWitness: () => Promise<Writable | null>;
 
-  constructor(directory: string) {
+  /** `startWitness` returns a stream that a server of the replica must hold until it ends (`file-users.ts`). */
+  constructor(directory: string, startWitness = async (): Promise<Writable | null> => null) {
     this.#directory = directory;
+    this.#startWitness = startWitness;
   }
 
   /** Serves the file with a new key. The former process must have ended. */
@@ -66,12 +70,17 @@ export class NbdProcess {
     await writeFile(join(this.#directory, "link"), order.link, { mode: 0o600 });
     const isConfined = order.confines?.() === true && (await machineObstacle()) === null;
     await (isConfined ? this.#confine(path) : releaseDirectory({ path: this.#directory }));
+    const witness = isPatch(path) ? null : await this.#startWitness();
+    return { port: await this.#listenAnywhere(order, path, witness).finally(() => witness?.destroy()), key };
+  }
+
+  async #listenAnywhere(order: ServerOrder, path: string, witness: Writable | null): Promise<number> {
     const { first, last } = order.ports;
     const count = last - first + 1;
     // Start at a random port, so that the first attempt usually succeeds.
     for (let tried = 0, offset = randomInt(count); tried < count; tried++) {
       const port = first + ((offset + tried) % count);
-      if (await this.#listen(order, port, path)) return { port, key };
+      if (await this.#listen(order, port, path, witness)) return port;
     }
     throw new UserError("DRIVER_FAILED", `the ports ${first} to ${last} are all in use`, {
       next: withFlags`Start the daemon of this worker with a larger range of ${flag("disk-ports")}.`,
@@ -141,14 +150,14 @@ export class NbdProcess {
   }
 
   /** Starts the server in a session of its own. Returns false if the port is taken. */
-  async #listen(order: ServerOrder, port: number, path: string): Promise<boolean> {
+  async #listen(order: ServerOrder, port: number, path: string, witness: Writable | null): Promise<boolean> {
     const dir = this.#directory;
     const logPath = join(dir, "log");
     const { command, listening } = this.#command(order, path);
     for (const stale of [join(dir, "pid"), listening]) await rm(stale, { force: true });
     const socket = await openNbdSocket(order.host, port);
     if (socket === null) return false;
-    const child = this.#spawn(command, socket);
+    const child = this.#spawn(command, socket, witness);
     child.unref();
     child.on("error", () => undefined); // it has no pid then
     if (child.pid === undefined) throw notInstalled();
@@ -162,13 +171,13 @@ export class NbdProcess {
     throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${hangMs} ms`}`);
   }
 
-  #spawn([file = program, ...args]: readonly string[], socket: NbdSocket): ChildProcess {
+  #spawn([file = program, ...args]: readonly string[], socket: NbdSocket, witness: Writable | null): ChildProcess {
     const cwd = this.#directory;
     const env = { PATH: [process.env["PATH"], vmEnvironment.PATH].filter(Boolean).join(":"), LC_ALL: "C" };
     let log: number | undefined;
     try {
       log = openSync(join(cwd, "log"), "w", 0o600);
-      return spawn(file, args, { cwd, detached: true, stdio: ["ignore", log, log, socket.descriptor], env });
+      return spawn(file, args, { cwd, detached: true, stdio: [witness ?? "ignore", log, log, socket.descriptor], env });
     } finally {
       socket.close();
       if (log !== undefined) closeSync(log);
@@ -182,13 +191,16 @@ function notInstalled(): UserError {
   });
 }
 
+function isPatch(path: string): boolean {
+  return path.endsWith(".qcow2");
+}
+
 /** `served` is the path by which the server reaches the file. Some builds of QEMU lock it only if they are asked to. */
 function imageArguments(path: string, served: string): readonly string[] {
-  const isPatch = path.endsWith(".qcow2");
   const file = { "file.driver": "file", "file.locking": "on", "file.filename": served };
   // The daemon syncs a patch itself (`patch-draft.ts`), so that QEMU never waits for that.
-  const cache = isPatch ? ["--cache", "unsafe"] : [];
-  return [...cache, "--discard", "unmap", "--image-opts", option({ driver: isPatch ? "qcow2" : "raw", ...file })];
+  const cache = isPatch(path) ? ["--cache", "unsafe"] : [];
+  return [...cache, "--discard", "unmap", "--image-opts", option({ driver: isPatch(path) ? "qcow2" : "raw", ...file })];
 }
 
 export function textOf(path: string): Promise<string> {

@@ -8,7 +8,8 @@ import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import { stampVerdict } from "../../../../src/machine/model/disks/stamp-note.ts";
 import { isMismatchOf } from "../../../../src/node/worker/replicas/local-stamps.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
-import { readStamped, stampFile, writeStampNote } from "../../../../src/vm/replicas/stamp-file.ts";
+import { readStamped, writeStampNote } from "../../../../src/vm/replicas/stamp-file.ts";
+import { stampFile } from "../../../../src/vm/volumes/volume-directory.ts";
 import { installVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { permitFor } from "../../../conformance/vm/disk-records.ts";
 

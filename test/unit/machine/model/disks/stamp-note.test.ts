@@ -7,7 +7,12 @@ import {
   nextStamp,
   stampVerdict,
 } from "../../../../../src/machine/model/disks/stamp-note.ts";
-import { provesLostEntries } from "../../../../../src/machine/model/disks/stamp-note.ts";
+import {
+  exceedsCrash,
+  lastWriteOf,
+  provesLostEntries,
+  suspectOf,
+} from "../../../../../src/machine/model/disks/stamp-note.ts";
 import type { FileFacts, StampedFile, StampNote } from "../../../../../src/machine/model/disks/stamp-note.ts";
 
 const record = { node: "n1", run: 5, tick: 0 };
@@ -18,8 +23,12 @@ const rebooted = { boot: "second" };
 const other = { inode: "11", birth: "8" };
 
 function fileOf(note: StampNote | null, facts: Partial<FileFacts> = {}, isOpen = false): StampedFile {
-  return { note, facts: { ...noted, ...facts }, bootedMs: 2_000_000, isOpen };
+  return { note, facts: { ...noted, ...facts }, bootedMs: 2_000_000, readMs: 3_000_000, isOpen };
 }
+
+const onZfs = { isTimeUncertain: true };
+const afterBoot = { ...rebooted, modifiedMs: 2_500_001 };
+const closed = (boot: string, modifiedMs = 1_200_001) => ({ closing: { modifiedMs, boot, isWitnessed: true } });
 
 test.each<[string, StampedFile, string]>([
   ["nothing has happened", fileOf(sealed), "matches"],
@@ -47,7 +56,25 @@ test.each<[string, StampedFile, string]>([
   ["a power cut that has taken the time", fileOf(open, { ...rebooted, modifiedMs: 990_001 }), "matches"],
   ["a power cut, and another inode number", fileOf(open, { ...rebooted, inode: "11" }), "matches"],
   ["a power cut, and an older file", fileOf(open, { ...rebooted, modifiedMs: 500_001 }), "backdated"],
-  ["a power cut, and the replay of ZFS", fileOf(open, { ...rebooted, modifiedMs: 2_500_001 }), "matches"],
+  ["a power cut, and the replay of ZFS", { ...fileOf(open, afterBoot), ...onZfs }, "matches"],
+  ["a power cut, and cp in place", fileOf(open, afterBoot), "written"],
+  ["a power cut, and a time in the future", { ...fileOf(open, afterBoot), readMs: 2_400_000 }, "matches"],
+  ["the last user has ended", { ...fileOf(open, { modifiedMs: 1_200_001 }), ...closed("first") }, "matches"],
+  ["the same, and cp in place", { ...fileOf(open, { modifiedMs: 1_200_002 }), ...closed("first") }, "written"],
+  ["the same on ZFS", { ...fileOf(open, { modifiedMs: 1_200_002 }), ...closed("first"), ...onZfs }, "written"],
+  ["the same, and cp -p in place", { ...fileOf(open, { modifiedMs: 1_100_001 }), ...closed("first") }, "backdated"],
+  ["the same, and a power cut that takes the time", { ...fileOf(open, rebooted), ...closed("first") }, "matches"],
+  ["the same, and a replay", { ...fileOf(open, afterBoot), ...closed("first"), ...onZfs }, "matches"],
+  [
+    "the same, and cp in a rescue system",
+    { ...fileOf(open, { ...rebooted, modifiedMs: 1_500_001 }), ...closed("first") },
+    "written",
+  ],
+  [
+    "a replay, the start of the daemon, and cp in place",
+    { ...fileOf(open, afterBoot), ...closed("second", 2_100_001), ...onZfs },
+    "written",
+  ],
   ["a power cut, and a clock that is 30 s behind", { ...fileOf(open, rebooted), bootedMs: 980_000 }, "matches"],
   [
     "a power cut, and a replay with a clock that is hours behind",
@@ -66,6 +93,32 @@ test.each<[string, StampedFile, string]>([
 ])("%s", (_title, file, verdict) => {
   expect(stampVerdict("db", record, file)).toBe(verdict);
   expect(stampVerdict("db", undefined, file), "a file without a record is trusted").toBe("matches");
+});
+
+const writtenAt = (modifiedMs: number, more: Partial<FileFacts> = {}) => fileOf(open, { modifiedMs, ...more });
+
+test.each<[string, StampedFile, StampedFile, ReturnType<typeof suspectOf>]>([
+  ["a guest has written both without a daemon", writtenAt(1_500_001), writtenAt(1_499_001), null],
+  ["only the VM's file is later", writtenAt(1_500_001), writtenAt(1_400_001), { file: "own", needsSample: false }],
+  ["only the replica is later", writtenAt(1_400_001), writtenAt(1_500_001), { file: "copy", needsSample: false }],
+  [
+    "a witness has seen that time",
+    writtenAt(1_400_001),
+    { ...writtenAt(1_500_001), ...closed("first", 1_500_001) },
+    null,
+  ],
+  ["a daemon has noted that time", writtenAt(1_001_001), writtenAt(900_001), null],
+  ["a power cut may have taken the other time", writtenAt(1_500_001), writtenAt(1_470_001, rebooted), null],
+  ["a worker prepares the file", fileOf({ ...open, isStart: true }, { modifiedMs: 1_500_001 }), fileOf(open), null],
+  ["the clocks of the workers differ", writtenAt(1_500_001), { ...writtenAt(1_400_001), readMs: 2_900_000 }, null],
+  ["ZFS may have replayed", { ...fileOf(open, afterBoot), ...onZfs }, fileOf(open), { file: "own", needsSample: true }],
+])("the second sign if %s", (_title, own, copy, suspect) => {
+  expect(suspectOf(lastWriteOf(own), lastWriteOf(copy))).toEqual(suspect);
+});
+
+test("a crash explains a few chunks, or a tenth", () => {
+  const exceeds = (differing: number, compared: number) => exceedsCrash({ compared, differing });
+  expect([exceeds(3, 3), exceeds(6, 64), exceeds(4, 8), exceeds(7, 64)]).toEqual([false, false, true, true]);
 });
 
 test("a copy may differ by one tick from the end of its run, and by none from what it has confirmed", () => {
