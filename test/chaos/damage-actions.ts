@@ -1,7 +1,17 @@
 /** What an admin does to files, pools and data directories, with the programs that an admin would use. */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, rmSync, statSync, truncateSync } from "node:fs";
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+} from "node:fs";
 import { dirname, join, relative } from "node:path";
 import type { TestNode } from "../system/test-node.ts";
 import type { Harm } from "./damage-plan.ts";
@@ -62,6 +72,8 @@ export class AdminFiles {
         return withFile(directory, () =>
           execFileSync("cp", ["-a", "--remove-destination", this.#savedDisk(node), disk]),
         );
+      case "move and link":
+        return withFile(disk, () => this.#moveAndLink(disk, node, isInPlace));
       case "delete the notes":
         return withFile(disk, () => removeFrom(directory, (name) => /^disk\.raw\..*json$/.test(name)));
       case "roll back the directory":
@@ -88,6 +100,18 @@ export class AdminFiles {
     const { directory, copy } = this.#undo;
     copyVolume(copy, directory, false);
     return directory;
+  }
+
+  /** A move to another file system makes a new file, which no admin does while the file is open. */
+  #moveAndLink(disk: string, node: TestNode, isSameFileSystem: boolean): void {
+    if (lstatSync(disk).isSymbolicLink()) return;
+    const folder = this.#site.largeDiskOf(node);
+    mkdirSync(folder, { recursive: true });
+    const target = join(folder, `${readdirSync(folder).length}.raw`);
+    if (isSameFileSystem || this.#site.isOpen(disk)) renameSync(disk, target);
+    else execFileSync("cp", ["-a", disk, target]);
+    rmSync(disk, { force: true });
+    symlinkSync(target, disk);
   }
 
   #keepForUndo(directory: string): void {
@@ -148,7 +172,7 @@ function restore(from: string, to: string, isInPlace: boolean, isMeant: (name: s
       continue;
     }
     // A snapshot may be a second name of the disk, and must not change with it.
-    if (before !== undefined && before.nlink > 1) rmSync(target);
+    if (before !== undefined && (before.nlink > 1 || lstatSync(source).isSymbolicLink())) rmSync(target);
     execFileSync("cp", ["-a", source, dirname(target)]);
   }
 }

@@ -28,6 +28,8 @@ export interface Desk {
   revive(): Promise<void>;
   /** Returns whether the worker was shown as failed in time. */
   awaitFailure(node: TestNode): Promise<boolean>;
+  /** Returns whether the replica on this worker, whose daemon does not run, was excluded in time. */
+  awaitExclusion(node: TestNode): Promise<boolean>;
   leader(): Promise<TestNode>;
   log(text: string): void;
 }
@@ -101,6 +103,25 @@ export const commands: Readonly<Record<CommandName, Command>> = {
   "kill a daemon": (desk, choice) => desk.site.killDaemon(desk.worker(roleOf(choice))),
   "kill the guest": async (desk) => desk.site.killGuests(),
   "join anew": (desk, choice) => joinAnew(desk, desk.worker(roleOf(choice))),
+
+  "stop a daemon": (desk, choice) => desk.site.killDaemon(desk.worker(roleOf(choice)), "SIGTERM"),
+  "end the VMs": async (desk, choice) => desk.log(await desk.site.endVms(desk.worker("owner"), choice % 3 === 0)),
+  async "exclude the replica"(desk, choice) {
+    const node = desk.worker("replica");
+    await (choice % 2 === 0 ? desk.site.killDaemon(node, "SIGTERM") : desk.site.turnOff(node));
+    await desk.awaitExclusion(node);
+  },
+  "cut the power": ({ site }) => Promise.all(site.nodes.map((node) => site.turnOff(node))),
+  async "drain, and lose a machine"(desk, choice) {
+    const { name } = desk.worker(choice % 4 === 0 ? "owner" : "replica");
+    const victim = [desk.worker("owner"), desk.worker("replica"), bystander(desk)][choice % 3] ?? bystander(desk);
+    await desk.give(`worker drain ${name}`);
+    await pass(choice * 2);
+    await desk.site.turnOff(victim);
+    if (await desk.awaitFailure(victim)) await desk.settle();
+    await desk.revive();
+    await desk.give(`worker undrain ${name}`);
+  },
 
   "follow advice": followAdvice,
   wait: ({ site }) => pass(patrolMs + site.pace * 500),

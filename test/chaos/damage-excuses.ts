@@ -6,10 +6,8 @@ import type { Harm, Role } from "./damage-plan.ts";
 export interface Incident {
   readonly harm: Harm;
   readonly role: Role;
-  /** Whether a guest ran at that moment. */
+  /** Whether a guest, or the server of a replica, had the file open at that moment. */
   readonly isOpen: boolean;
-  /** Whether its machine has crashed under a guest, and no guest has booted since. */
-  readonly isAfterCrash: boolean;
   readonly hasReplicaInSync: boolean;
   /** Set if the saved files are from the run of the VM that a crash has ended: how much of that run they lack. */
   readonly lostOfRunMs: number | null;
@@ -27,10 +25,6 @@ export const excuses: readonly Excuse[] = [
   {
     listed: "A file that is overwritten in place while a guest has it open.",
     applies: ({ harm, isOpen }) => isOpen && (harm === "copy over" || harm === "roll back the directory"),
-  },
-  {
-    listed: "A file that is overwritten in place, with a new time, between a crash of its machine and its next use.",
-    applies: ({ harm, isAfterCrash }) => harm === "copy over" && isAfterCrash,
   },
   {
     listed: "Another file with a later time in the place of a disk that has no replica.",

@@ -5,6 +5,9 @@
  * admin damages something and gives a few commands, once or twice. Each sequence prefers one family of commands,
  * because a loss often needs the same kind of command before and after the damage.
  *
+ * A second stream of chance then widens this basic plan. It moves damage into outages, in which no daemon sees the file
+ * closed, puts files behind symbolic links, and adds commands that stop daemons and machines.
+ *
  * Steps name roles, such as "the replica". The round finds the worker when it plays the step. Any change of this file
  * gives the seeds other plans; `test/system/chaos-damage.test.ts` says which seeds must then be found again.
  */
@@ -49,6 +52,25 @@ const families = {
   },
 } as const;
 
+/** The commands that only a widened plan has. */
+const outageCommands = {
+  "stop a daemon": 2,
+  "end the VMs": 2,
+  "exclude the replica": 3,
+  "cut the power": 3,
+  drain: 2,
+  "drain, and lose a machine": 3,
+} as const;
+
+/** What happens to the worker of a file right before its damage. `damage-round.ts` does it. */
+const outages = {
+  "with its daemon stopped": 3,
+  "after end-vms": 3,
+  "while its machine is off": 1.5,
+  "after a reboot": 2,
+  "after a power cut of all machines": 1.5,
+} as const;
+
 /** The weights of what the admin does to a copy. `damage-actions.ts` does it. */
 const harms = {
   delete: 4,
@@ -67,8 +89,13 @@ const harms = {
 } as const;
 
 type Family = keyof typeof families;
-export type CommandName = { [Name in Family]: keyof (typeof families)[Name] }[Family] | "follow advice" | "wait";
-export type Harm = keyof typeof harms;
+export type CommandName =
+  | { [Name in Family]: keyof (typeof families)[Name] }[Family]
+  | keyof typeof outageCommands
+  | "follow advice"
+  | "wait";
+export type Harm = keyof typeof harms | "move and link";
+export type Outage = keyof typeof outages;
 
 /** The worker of the VM, or the one with its replica or another copy. */
 export type Role = "owner" | "replica";
@@ -83,7 +110,13 @@ export interface Interruption {
 export type Step =
   | { readonly kind: "save" }
   | { readonly kind: "put back" }
-  | { readonly kind: "damage"; readonly harm: Harm; readonly role: Role; readonly choice: number }
+  | {
+      readonly kind: "damage";
+      readonly harm: Harm;
+      readonly role: Role;
+      readonly choice: number;
+      readonly outage?: Outage;
+    }
   | {
       readonly kind: "command";
       readonly name: CommandName;
@@ -96,6 +129,10 @@ export interface Setup {
   readonly replicas: number;
   readonly isInPool: boolean;
   readonly hasDataDisk: boolean;
+  /** The VM has no lease, so its guest runs on without a daemon, and never fails over. */
+  readonly isPinned?: boolean;
+  /** The VM begins on the first worker, which is the only voter of two. */
+  readonly isOnFirst?: boolean;
 }
 
 export interface DamagePlan {
@@ -109,13 +146,43 @@ const needWorkers: ReadonlySet<string> = new Set([
   "migrate live",
   "migrate elsewhere",
   "drain",
+  "drain, and lose a machine",
+  "exclude the replica",
   "fail over",
   "declare dead",
   "join anew",
 ]);
 
-export function damagePlan(seed: number): DamagePlan {
+export function basicPlan(seed: number): DamagePlan {
   return new Planner(new Chance(seed).stream("damage")).plan();
+}
+
+export function damagePlan(seed: number): DamagePlan {
+  const chance = new Chance(seed).stream("outages");
+  const { setup, steps } = basicPlan(seed);
+  const widened: Step[] = [];
+  for (const step of steps) {
+    const last = widened.at(-1);
+    if (step.kind === "damage" && last?.kind !== "damage") widened.push(...widenedDamage(chance, widened, step));
+    else widened.push(step);
+    if (step.kind === "damage" || !chance.happens(0.1)) continue;
+    const name = draw(chance, outageCommands, (one) => setup.workers > 1 || !needWorkers.has(one));
+    widened.push({ kind: "command", name, choice: chance.below(1_000) });
+  }
+  return { setup: { ...setup, isPinned: chance.happens(0.3), isOnFirst: chance.happens(0.4) }, steps: widened };
+}
+
+/** Returns the steps that replace `damage`. An outage needs a running guest, so it takes a stop off `before`. */
+function widenedDamage(chance: Chance, before: Step[], damage: Step & { kind: "damage" }): readonly Step[] {
+  const hasLink = chance.happens(0.3);
+  const hasOutage = chance.happens(hasLink ? 0.25 : 0.6);
+  // A copy in place is the damage that leaves the fewest signs.
+  const harm = (hasLink || hasOutage) && chance.happens(0.6) ? "copy over" : damage.harm;
+  const other = damage.role === "owner" ? "replica" : "owner";
+  const link: Step = { ...damage, harm: "move and link", role: chance.happens(0.7) ? other : damage.role };
+  const last = before.at(-1);
+  if (hasOutage && last?.kind === "command" && ["stop", "force off"].includes(last.name)) before.pop();
+  return [...(hasLink ? [link] : []), { ...damage, harm, ...(hasOutage && { outage: draw(chance, outages) }) }];
 }
 
 class Planner {
@@ -125,7 +192,7 @@ class Planner {
 
   constructor(chance: Chance) {
     this.#chance = chance;
-    this.#family = this.#draw({ layout: 3, restores: 2, replicas: 2, moves: 2, power: 1, kills: 3 });
+    this.#family = draw(this.#chance, { layout: 3, restores: 2, replicas: 2, moves: 2, power: 1, kills: 3 });
     const mayBeAlone = !["replicas", "moves", "kills"].includes(this.#family);
     const workers = mayBeAlone && chance.happens(0.25) ? 1 : chance.pick([2, 2, 2, 3]);
     this.#setup = {
@@ -176,13 +243,13 @@ class Planner {
 
   #damage(): Step {
     const { isInPool, replicas } = this.#setup;
-    const harm = this.#draw(harms, (name) => isInPool || !/the pool|all data/.test(name));
+    const harm = draw(this.#chance, harms, (name) => isInPool || !/the pool|all data/.test(name));
     const role = replicas === 2 && this.#chance.happens(0.45) ? "replica" : "owner";
     return { kind: "damage", harm, role, choice: this.#chance.below(1_000) };
   }
 
   #reaction(): Step {
-    const kind = this.#draw({ command: 15, "follow advice": 3, start: 1, wait: 0.5, "put back": 0.5 });
+    const kind = draw(this.#chance, { command: 15, "follow advice": 3, start: 1, wait: 0.5, "put back": 0.5 });
     if (kind === "command") return this.#anyCommand();
     return kind === "put back" ? { kind } : this.#command(kind);
   }
@@ -192,7 +259,7 @@ class Planner {
     const weights: Partial<Record<CommandName, number>> = families[family];
     const isPossible = (name: string): boolean => this.#setup.workers > 1 || !needWorkers.has(name);
     if (!Object.keys(weights).some(isPossible)) return this.#anyCommand();
-    const command = this.#command(this.#draw(weights, isPossible));
+    const command = this.#command(draw(this.#chance, weights, isPossible));
     if (family === "kills" || !this.#chance.happens(0.08)) return command;
     const interruption: Interruption = {
       victim: this.#chance.pick(["daemon", "machine"]),
@@ -213,28 +280,30 @@ class Planner {
   #times(count: number, step: () => Step): readonly Step[] {
     return Array.from({ length: count }, step);
   }
-
-  #draw<Name extends string>(
-    weights: Partial<Record<Name, number>>,
-    isPossible: (name: string) => boolean = () => true,
-  ): Name {
-    const entries = (Object.entries(weights) as [Name, number][]).filter(([name]) => isPossible(name));
-    let rest = this.#chance.next() * entries.reduce((sum, [, weight]) => sum + weight, 0);
-    for (const [name, weight] of entries) {
-      rest -= weight;
-      if (rest < 0) return name;
-    }
-    throw new Error("there is nothing to draw");
-  }
 }
 
-export function setupText({ workers, replicas, isInPool, hasDataDisk }: Setup): string {
+function draw<Name extends string>(
+  chance: Chance,
+  weights: Partial<Record<Name, number>>,
+  isPossible: (name: string) => boolean = () => true,
+): Name {
+  const entries = (Object.entries(weights) as [Name, number][]).filter(([name]) => isPossible(name));
+  let rest = chance.next() * entries.reduce((sum, [, weight]) => sum + weight, 0);
+  for (const [name, weight] of entries) {
+    rest -= weight;
+    if (rest < 0) return name;
+  }
+  throw new Error("there is nothing to draw");
+}
+
+export function setupText({ workers, replicas, isInPool, hasDataDisk, isPinned, isOnFirst }: Setup): string {
+  const place = `${isPinned === true ? ", pinned" : ""}${isOnFirst === true ? ", on n1" : ""}`;
   const pool = isInPool ? "fast" : "default";
-  return `workers: ${workers}, replicas: ${replicas}, disks: ${hasDataDisk ? 2 : 1}, pool: ${pool}`;
+  return `workers: ${workers}, replicas: ${replicas}, disks: ${hasDataDisk ? 2 : 1}, pool: ${pool}${place}`;
 }
 
 export function stepText(step: Step): string {
-  if (step.kind === "damage") return `admin: ${step.harm} (${step.role})`;
+  if (step.kind === "damage") return [`admin: ${step.harm} (${step.role})`, step.outage ?? []].flat().join(" ");
   if (step.kind !== "command") return `admin: ${step.kind}`;
   if (step.interruption === undefined) return step.name;
   const { victim, role, afterMs } = step.interruption;

@@ -5,17 +5,18 @@
  * state: the VM then continues with a disk that is not its own, whatever is kept beside it.
  */
 
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { vmJson } from "../../src/cli/views/vms/vm-view.ts";
 import { eventually, within } from "../system/eventually.ts";
+import { writeAt } from "../system/marked-disk.ts";
 import type { Json } from "../system/program.ts";
 import type { TestNode } from "../system/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import { AdminFiles, type Target } from "./damage-actions.ts";
 import { commands, type Desk, takeBackups } from "./damage-commands.ts";
 import { excuses, type Incident } from "./damage-excuses.ts";
-import { type DamagePlan, type Role, type Step, stepText } from "./damage-plan.ts";
+import { type DamagePlan, type Outage, type Role, type Step, stepText } from "./damage-plan.ts";
 import { type DamageSite, diskFile, imageName, poolName } from "./damage-site.ts";
 import { DataLedger, type MarkedFile } from "./data-ledger.ts";
 import type { Mark } from "./marking-guest.ts";
@@ -33,6 +34,12 @@ const pollMs = 250;
 /** On an idle machine, a VM whose status has not changed for this time waits for the operator. */
 const quietMs = 2_000;
 const longestStepMs = 60_000;
+/** No admin changes a file sooner after a command, or after a crash from a rescue system. */
+const typingMs = 300;
+const rescueMs = 8_000;
+/** Between the areas of the guest. */
+const strangerAt = 2 ** 20;
+const strangerText = "a part of another disk";
 /** The exit codes of commands that have certainly changed nothing (docs/reference/errors.md). */
 const refusals = [2, 3, 4, 6, 7];
 
@@ -48,6 +55,8 @@ export class DamageRound implements Desk {
   /** The excuses that apply, each with the number of boots whose data it can cost. */
   readonly #excuses: { readonly listed: string; readonly boots: readonly string[] }[] = [];
   #excuse: string | null = null;
+  /** The excluded replica that the admin has overwritten in this step. */
+  #stranger: string | null = null;
   /** Set if the files were saved while a guest ran. */
   #savedRun: { readonly boots: number; readonly atMs: number } | null = null;
   /** The worker of the VM in the saved logs. */
@@ -74,6 +83,7 @@ export class DamageRound implements Desk {
       await this.revive();
       await this.settle();
       await this.#check();
+      this.#checkStranger();
       if (this.#loss !== null) break;
     }
     return { steps, boots: this.#ledger.boots, loss: this.#loss, excuse: this.#excuse };
@@ -89,10 +99,11 @@ export class DamageRound implements Desk {
   }
 
   async #createVm(): Promise<void> {
-    const { workers, replicas, isInPool, hasDataDisk } = this.#plan.setup;
+    const { workers, replicas, isInPool, hasDataDisk, isPinned, isOnFirst } = this.#plan.setup;
     const line = [
       `vm create db --image ${imageName} --memory 16 --disk 2 --offline --stop-timeout 10s --boot-deadline 3m`,
-      `--node n${Math.min(2, workers)} --replicas ${replicas} --wait --timeout 3m`,
+      `--node n${isOnFirst === true ? 1 : Math.min(2, workers)} --replicas ${replicas} --wait --timeout 3m`,
+      ...(isPinned === true ? ["--failover never"] : []),
       ...(isInPool ? [`--storage ${poolName}`] : []),
       ...(hasDataDisk ? ["--volume data=2"] : []),
     ].join(" ");
@@ -135,16 +146,22 @@ export class DamageRound implements Desk {
     this.#changeFiles([this.worker("owner")], () => this.log(`put back into ${this.#admin.putBack() ?? "nothing"}`));
   }
 
-  async #damage({ harm, role, choice }: Step & { kind: "damage" }): Promise<void> {
+  async #damage({ harm, role, choice, outage }: Step & { kind: "damage" }): Promise<void> {
     const target = this.#target(role, choice);
     const machines = this.#admin.machinesFor(harm, target);
     const isOwn = target.node === this.worker("owner");
+    const hasReplicaInSync = this.vm.secondCopy?.state === "in-sync";
+    if (outage !== undefined) await this.#beginOutage(outage, target, isOwn);
     await Promise.all(machines.map((node) => this.site.turnOff(node)));
-    const isOpen = machines.length === 0 && this.site.hasGuest;
+    const disk = join(target.directory, diskFile);
+    const isOpen = this.site.isOpen(disk);
+    const isExcluded = !isOwn && !isOpen && outage !== undefined && this.vm.secondCopy?.state === "behind";
     const formerOwner = harm.includes("data director") ? (this.#savedOwner ?? []) : [];
-    const isDone = this.#changeFiles([this.worker("owner"), formerOwner].flat(), () =>
-      this.#admin.damage(harm, target),
-    );
+    const isDone = this.#changeFiles([this.worker("owner"), formerOwner].flat(), () => {
+      if (!this.#admin.damage(harm, target)) return false;
+      if (harm === "copy over" && isExcluded) this.#plantStranger(disk);
+      return true;
+    });
     this.log(isDone ? `done on ${target.node.name}, whose disk is in ${target.directory}` : "there is no such file");
     if (!isDone) return;
     const saved = this.#savedRun;
@@ -152,10 +169,40 @@ export class DamageRound implements Desk {
       harm,
       role: isOwn ? "owner" : "replica",
       isOpen,
-      isAfterCrash: this.site.crashed.has(target.node),
-      hasReplicaInSync: this.vm.secondCopy?.state === "in-sync",
+      hasReplicaInSync,
       lostOfRunMs: saved?.boots === this.#ledger.boots ? this.#lastWriteMs - saved.atMs : null,
     });
+  }
+
+  async #beginOutage(outage: Outage, { node, choice }: Target, isOwn: boolean): Promise<void> {
+    const { site } = this;
+    if (outage === "with its daemon stopped") await site.killDaemon(node, "SIGTERM");
+    else if (outage === "after end-vms") this.log(await site.endVms(node, choice % 3 === 0));
+    else if (outage !== "after a power cut of all machines") await site.turnOff(node);
+    else await Promise.all(site.nodes.map((one) => site.turnOff(one)));
+    if (!isOwn) await this.awaitExclusion(node);
+    if (/reboot|power cut/.test(outage)) await site.boot(node);
+    // A guest with a lease ends without its daemon.
+    if (isOwn && outage === "with its daemon stopped") await this.#soon(() => !site.hasGuest, site.leases.failoverMs);
+    await pass(outage === "while its machine is off" ? rescueMs : typingMs);
+  }
+
+  /** No mark shows that a resync has left a part of another disk, because the guest rewrites all their blocks. */
+  #plantStranger(disk: string): void {
+    writeAt(disk, strangerAt, strangerText);
+    this.#stranger = disk;
+  }
+
+  #checkStranger(): void {
+    const disk = this.#stranger;
+    this.#stranger = null;
+    if (disk === null || this.vm.secondCopy?.state !== "in-sync" || !existsSync(disk)) return;
+    const own = join(this.#target("owner", 0).directory, diskFile);
+    const hasIt = (path: string): boolean => existsSync(path) && readFileSync(path).includes(strangerText);
+    const isReplica = disk === join(this.#target("replica", 0).directory, diskFile);
+    if (!isReplica || !hasIt(disk) || hasIt(own) || this.#loss !== null) return;
+    this.#loss = "a replica counts as in sync, although a part of it is from another disk";
+    this.log(this.#loss);
   }
 
   /**
@@ -285,11 +332,22 @@ export class DamageRound implements Desk {
     if (!(await this.#soon(areBack, 2 * this.site.leases.failoverMs))) this.site.isReusable = false;
   }
 
+  async awaitExclusion(node: TestNode): Promise<boolean> {
+    if (this.#isOnlyVoter(node) || !this.site.hasGuest || this.vm.secondCopy?.worker !== node.name) return false;
+    const disk = join(this.#target("replica", 0).directory, diskFile);
+    const isExcluded = async (): Promise<boolean> =>
+      (await this.#readStatus()) && this.vm.secondCopy?.state !== "in-sync" && !this.site.isOpen(disk);
+    return this.#soon(isExcluded, 4 * this.site.leases.failoverMs);
+  }
+
+  #isOnlyVoter(node: TestNode): boolean {
+    return node.name === "n1" && this.site.nodes.length < 3;
+  }
+
   awaitFailure(node: TestNode): Promise<boolean> {
-    const isOnlyVoter = node.name === "n1" && this.site.nodes.length < 3;
     const hasFailed = async (): Promise<boolean> =>
       (await (await this.leader()).json(["worker", "status", node.name])).health === "failed";
-    return isOnlyVoter ? Promise.resolve(false) : this.#soon(hasFailed, 4 * this.site.leases.failoverMs);
+    return this.#isOnlyVoter(node) ? Promise.resolve(false) : this.#soon(hasFailed, 4 * this.site.leases.failoverMs);
   }
 
   #soon(condition: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
@@ -356,7 +414,6 @@ export class DamageRound implements Desk {
     const mayGoBack = this.#mayGoBack;
     this.#isNewestGivenUp = false;
     this.#isOwnFileOlder = false;
-    this.site.crashed.clear();
     if (mayGoBack) return;
     const files = this.site.markedFiles();
     const booted = files.filter(({ marks }) => marks.some((mark) => mark.boot === boot));

@@ -51,8 +51,7 @@ export class DamageSearch {
     this.#print = print;
   }
 
-  async play(seed: number): Promise<SequenceReport> {
-    const plan = damagePlan(seed);
+  async play(seed: number, plan = damagePlan(seed)): Promise<SequenceReport> {
     if (this.#site?.nodes.length !== plan.setup.workers) await this.close();
     const site = this.#site ?? new DamageSite();
     this.#site = site;

@@ -12,7 +12,7 @@ import { Cluster, shortLeases } from "../system/cluster.ts";
 import { atThisPace, eventually } from "../system/eventually.ts";
 import { endProcessesIn, guardProcessesIn, isAlive, killIfThere, processesIn } from "../system/own-processes.ts";
 import { filesIn, poolPath } from "../system/pool-files.ts";
-import { succeeded } from "../system/program.ts";
+import { blixard, succeeded } from "../system/program.ts";
 import type { TestNode } from "../system/test-node.ts";
 import { withTestMonitor } from "../system/written-vm.ts";
 import type { MarkedFile } from "./data-ledger.ts";
@@ -40,8 +40,6 @@ export class DamageSite {
   readonly pace = Math.min(4, atThisPace(1));
   /** False once the cluster differs from a new one by more than its VMs. */
   isReusable = true;
-  /** The machines that were turned off while a guest ran. The round clears it. */
-  readonly crashed = new Set<TestNode>();
   /** The first process of each machine that is on. */
   readonly #inits = new Map<TestNode, number>();
   readonly #read = new Map<string, { readonly version: string; readonly marks: readonly Mark[] }>();
@@ -90,11 +88,35 @@ export class DamageSite {
   }
 
   async #turnOn(node: TestNode): Promise<void> {
-    const init = this.#inits.get(node) ?? (await this.#boot());
-    this.#inits.set(node, init);
-    const under = ["nsenter", "--target", String(init), "--pid", "--mount", "--wd"];
+    const under = await this.boot(node);
     node.launchOptions = { under, flags: this.leases.flags, environment: this.#environment };
     await node.start();
+  }
+
+  /** Starts the machine without its daemon, unless it is on. Returns the command that runs a program on it. */
+  async boot(node: TestNode): Promise<readonly string[]> {
+    const init = this.#inits.get(node) ?? (await this.#boot());
+    this.#inits.set(node, init);
+    return ["nsenter", "--target", String(init), "--pid", "--mount", "--wd"];
+  }
+
+  /** Stops the daemon, and then its guests. Returns the output. */
+  async endVms(node: TestNode, isForced: boolean): Promise<string> {
+    await this.killDaemon(node, "SIGTERM");
+    const words = ["node", "end-vms", "--data-dir", node.dataDir, ...(isForced ? ["--force"] : [])];
+    const { stdout, stderr } = await blixard(words, { under: await this.boot(node), directory: this.directory });
+    return `${stdout}${stderr}`.trim();
+  }
+
+  /** Returns whether a process of the site has this file open. */
+  isOpen(path: string): boolean {
+    const inodeOf = (name: string): readonly string[] => [statSync(name)].map(({ dev, ino }) => `${dev} ${ino}`);
+    const [wanted] = unlessGone(() => inodeOf(path));
+    return processesIn(this.directory).some(({ pid }) =>
+      unlessGone(() => readdirSync(`/proc/${pid}/fd`)).some((descriptor) =>
+        unlessGone(() => inodeOf(`/proc/${pid}/fd/${descriptor}`)).some((inode) => inode === wanted),
+      ),
+    );
   }
 
   #boot(): Promise<number> {
@@ -113,16 +135,15 @@ export class DamageSite {
     const init = this.#inits.get(node);
     if (init === undefined) return;
     this.#inits.delete(node);
-    if (this.hasGuest) this.crashed.add(node);
     killIfThere(init, "SIGKILL");
     await this.#daemonEnds(node);
     await eventually(() => !isAlive(init), startMs, `the machine ${node.name} is off`);
   }
 
   /** The process of `node` is `nsenter`, which ends with the daemon. */
-  async killDaemon(node: TestNode): Promise<void> {
+  async killDaemon(node: TestNode, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
     if (!node.isUp) return;
-    for (const { pid } of this.#childrenOf(node.pid)) killIfThere(pid, "SIGKILL");
+    for (const { pid } of this.#childrenOf(node.pid)) killIfThere(pid, signal);
     await this.#daemonEnds(node);
   }
 
@@ -170,6 +191,11 @@ export class DamageSite {
     return poolPath(this.directory, `pool-${node.name}`);
   }
 
+  /** Returns the directory to which the admin moves files of this worker. */
+  largeDiskOf(node: TestNode): string {
+    return join(this.directory, "admin", `large-${node.name}`);
+  }
+
   /** Returns a directory outside of all workers, for the files of the admin. */
   adminPath(...names: readonly string[]): string {
     const path = join(this.directory, "admin", ...names);
@@ -185,7 +211,7 @@ export class DamageSite {
   /** Reads all files of all workers that can have marks, whatever their names are. */
   markedFiles(): readonly MarkedFile[] {
     return this.nodes.flatMap((node) =>
-      [node.dataDir, this.poolOf(node)]
+      [node.dataDir, this.poolOf(node), this.largeDiskOf(node)]
         .flatMap(filesBelow)
         .map((path) => ({ path, worker: node.name, kind: kindOf(path), marks: this.#marksOf(path) }))
         .filter(({ marks }) => marks.length > 0),
@@ -213,13 +239,13 @@ function kindOf(path: string): MarkedFile["kind"] {
   return basename(path) === diskFile ? "disk" : "other";
 }
 
-/** Follows no links, and leaves out the large files of the daemon itself. */
+/** Follows only the links of disks and snapshots, and leaves out the large files of the daemon itself. */
 function filesBelow(directory: string): readonly string[] {
   return unlessGone(() => readdirSync(directory, { withFileTypes: true })).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (/^(?:traces|images|log|samples|reserve|blixard\.db.*)$/.test(entry.name)) return [];
     if (entry.isDirectory()) return filesBelow(path);
-    return entry.isFile() ? [path] : [];
+    return entry.isFile() || (entry.isSymbolicLink() && path.endsWith(".raw")) ? [path] : [];
   });
 }
 

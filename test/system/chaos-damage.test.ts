@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { afterAll, describe, expect, test } from "vitest";
 import { excuses } from "../chaos/damage-excuses.ts";
-import { damagePlan, stepText } from "../chaos/damage-plan.ts";
+import { basicPlan, type Outage, type Role, type Setup, type Step, stepText } from "../chaos/damage-plan.ts";
 import { DamageSearch } from "../chaos/damage-search.ts";
 import { missingForSite } from "../chaos/damage-site.ts";
 import { DataLedger, type MarkedFile } from "../chaos/data-ledger.ts";
@@ -24,17 +24,48 @@ const sequences = [
   { seed: 830, steps: "stop; admin: copy over (replica); fail over" },
 ];
 
+const command = (name: "start" | "stop"): Step => ({ kind: "command", name, choice: 0 });
+const copyOver = (role: Role, outage: Outage): Step => ({ kind: "damage", harm: "copy over", role, choice: 1, outage });
+
+/** Each of these loses data in release 0.6.0. */
+const copiesInPlace: readonly { title: string; setup: Partial<Setup>; damage: readonly Step[] }[] = [
+  { title: "after end-vms", setup: { isPinned: true }, damage: [copyOver("owner", "after end-vms")] },
+  { title: "after a reboot", setup: { isPinned: true }, damage: [copyOver("owner", "after a reboot")] },
+  { title: "in a rescue system", setup: { isPinned: true }, damage: [copyOver("owner", "while its machine is off")] },
+  {
+    title: "over an excluded replica",
+    setup: { isOnFirst: true },
+    damage: [copyOver("replica", "with its daemon stopped")],
+  },
+  {
+    title: "while the replica is behind a link",
+    setup: {},
+    damage: [
+      command("stop"),
+      { kind: "damage", harm: "move and link", role: "replica", choice: 1 },
+      { kind: "damage", harm: "copy over", role: "owner", choice: 1 },
+    ],
+  },
+];
+
 describe.skipIf(missingForSite() !== null)("the search for lost data", () => {
   const search = new DamageSearch(() => undefined);
   afterAll(() => search.close());
 
   test.for(sequences)("finds no loss with seed $seed: $steps", async ({ seed, steps }) => {
-    expect(damagePlan(seed).steps.map(stepText).join("; ")).toContain(steps);
-    const { problem, loss, boots } = await search.play(seed);
+    expect(basicPlan(seed).steps.map(stepText).join("; ")).toContain(steps);
+    const { problem, loss, boots } = await search.play(seed, basicPlan(seed));
     expect(problem).toBeNull();
     // None of these cases has an excuse.
     expect(loss).toBeNull();
     expect(boots).toBeGreaterThan(0);
+  });
+
+  test.for(copiesInPlace)("finds no loss if a file is copied in place $title", async ({ setup, damage }) => {
+    const usual = { workers: 2, replicas: 2, isInPool: true, hasDataDisk: false };
+    const steps = [command("stop"), { kind: "save" } as const, command("start"), ...damage, command("start")];
+    const { problem, loss } = await search.play(0, { setup: { ...usual, ...setup }, steps });
+    expect([problem, loss]).toEqual([null, null]);
   });
 });
 
