@@ -38,6 +38,8 @@ export interface VmHere {
   readonly hasData?: boolean;
   /** What the worker has just found in the file of a VM that has other copies. Release 0.5.0 does not say. */
   readonly ownFile?: OwnFile;
+  /** The uuid of another VM, if the files that this worker has of the VM have its stamp. */
+  readonly stampedFor?: string;
   /** That check has not ended in time. */
   readonly isChecking?: true;
   /** Why its disks have not moved to its pool. */

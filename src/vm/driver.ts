@@ -14,6 +14,7 @@ import type { FillPace } from "./replicas/fill-pace.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
+import type { Permit } from "./permits/destructive-calls.ts";
 import type { Stamp } from "../machine/model/disks/stamp-record.ts";
 import type { CopyFinding, Destruction, Ground, OwnFile, Standing } from "../machine/model/disks/destruction.ts";
 
@@ -24,6 +25,11 @@ export interface RunDir {
   readonly pools?: PoolAccess | undefined;
   /** Absent: no trace follows these files, so the gate lets no step destroy data in them. */
   readonly records?: (() => DiskRecords) | undefined;
+}
+
+/** A permit of the gate, for files of the VM with this directory. */
+export interface DiskPermit extends Permit {
+  readonly dir: RunDir;
 }
 
 export interface ExaminedCopy {

@@ -23,7 +23,7 @@
  *     disk.raw.patch/       beside a replica: changes that its resync has received (`volume-patch.ts`)
  *     disk.json             the size that the volume must have; scrub.json: how far its scrub has come
  *     link/                 key and name of the link to the replica, on the owner
- *     tpm/                  socket and present state of the TPM
+ *     tpm/                  socket and present state of the TPM; tpm-unshared.json: the replica lacks its last one
  *     equal.json            the volume is equal to its replica, while the VM is stopped
  *     resting-marks.json    dirty bitmaps for backups, while the VM is stopped; inherited-marks.json: while it runs
  *     admission.json        QEMU has opened a Ceph volume; admitted.json: it may write it; ceph.log: of its client
@@ -52,7 +52,7 @@ import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
 import { confinedUser, connectOwn, grant, releaseDirectory } from "./confinement/confined-directory.ts";
-import type { RunDir, VmIdentity } from "./driver.ts";
+import type { DiskPermit, RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
 import {
   deleteLinked,
@@ -63,7 +63,7 @@ import {
   volumeFile,
   volumeName,
 } from "./volumes/volume-directory.ts";
-import { type DiskPermit, forTemporary, removeTree, renameOver } from "./permits/destructive-calls.ts";
+import { forTemporary, removeTree, renameOver } from "./permits/destructive-calls.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {
@@ -119,6 +119,7 @@ const staleFiles = [
   "guard.until",
   "link",
   "tpm",
+  "tpm-unshared.json",
   "equal.json",
   "inherited-marks.json",
   "admission.json",

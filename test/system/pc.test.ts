@@ -176,6 +176,21 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     await expectTpmInBoth();
   });
 
+  step("the replica gets the change of the TPM at a power-off that no daemon has seen", async () => {
+    const { owner, keeper } = await places();
+    const before = Buffer.from(tpmOn(owner)!.state);
+    await owner.kill9();
+    const serial = connectIn({ path: fileOn(owner, "") }, "serial.sock").resume();
+    serial.on("error", () => undefined).write("reset -s\r");
+    await eventually(() => guestsIn(owner.dataDir).length === 0, waitMs, "the guest is off");
+    const last = tpmFileOn(owner);
+    expect(last.equals(before)).toBe(false);
+    await owner.start();
+    await eventually(async () => (await cluster.vm("pc")).observed === "stopped", waitMs, "the VM is stopped");
+    await places();
+    expect([owner, keeper].map((node) => tpmOn(node)?.state.equals(last))).toEqual([true, true]);
+  });
+
   step("a backup has them", async () => {
     const owner = cluster.node((await cluster.vm("pc")).ownerName);
     await cluster.any.json(["vm", "backup", "pc", join(run.directory, "pc.vmbackup")]);

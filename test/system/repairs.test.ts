@@ -386,6 +386,20 @@ describe.skipIf(lacksQemu)("with a replica", () => {
     expect(snapshotsOn("n3").map((path) => textAt(path, 6))).toEqual(["other"]);
   });
 
+  test("`vm delete` is refused while a file of the VM has the stamp of another one", async () => {
+    await createWithReplica();
+    const flags = "--image marked --memory 16 --offline --storage fast --node n2";
+    const web = (await must(`vm create web ${flags}`, ...waits)).vm.uuid;
+    await must("vm kill web", ...waits);
+    for (const name of ["n2", "n3"]) {
+      const files = [diskOn(name), `${diskOn(name)}.stamp.json`];
+      copy("-a", diskOn("n2", web), `${diskOn("n2", web)}.stamp.json`, directoryOn(name));
+      expect((await give("vm delete db --yes")).stderr).toContain(`its disk on ${name} has the stamp of VM web`);
+      for (const file of files) rmSync(file);
+    }
+    await must("vm delete db --yes", ...waits);
+  });
+
   test("chmod and chown cost no comparison", async () => {
     await createWithReplica();
     await write("newer", 6, "n2", "n3");

@@ -48,5 +48,6 @@ export const obstacleTexts: Readonly<Record<Obstacle, string>> = {
   unexamined: "it has not been found to be older than its replacement",
   "not-kept": "it could not be kept as a snapshot",
   snapshot: "it is also a snapshot",
+  foreign: "it has the stamp of another VM, so it must be moved out of that directory first",
   untraced: "only a daemon can record its change in the trace",
 };

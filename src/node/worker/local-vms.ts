@@ -39,7 +39,7 @@ import { TapWatch } from "./networks/tap-watch.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usesVolume } from "../../worker/vms/replica.ts";
-import { hasAnyData } from "../../vm/volumes/disk-gate.ts";
+import { foreignStampOf, hasAnyData } from "../../vm/volumes/disk-gate.ts";
 
 /** Maximum number of characters of a task's output in its result. */
 const outputLimit = 4_000;
@@ -232,8 +232,13 @@ export class LocalVms {
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     // Report an unreachable volume as absent, so that nobody relies on it and deletes the last other copy.
-    const [hasData, ownFile, firewall] = await Promise.all([
+    const [hasData, stampedFor, ownFile, firewall] = await Promise.all([
       within(dataLookMs, findData(dir, vm.spec), false).catch(fallBack(false, "POOL_UNAVAILABLE")),
+      within(
+        dataLookMs,
+        unlessStalled(dir, () => foreignStampOf(dir)),
+        undefined,
+      ).catch(ignore("POOL_UNAVAILABLE")),
       this.#checkOwnFile(vm),
       this.#firewallOf(vm),
     ]);
@@ -247,6 +252,7 @@ export class LocalVms {
     const unconfined = isRunning && vm.spec.driver !== "process" ? readUnconfined(dir) : null;
     return {
       hasData,
+      ...(stampedFor === undefined ? {} : { stampedFor }),
       ...ownFile,
       ...firewall,
       isUp: isRunning && isUp(dir),

@@ -14,7 +14,6 @@ import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Range } from "../../machine/model/disks/volume-layout.ts";
 import { ignore, logUnexpected } from "../../system/expected-errors.ts";
-import type { RunDir } from "../driver.ts";
 import { examined, type ExaminedFile, examineFile } from "./examined-file.ts";
 
 declare const issued: unique symbol;
@@ -29,11 +28,6 @@ export interface Permit {
   readonly calls: readonly Call[];
   /** What the gate has found at the path. Absent for a directory. */
   readonly file?: ExaminedFile | undefined;
-}
-
-/** A permit of the gate, for files of the VM with this directory. */
-export interface DiskPermit extends Permit {
-  readonly dir: RunDir;
 }
 
 const allCalls: readonly Call[] = ["write", "replace", "remove"];

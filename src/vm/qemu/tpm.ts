@@ -34,13 +34,14 @@ import { blockNodes } from "./disks/block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
 import { type Qmp, QmpError } from "./qmp-commands.ts";
-import { forTemporary, removeTree } from "../permits/destructive-calls.ts";
+import { forTemporary, removeTemporary, removeTree } from "../permits/destructive-calls.ts";
 
 /** Name of its directory in the run directory. */
 const tpmName = "tpm";
 const stateFile = "tpm2-00.permall";
 const files = { record: `${tpmName}/record`, place: `${tpmName}/place.json` };
 const retryMs = 500;
+const unsharedFile = "tpm-unshared.json";
 
 /** The directory is confined together with the run directory. */
 const tpmDirectory = (dir: RunDir): RunDir => ({ path: join(dir.path, tpmName) });
@@ -177,6 +178,13 @@ export class TpmWriter {
   }
 }
 
+/** Runs `exclude` once if the volume has a last state of the TPM that its replica lacks. */
+export async function ifTpmIsUnshared(dir: RunDir, exclude: () => Promise<void>): Promise<void> {
+  if (!existsSync(join(dir.path, unsharedFile))) return;
+  await exclude();
+  await removeTemporary(join(dir.path, unsharedFile));
+}
+
 /**
  * Ends the TPM after its QEMU has exited. If `isOwn` (the guest ended cleanly here, so it still owns the volume),
  * writes the last TPM state to the volume. Returns whether the volume may have changed. Only the first call writes.
@@ -190,6 +198,7 @@ export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promis
     // Only a daemon gets a permit of the gate. The next one finds the state here.
     isLeft = dir.records === undefined;
     if (isLeft) return true;
+    await writeJson(dir, unsharedFile, {}, "durable");
     await new FileVolume(dir).write(missing.position + missing.offset, missing.data);
     await noteOwnWrite(dir);
     return true;

@@ -18,8 +18,7 @@ import { chunkRecordBytes, clusterBytes, writeChunk, writeEmptyImage } from "./p
 import { commitPatch, patchDirectory, patchFiles, removeDraft, requirePatchSpace } from "./volume-patch.ts";
 import { confirmSize, hashSection, type ReceiveOptions, SectionFetcher } from "../volumes/volume-transfer.ts";
 import { otherNamesOfVolume } from "../volumes/volume-names.ts";
-import type { RunDir } from "../driver.ts";
-import type { DiskPermit } from "../permits/destructive-calls.ts";
+import type { DiskPermit, RunDir } from "../driver.ts";
 
 /** Number of chunks after which the draft is synced, and the free space is checked. */
 const checkEveryChunks = 16;

@@ -17,6 +17,7 @@ import { type FileHandle, open, readdir, readFile, stat, writeFile } from "node:
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
+import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
@@ -24,7 +25,6 @@ import { logUnexpected, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 import { writeAll } from "../../system/write-all.ts";
-import { volumePath } from "../run-directory.ts";
 import { chunkBytes, zeros } from "../volumes/chunk-reader.ts";
 import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } from "./patch-files.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
@@ -35,7 +35,6 @@ import {
   type Permit,
   punchHole,
   requireUnchanged,
-  type DiskPermit,
   removeFile,
   removeTemporary,
   removeTree,
@@ -80,8 +79,8 @@ export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T
 }
 
 /** Runs `replace`, which replaces or deletes the file. First deletes a half-patched file that cannot be completed. */
-export function replacingVolume<T>(permit: DiskPermit, replace: () => Promise<T>): Promise<T> {
-  const volume = volumePath(permit.dir);
+export function replacingVolume<T>(permit: Permit, replace: () => Promise<T>): Promise<T> {
+  const volume = present(permit.path ?? undefined, "a permit of the gate has a path");
   return withLock(volume, async () => {
     await complete(volume).catch(async (error: unknown) => {
       if (!(await hasMarker(volume))) throw error;

@@ -10,7 +10,7 @@
  * may leave a line without its step, but no step without a line.
  */
 
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
@@ -19,8 +19,8 @@ import type { DestructionFacts, Ground, Obstacle } from "../../machine/model/dis
 import { isBefore, type Stamp } from "../../machine/model/disks/stamp-record.ts";
 import { relocationsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import { obstacleTexts } from "../../machine/texts/layout-wording.ts";
-import type { DiskRecords, ExaminedCopy, RunDir } from "../driver.ts";
-import type { Call, DiskPermit } from "../permits/destructive-calls.ts";
+import type { DiskPermit, DiskRecords, ExaminedCopy, RunDir } from "../driver.ts";
+import type { Call } from "../permits/destructive-calls.ts";
 import { type ExaminedFile, examineFile, mayHaveData } from "../permits/examined-file.ts";
 import { forgetClosings } from "../replicas/file-users.ts";
 import { readNoteIn } from "../replicas/stamp-file.ts";
@@ -85,6 +85,12 @@ export async function hasAnyData(dir: RunDir): Promise<boolean> {
   if (await hasDataIn(volumeDirectory(dir))) return true;
   await confirmPool(dir);
   return false;
+}
+
+/** Returns the uuid of another VM if the directory has data with its stamp. */
+export async function foreignStampOf(dir: RunDir): Promise<string | undefined> {
+  const uuid = (await readNoteIn(volumeDirectory(dir)))?.uuid;
+  return uuid !== undefined && uuid !== basename(dir.path) && (await hasAnyData(dir)) ? uuid : undefined;
 }
 
 async function hasDataIn(directory: string): Promise<boolean> {
@@ -161,8 +167,9 @@ async function examineDirectory(
 ): Promise<Examination> {
   const found = { path: dir.path, hasData: await hasAnyData(dir), isKept: false };
   if (kind === "withdraw") return { step: { kind }, ...found };
+  const isForeign = (await foreignStampOf(dir)) !== undefined;
   const ownFile = found.hasData && records?.standing() === "forgotten" ? await records.askOwner() : undefined;
-  return { step: { kind, ownFile }, ...found };
+  return { step: { kind, ownFile, isForeign }, ...found };
 }
 
 /** The links may have gone back in time with the data directory, and an admin may have deleted the side that stays. */

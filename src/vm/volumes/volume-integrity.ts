@@ -16,7 +16,7 @@ import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
-import type { RunDir } from "../driver.ts";
+import type { DiskPermit, RunDir } from "../driver.ts";
 import { isKeptByFormerRelease, isSmallerSuccessor, type RecordedSize } from "./outdated-record.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "../run-directory.ts";
 import { keepingStamp, noteOwnWrite } from "../replicas/stamp-file.ts";
@@ -24,7 +24,6 @@ import { confirmPool, volumeDirectory } from "./volume-directory.ts";
 import { completePatch, replacingVolume, hasMarkedPatch } from "../replicas/volume-patch.ts";
 import {
   createUnlessPresent,
-  type DiskPermit,
   forTemporary,
   type Permit,
   removeFile,

@@ -57,8 +57,11 @@ export type Destruction =
   | { readonly kind: "fill"; readonly finding?: CopyFinding | undefined }
   /** The file is replaced by other content, as in a restore. */
   | { readonly kind: "replace" }
-  /** The file and its snapshots are deleted. `ownFile` is absent if the owner was not asked, or has not answered. */
-  | { readonly kind: "delete"; readonly ownFile?: OwnFile | undefined }
+  /**
+   * The file and its snapshots are deleted. `ownFile` is absent if the owner was not asked, or has not answered.
+   * `isForeign`: they have the stamp of another VM.
+   */
+  | { readonly kind: "delete"; readonly ownFile?: OwnFile | undefined; readonly isForeign?: boolean }
   /** The files of a VM whose creation has failed are deleted. */
   | { readonly kind: "withdraw" }
   /** A replica and its snapshot from a scrub are deleted, to make room for its resync. */
@@ -83,7 +86,7 @@ export interface DestructionFacts {
 
 export type Obstacle =
   | ("own" | "in-sync" | "only" | "not-released" | "unconfirmed" | "last-side" | "layout")
-  | ("not-understood" | "unexamined" | "not-kept" | "snapshot" | "untraced");
+  | ("not-understood" | "unexamined" | "not-kept" | "snapshot" | "untraced" | "foreign");
 
 export type Ruling =
   | { readonly kind: "permit"; readonly ground: Ground }
@@ -108,6 +111,8 @@ export function decideDestruction(step: Destruction, facts: DestructionFacts): R
     case "replace":
       return isKept ? permit("kept") : { kind: "keep" };
     case "delete":
+      // Only `volume forget` names the file itself.
+      if (step.isForeign === true && standing !== "forgotten") return refuse("foreign");
       return decideDeletion(standing, step.ownFile);
     case "withdraw":
       return standing === "unrecorded" ? permit("empty") : refuse("not-released");

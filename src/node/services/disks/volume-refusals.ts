@@ -7,7 +7,15 @@ import { failoverObjection } from "../../../machine/decisions/failover/failover-
 import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { getVm, getVmByUuid, isAlive, listVms, replicaOf, workerName } from "../../../machine/state/query.ts";
+import {
+  getVm,
+  getVmByUuid,
+  isAlive,
+  listCopies,
+  listVms,
+  replicaOf,
+  workerName,
+} from "../../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
@@ -39,6 +47,27 @@ export async function refuseMigrationFromVolume(parts: RefusalParts, name: strin
       next: `Leave it on ${worker}: when that machine is restarted, the VM starts there again with its disk.`,
     },
   );
+}
+
+/** Throws if a worker has a file of another VM in the place of this one. The gate stops one that is silent now. */
+export async function refuseForeignFile(parts: RefusalParts, name: string, mostMs: number): Promise<void> {
+  const { machine } = parts.groupMember;
+  const vm = getVm(machine, name);
+  if (vm?.stamps === undefined) return;
+  const nodes = [vm.owner, ...listCopies(machine, vm.uuid).map(({ node }) => node)];
+  const asked = [...new Set(nodes)].filter((node) => isAlive(machine, node));
+  const answers = await Promise.all(asked.map((owner) => parts.askOwner({ ...vm, owner }, mostMs)));
+  for (const [index, node] of asked.entries()) {
+    const uuid = answers[index]?.stampedFor;
+    if (uuid === undefined) continue;
+    const otherName = getVmByUuid(machine, uuid)?.spec.name;
+    const other = otherName === undefined ? `the unknown VM ${uuid}` : `VM ${otherName}`;
+    const worker = workerName(machine, node);
+    throw new UserError("CONFLICT", `VM ${name} is not deleted: its disk on ${worker} has the stamp of ${other}`, {
+      node,
+      next: `On ${worker}, move disk.raw and disk.raw.stamp.json out of the directory ${vm.uuid}. Then run the command again.`,
+    });
+  }
 }
 
 /** Throws if worker `node` has VMs with volumes, because they could not leave it. */

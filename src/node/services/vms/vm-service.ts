@@ -39,7 +39,7 @@ import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { withChosenPin, withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
 import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
-import { refuseMigrationFromVolume } from "../disks/volume-refusals.ts";
+import { refuseForeignFile, refuseMigrationFromVolume } from "../disks/volume-refusals.ts";
 import { ExecInputs } from "../consoles/exec-input.ts";
 import type { JobsHere } from "../../worker/jobs-here.ts";
 import { jobViews } from "./vm-jobs.ts";
@@ -268,6 +268,7 @@ async function deleteVm(
   const name = parseWorkload("vm", request.name);
   const uuid = request.uuid;
   if (uuid !== "") requireLevel(parts, deletionLevel, "VMs can be deleted by their uuid");
+  await refuseForeignFile(parts, name, memberTimeOf(context));
   return changeVm(parts, request, { kind: "vm-delete", name, ...(uuid && { uuid }) }, context);
 }
 

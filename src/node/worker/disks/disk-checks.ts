@@ -21,6 +21,8 @@ import { Stamps } from "../../../shell/stamps.ts";
 import { type Task, wait } from "../../../shell/task.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { isWrittenSinceMarker, removeEqualMarker } from "../../../vm/replicas/equal-marker.ts";
+import { ifTpmIsUnshared } from "../../../vm/qemu/tpm.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { giveUpVolume, keepVolume, separateVolume, setVolumeAside } from "../../../vm/snapshots/kept-volume.ts";
 import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
@@ -102,6 +104,7 @@ export class DiskChecks {
     const { runs, machine, self } = this.#options;
     const dir = runs.of(uuid);
     const isOwner = this.stamps.isOwner(uuid);
+    await this.#excludeForTpm(uuid);
     const damage = await unlessStalled(dir, () => inspectVolume(dir, false));
     if (damage !== null) {
       const excludes = !isOwner && recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
@@ -287,8 +290,23 @@ export class DiskChecks {
     return stamps;
   }
 
-  advanceStamp(uuid: string, occasion: StampOccasion, over?: AbortSignal): Promise<StampReport | undefined> {
+  async advanceStamp(uuid: string, occasion: StampOccasion, over?: AbortSignal): Promise<StampReport | undefined> {
+    if (occasion === "rest") await this.#excludeForTpm(uuid);
     return promiseOf(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
+  }
+
+  /** The state of a TPM that was stored after its QEMU had ended is only in the file here. A resync follows. */
+  #excludeForTpm(uuid: string): Promise<void> {
+    const { runs, machine, self: node, requests } = this.#options;
+    return ifTpmIsUnshared(runs.of(uuid), async () => {
+      const vm = getVmByUuid(machine(), uuid);
+      if (vm?.owner !== node || copyInSync(machine(), vm) === undefined) return;
+      const reason = "it lacks the last state of the TPM";
+      await requests.execute(
+        oneTimeEnvelope({ kind: "volume-exclude", name: vm.spec.name, uuid, node, reason }),
+        hangMs,
+      );
+    });
   }
 
   /**

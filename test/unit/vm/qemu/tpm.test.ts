@@ -3,14 +3,16 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { latestTpmRecord, tpmBytes } from "../../../../src/base/nvram-format.ts";
 import { takeEqualMarker } from "../../../../src/vm/replicas/equal-marker.ts";
 import { presentBoot } from "../../../../src/vm/present-boot.ts";
 import { endLink } from "../../../../src/vm/qemu/replicas/link-end.ts";
+import { ifTpmIsUnshared } from "../../../../src/vm/qemu/tpm.ts";
+import { withRecords } from "../../../conformance/vm/disk-records.ts";
 
 /** A linked VM has ended, and its TPM has a state that the volume lacks. */
-function ended(reason: string, hasTpm = true) {
+function ended(reason: string, hasTpm = true, hasDaemon = true) {
   const path = mkdtempSync(join(tmpdir(), "blixard-tpm-"));
   onTestFinished(() => rmSync(path, { recursive: true }));
   const identity = {
@@ -34,19 +36,37 @@ function ended(reason: string, hasTpm = true) {
     mkdirSync(join(path, name, ".."), { recursive: true });
     writeFileSync(join(path, name), content);
   }
+  const exclude = vi.fn<() => Promise<void>>(async () => {});
   const outcome = async () => ({
+    exclusions: await ifTpmIsUnshared({ path }, exclude)
+      .then(() => ifTpmIsUnshared({ path }, exclude))
+      .then(() => exclude.mock.calls.length),
     state: latestTpmRecord(readFileSync(join(path, "disk.raw")))?.state.toString(),
     isEqual: await takeEqualMarker({ path }, 7),
     hasDirectory: existsSync(join(path, "tpm")),
   });
-  return endLink({ path }).then(outcome);
+  return endLink(hasDaemon ? withRecords({ path }) : { path }).then(outcome);
 }
 
-test("a guest that has powered off keeps its last change, and its copy is compared at the next start", async () => {
-  expect(await ended("guest-shutdown")).toEqual({ state: "the last state", isEqual: false, hasDirectory: false });
-  expect(await ended("guest-shutdown", false)).toMatchObject({ isEqual: true });
+test("a guest that has powered off keeps its last change, and its replica must be excluded", async () => {
+  expect(await ended("guest-shutdown")).toEqual({
+    state: "the last state",
+    exclusions: 1,
+    isEqual: false,
+    hasDirectory: false,
+  });
+  expect(await ended("guest-shutdown", false)).toMatchObject({ exclusions: 0, isEqual: true });
 });
 
 test("the source of a live migration writes nothing, because its file may be the replica", async () => {
-  expect(await ended("host-qmp-quit")).toEqual({ state: undefined, isEqual: false, hasDirectory: false });
+  expect(await ended("host-qmp-quit")).toEqual({
+    state: undefined,
+    exclusions: 0,
+    isEqual: false,
+    hasDirectory: false,
+  });
+});
+
+test("without a daemon, the last change is left for the next one", async () => {
+  expect(await ended("guest-shutdown", true, false)).toMatchObject({ state: undefined, hasDirectory: true });
 });

@@ -61,6 +61,13 @@ test.each<[Standing, OwnFile | undefined, string | RegExp]>([
   expect(lines).toEqual(typeof outcome === "string" ? [outcome] : []);
 });
 
+test("the deletion of a VM spares a file with the stamp of another one", async () => {
+  const { dir, path, lines } = copyWith("discarded");
+  writeFileSync(`${path}.stamp.json`, JSON.stringify({ uuid: randomUUID(), stamp: { run: 1, tick: 0 } }));
+  await expect(admit(dir, { kind: "delete" })).rejects.toThrow("the stamp of another VM");
+  expect(lines).toEqual([]);
+});
+
 test("a snapshot alone is data, and a directory without data needs no line", async () => {
   const { dir, path, lines } = copyWith("unrecorded");
   await keepVolume(dir, "kept", { diskMib: 1 });
