@@ -8,6 +8,9 @@ import { UserError } from "../base/errors.ts";
 import { either, flag, withFlags } from "../base/flagged-text.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
+import { detailsIn } from "../client/vms/vm-details.ts";
+import type { SettingDetails } from "../node/services/vms/setting-details.ts";
+import type { VmView } from "../transport/messages.generated.ts";
 import type { KeepRule } from "../machine/model/disks/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
@@ -24,7 +27,7 @@ export interface PruneOptions {
   readonly schedule: string;
   /** Overrides the retention rule of the schedule. */
   readonly keep?: KeepRule | undefined;
-  /** Delete all backups of VMs that do not exist. */
+  /** Delete all backups of VMs that do not exist. Those of a VM that a restore has replaced also need `vm`. */
   readonly deleted: boolean;
   /** Only the VMs that have or had this name. */
   readonly vm?: string | undefined;
@@ -56,6 +59,8 @@ interface SubjectPlan {
   /** The file that must be usable; null if all backups of the subject go. */
   readonly newest: string | null;
   readonly isGone: boolean;
+  /** The living VM that may have been restored from these backups, unless the user has named them. */
+  readonly successor: string | undefined;
 }
 
 export async function planPrune(
@@ -71,7 +76,9 @@ export async function planPrune(
     });
   });
   // List the VMs after the files, so that a new VM never looks deleted.
-  const present = new Map((await listWorkloads(daemon, "vm", true)).vms.map(({ uuid, name }) => [tagOf(uuid), name]));
+  const { vms } = await listWorkloads(daemon, "vm", true);
+  const present = new Map(vms.map(({ uuid, name }) => [tagOf(uuid), name]));
+  const successors = successorsIn(vms);
   const tags = entries.flatMap(({ name }) => {
     const { vm = "", tag = "" } = parseFileName(name) ?? {};
     return vm !== "" && [undefined, present.get(tag) ?? vm].includes(options.vm) ? [tag] : [];
@@ -84,11 +91,14 @@ export async function planPrune(
     const files = await subject.read(entries);
     const own = files.filter(({ isOwn }) => isOwn);
     const isGone = isVm && !present.has(tag) && own.length > 0;
+    const keys =
+      isGone && options.vm === undefined ? [`tag ${tag}`, ...own.map(({ name }) => `name ${vmOf(name)}`)] : [];
+    const [successor] = keys.flatMap((key) => successors.get(key) ?? []);
     const chosen =
-      isGone && options.deleted
+      isGone && options.deleted && successor === undefined
         ? { names: unneededFiles(files, own, Date.now()), newest: null }
         : expiredBeforeNewest(files, options.keep ?? keep, zone, lastGood, Date.now());
-    plans.push({ subject, files, isGone, ...chosen });
+    plans.push({ subject, files, isGone, successor, ...chosen });
   }
   const remnants = await folder.store.remnants(folder.path);
   const abandoned = (await abandonedAmong(remnants, daemon, options.schedule, folder)).filter(
@@ -108,6 +118,20 @@ export async function planPrune(
       return { ...pruning, files: [...incomplete, ...pruning.files] };
     },
   };
+}
+
+/**
+ * Returns the living VMs by the tags and the names of the VMs whose place they may have taken. The name counts, because
+ * a restore below level 10 leaves no record unless the guest has cloud-init.
+ */
+function successorsIn(vms: readonly VmView[]): ReadonlyMap<string, string> {
+  return new Map(
+    vms.flatMap((vm) => {
+      const { restoredFrom = [], guestId } = detailsIn<SettingDetails>(vm) ?? {};
+      const tags = [...restoredFrom, ...(guestId === undefined ? [] : [guestId])].map((uuid) => `tag ${tagOf(uuid)}`);
+      return [`name ${vm.name}`, ...tags].map((key) => [key, vm.name] as const);
+    }),
+  );
 }
 
 async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneOptions, progress: ProgressReport) {
@@ -130,8 +154,14 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
 function planNotes(plans: readonly SubjectPlan[], { deleted }: PruneOptions): readonly string[] {
   const files = plans.flatMap((plan) => plan.files);
   const foreign = files.filter(({ isOwn, isArchived }) => !isOwn && isArchived !== true).map(({ name }) => name);
-  const gone = plans.flatMap((plan) => (plan.isGone ? [vmOf(plan.files.find(({ isOwn }) => isOwn)?.name)] : []));
+  const nameOf = (plan: SubjectPlan): string => vmOf(plan.files.find(({ isOwn }) => isOwn)?.name);
+  const gone = plans.filter(({ isGone }) => isGone).map(nameOf);
+  const spared = plans.filter(({ successor }) => deleted && successor !== undefined);
   return [
+    ...spared.map(
+      (plan) =>
+        `the deleted VM ${nameOf(plan)} keeps backups, because VM ${plan.successor} may have been restored from them; only --vm ${nameOf(plan)} includes them`,
+    ),
     ...(foreign.length === 0 ? [] : [`files that this schedule has not written stay: ${new Set(foreign).size}`]),
     ...(deleted || gone.length === 0 ? [] : [`without --deleted, deleted VMs keep backups: ${gone.join(", ")}`]),
     ...retentionNotes(files, []),

@@ -19,6 +19,8 @@ export interface Wishes {
   readonly publish?: boolean | undefined;
   /** Fixed addresses and MAC addresses. */
   readonly address?: boolean | undefined;
+  /** Shared folders. Undefined: keep them only if the original is gone. */
+  readonly shares?: boolean | undefined;
 }
 
 export interface Copying extends Wishes {
@@ -91,7 +93,6 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
   memory: shared,
   disk: shared,
   volume: shared,
-  share: shared,
   restart: shared,
   "ssh-key": shared,
   "password-file": shared,
@@ -156,6 +157,16 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
     without: (spec) => patched(spec, { health: null }),
     verdict: (_, { publish }) => (publish === undefined ? "drop" : "keep"),
     reason: "it needs a published port",
+  },
+  share: {
+    part: ({ folders }) =>
+      listed(
+        "the shared folders",
+        folders?.map(({ name, path }) => `${name}=${path}`),
+      ),
+    without: (spec) => patched(spec, { folders: null }),
+    verdict: ({ shares }) => byWish(shares, "if-beside"),
+    reason: withHints("the copy could change the files of the original", withFlags`${flag("keep-shares")} keeps them`),
   },
   device: {
     part: ({ devices }) => listed("the devices", devices),

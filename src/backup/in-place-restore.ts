@@ -5,6 +5,8 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone } from "../client/session/progress.ts";
 import { type SendPiece, withSentVolume } from "../client/disks/volume-sending.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
+import { tooOld } from "../client/vms/vm-set.ts";
+import { disksOnlyIn } from "../machine/model/disks/snapshot-layout.ts";
 import { disksOf, nvramMib, type Volume } from "../machine/model/disks/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
@@ -42,13 +44,15 @@ export async function restoreInPlace(
       next: "Use another backup.",
     });
   const asked = { name, spec: JSON.stringify(spec), savedUuid };
-  const { nodeId, layout } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
-  await confirm();
+  const { nodeId, layout, keptDisks } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
   const wanted = JSON.parse(layout) as Volume;
+  const emptied = disksOnlyIn(wanted, spec).find((disk) => !keptDisks.includes(disk.name));
+  if (emptied !== undefined) throw tooOld(`a restore that keeps the disk ${emptied.name}, which the backup lacks`);
+  await confirm();
   const chunkIndexOf = chunkMapping(spec, savedBytes / pieceBytes, wanted);
   const chunkIndexes = [...archive.dataChunks("disk")].filter((chunkIndex) => chunkIndexOf(chunkIndex) !== null);
   const dataBytes = chunkIndexes.length * pieceBytes;
-  const { former } = await withSentVolume(
+  const { former, warning } = await withSentVolume(
     daemon,
     { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true, replacedVm: name, isForTeam },
     (send) => sendPieces(archive, chunkIndexes, relocated(send, chunkIndexOf), progress),
@@ -61,7 +65,7 @@ export async function restoreInPlace(
       }
     },
   ).finally(() => progress.end());
-  return { former, notes: diskNotes(spec, wanted) };
+  return { former, notes: [...diskNotes(spec, wanted), ...(warning === "" ? [] : [`warning: ${warning}`])] };
 }
 
 /**
@@ -96,7 +100,7 @@ function relocated(send: SendPiece, chunkIndexOf: (chunkIndex: number) => number
 function diskNotes(saved: Volume, wanted: Volume): readonly string[] {
   return disksOf(wanted).flatMap(({ name, diskMib, isDetached }) => {
     const was = disksOf(saved).find((disk) => disk.name === name);
-    if (was === undefined) return [`disk ${name} is not in the backup, and is empty`];
+    if (was === undefined) return [`disk ${name} is not in the backup, and keeps its content`];
     return [
       ...(was.diskMib < diskMib ? [`disk ${name} keeps its ${diskMib} MiB; the backup has ${was.diskMib} MiB`] : []),
       ...(isDetached === true && was.isDetached !== true ? [`disk ${name} stays detached`] : []),

@@ -30,6 +30,7 @@ export interface CloneOptions {
   /** Default: that of the original. */
   readonly project?: string | undefined;
   readonly publish: boolean | undefined;
+  readonly shares?: boolean | undefined;
   readonly runsUserData: boolean;
   readonly start: boolean;
 }
@@ -63,6 +64,7 @@ export async function cloneVm(
     const { isCephPool = false } = await poolOfCopy(daemon, original);
     const { spec: copy, leftOut } = await copyOf(original, {
       publish,
+      shares: options.shares,
       address: false,
       isClone: true,
       isCephPool,

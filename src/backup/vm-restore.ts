@@ -36,6 +36,7 @@ interface CreateFlags extends Wishes {
   readonly node?: string | undefined;
   readonly project?: string | undefined;
   readonly storage?: string | undefined;
+  readonly "keep-shares"?: boolean | undefined;
   readonly start: boolean;
   readonly wait: boolean;
 }
@@ -45,13 +46,13 @@ export async function createFromArchive(
   daemon: DaemonSession,
   waiting: () => DaemonSession,
   path: string,
-  { name: chosen, node = "", storage, project, publish, address, start, wait }: CreateFlags,
+  { name: chosen, node = "", storage, project, publish, address, start, wait, "keep-shares": shares }: CreateFlags,
   store?: FileStore,
 ): Promise<CopiedVm> {
   const archive = await VmArchive.open(path, store);
   try {
     const name = chosen ?? archive.head.spec.name;
-    const copied = await restoreVm(daemon, archive, { name, node, storage, project, publish, address, start });
+    const copied = await restoreVm(daemon, archive, { name, node, storage, project, publish, address, shares, start });
     if (!wait || !start) return copied;
     return { ...copied, created: await waitForVm(waiting(), name, "running", copied.created) };
   } finally {
@@ -92,6 +93,7 @@ export async function restoreVm(
   const { spec, leftOut } = await copyOf(original, {
     publish,
     address,
+    shares: options.shares,
     isClone: false,
     // A backup may be restored in another cluster.
     lacksPool: storage === undefined && lacksPool,
@@ -108,6 +110,7 @@ export async function restoreVm(
     node,
     start: options.start,
     isCopy: true,
+    savedUuid: head.uuid,
     isForTeam: options.team !== undefined,
   };
   const created = await createVmWithVolume(daemon, wanted, (send) => sendPieces(archive, chunkIndexes, send, progress));

@@ -43,6 +43,8 @@ export interface RecoveryState {
   readonly members: readonly PlacedMember[];
   /** The last index and the digest of this group alone. They stay if the keys of shards are merged into `machine`. */
   readonly own: { readonly index: number; readonly digest: string };
+  /** The state comes from a backup. */
+  readonly isRestored?: boolean;
 }
 
 /** Computes the state of a stored group, with all entries of its log applied. `machine`: the state of its rows. */
@@ -105,7 +107,7 @@ export function foundCluster(
 ): Foundation {
   const { machine, lastIndex, appliedIndex, members } = stored;
   const { id, name, address } = self;
-  const lost = { epoch: lostEpoch, appliedIndex };
+  const lost = { epoch: lostEpoch, appliedIndex, isRestored: stored.isRestored === true };
   applyRecovery(machine, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" }, lost);
   const foundation = foundGroup(stored, self, epoch);
   return tracesEvidence(machine) ? { ...foundation, event: { ...foundation.event, former: stored.own } } : foundation;

@@ -13,10 +13,10 @@ import { BackupKey } from "../system/backup-key.ts";
 import type { S3Key, ScheduleView } from "../transport/messages.generated.ts";
 import { type Attribute, attributesOf, computed, flagsIn, refreshed, textList, valuesOf } from "./attributes.ts";
 import { consistent, type Operation } from "./operation.ts";
-import { existsAlready, nameAttribute, nullIfAbsent, type Plan, type Resource } from "./resource.ts";
+import { existsAlready, nameAttribute, nullIfAbsent, type Obstacle, type Plan, type Resource } from "./resource.ts";
 import { isKnown, textIn, unknownValue, type Values } from "./values.ts";
 
-const { "key-file": _, ...flags } = scheduleFlags;
+const { "key-file": _keyFile, ...flags } = scheduleFlags;
 const sorted = <T>(items: readonly T[]): readonly T[] => [...new Set(items)].sort();
 
 const fromFlags = attributesOf(flags, {
@@ -42,7 +42,7 @@ const secret = (name: string, description: string): Attribute => {
 
 const keyLoss = "the cluster forgets the key of its backups";
 
-const attributes = [
+const attributes: readonly Attribute[] = [
   nameAttribute("schedule"),
   ...fromFlags,
   secret("access_key", "S3 access key. [default: the stored one, else BLIXARD_S3_ACCESS_KEY]"),
@@ -51,6 +51,13 @@ const attributes = [
     "recovery_key",
     "Key of the encrypted backups. It cannot change. [default: a new one, which this attribute gets]",
   ),
+  {
+    name: "forget_key",
+    type: "bool",
+    use: "optional",
+    description:
+      "Allow the destruction of an encrypted schedule, with which the cluster forgets its key. Apply it first.",
+  },
   computed(
     "if_destroyed",
     "string",
@@ -65,6 +72,7 @@ export const scheduleResource: Resource = {
   attributes,
   validate: (config) => requestOf(config, noAccess),
   review,
+  obstacle: keyObstacle,
   reviewRemoval(operation, state) {
     if (state["if_destroyed"] === null) return;
     const detail = "Its files stay. Keep its recovery key: they cannot be restored without it.";
@@ -89,11 +97,18 @@ export const scheduleResource: Resource = {
   update: send,
   remove(operation, state) {
     const name = textIn(state, "name");
+    const forgetsKey = state["forget_key"] === true;
     return operation
-      .write((client, request, options) => client.cluster.removeSchedule({ request, name }, options))
+      .write((client, request, options) => client.cluster.removeSchedule({ request, name, forgetsKey }, options))
       .catch(nullIfAbsent);
   },
 };
+
+async function keyObstacle(_: Operation, state: Values): Promise<Obstacle | null> {
+  if (state["if_destroyed"] === null || state["forget_key"] === true) return null;
+  const why = `schedule ${textIn(state, "name")} is encrypted, and if it is destroyed, ${keyLoss}`;
+  return { why, next: "Save its recovery key. Then apply `forget_key = true` alone.", prevents: "removal" };
+}
 
 async function findSchedule(operation: Operation, name: string): Promise<ScheduleView | undefined> {
   // No backup matches this prefix, so the answer contains only the schedules.

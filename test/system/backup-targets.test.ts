@@ -3,10 +3,11 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
 import { blixard } from "../unit/cli/captured.ts";
 import { bootIso } from "./boot-disk.ts";
+import { freeAddress } from "./free-port.ts";
 import { type Json } from "./program.ts";
 import { removeWithProcesses } from "./own-processes.ts";
 
@@ -132,4 +133,46 @@ test("prune keeps what is newest, needed or foreign, and deletes the backups of 
   expect(await prune("--deleted --vm other --yes")).toEqual([]);
   expect(await prune("--deleted --yes")).toEqual(["shop", "shop"]);
   expect(fs.readdirSync(folder).sort()).toEqual([...foreign, basename(newest)].sort());
+});
+
+test("prune spares the backups from which a living VM was restored, unless the user names them", async () => {
+  const prune = async (flags = "") =>
+    (await json(north, `backup prune spared --deleted --dry-run${flags}`)).files.map(({ vm }: Json) => vm);
+  await backUp(north, "mail", "spared");
+  await json(north, "vm restore mail --at latest --name post");
+  await json(north, "vm delete mail --wait");
+  await json(north, "vm rename post letters");
+  expect([await prune(), await prune(" --vm mail")]).toEqual([[], ["mail"]]);
+  await json(north, "vm clone letters drafts");
+  await json(north, "vm delete letters --wait");
+  expect(await prune()).toEqual(["mail"]);
+  // A restore below level 10 leaves only the name.
+  await json(north, "vm rename drafts mail");
+  expect((await cli(north, "backup prune spared --deleted --yes")).stderr).toContain("deleted VM mail keeps backups");
+  expect(fs.readdirSync(join(root, "spared"))).toHaveLength(1);
+});
+
+test("a schedule says what a repeated command takes away, and a script must confirm the loss of its key", async () => {
+  const schedule = `backup schedule keyed ${farOff} --to ${root} --local --encrypt --vms db`;
+  await json(north, `${schedule},mail --cluster --test weekly`);
+  expect((await cli(north, schedule)).stderr).toMatch(/name the VMs mail[^]*state of the cluster[^]*test its backups/);
+  expect((await cli(north, schedule)).stderr).not.toContain("ceases");
+  expect(await cli(north, "backup remove keyed")).toMatchObject({ exit: 2, stdout: expect.stringContaining("--yes") });
+  await json(north, "backup remove keyed --yes");
+});
+
+test("the schedules of a restored cluster rest until they are resumed", async () => {
+  await backUp(north, "drill", "resting");
+  await json(north, `cluster backup ${root}/drill.backup`);
+  const dataDir = join(root, "drill");
+  const listen = await freeAddress();
+  await blixard("cluster", "restore", `${root}/drill.backup`, "--data-dir", dataDir, "--id", "r1", "--address", listen);
+  const restored = await startDaemon({ name: "r1", listen, dataDir, logLevel: "error" });
+  onTestFinished(() => restored.stop());
+  const resting = async () =>
+    (await json(restored, "backup list --consistent")).schedules.find(({ name }: Json) => name === "resting").isResting;
+  expect(await resting()).toBe(true);
+  expect(JSON.stringify((await json(restored, "vm status drill")).troubles)).toContain("no-backup");
+  await json(restored, "backup run resting --resume");
+  expect(await resting()).toBeUndefined();
 });

@@ -132,7 +132,9 @@ test("S3 has no secret of an encrypted schedule, whose recovery key restores eve
     recoveryKey: key,
   });
   vi.unstubAllEnvs();
-  expect(succeeded(await node.cli(["backup", "remove", "away"])).stderr).toContain("a restore needs --key-file");
+  expect(succeeded(await node.cli(["backup", "remove", "away", "--yes"])).stderr).toContain(
+    "a restore needs --key-file",
+  );
   await node.json(["backup", "remove", "clear"]);
   await Promise.all([restored.stop(), server.stop()]);
 });
@@ -158,7 +160,7 @@ test("a schedule that gets a key keeps its files, and a backup in clear restores
   expect(await restored.ask((client) => client.cluster.readScheduleKey({ name: "later" }))).toMatchObject({
     recoveryKey,
   });
-  await Promise.all([restored.stop(), node.json(["backup", "remove", "later"])]);
+  await Promise.all([restored.stop(), node.json(["backup", "remove", "later", "--yes"])]);
 });
 
 test("`vm backup` and `cluster backup` encrypt with any key file, and damage is refused by name", async () => {
@@ -254,5 +256,5 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
   await node.cli(["backup", "run", "tested", "--wait"]);
   const next = (await list()).db;
   expect([next.testedMs, next.lastGood.takenMs > db.lastGood.takenMs]).toEqual([db.testedMs, true]);
-  await node.json(["backup", "remove", "tested"]);
+  await node.json(["backup", "remove", "tested", "--yes"]);
 });

@@ -254,7 +254,7 @@ test.for<[string, Answer | false, RegExp]>([
     lockedUntilMs: null,
   });
   expect(await bucket.currentKeys()).toHaveLength(2);
-  await json(`backup remove ${name}`);
+  await json(`backup remove ${name} --yes`);
 });
 
 test("when nobody renews a lock, the user learns until when it lasts", async () => {
@@ -266,7 +266,9 @@ test("when nobody renews a lock, the user learns until when it lasts", async () 
   await json("vm delete old --wait");
   const told = async () => (await eventTexts("lock-not-renewed")).includes(`schedule ending: until ${untilOf("old")}`);
   await eventually(told, 60_000, "an event has the end of the lock of the deleted VM");
-  expect(succeeded(await cli("backup remove ending")).stderr).toContain(`ends at ${untilOf("db").slice(0, 19)} in UTC`);
+  expect(succeeded(await cli("backup remove ending --yes")).stderr).toContain(
+    `ends at ${untilOf("db").slice(0, 19)} in UTC`,
+  );
   // A new schedule of this name has another id, as do those of a restored or recovered cluster.
   await json(scheduling("ending", "--vms db --lock 3d"));
   await backUp("ending");

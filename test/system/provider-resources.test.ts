@@ -201,6 +201,9 @@ step("without its state, an apply takes over nothing; then every resource is imp
   expect(await keysOf("nightly")).toMatchObject({ recoveryKey });
   await project.expectEmptyPlan();
 
+  expect(await project.refused("destroy", "-auto-approve")).toContain("forget_key = true");
+  project.write(main.replaceAll(/resource "blixard_backup_schedule" "\w+" \{/g, "$&\n  forget_key = true"));
+  await project.apply();
   expect(await project.do("destroy", "-auto-approve")).toContain("is destroyed: the cluster forgets the key");
   const left = await Promise.all(["vm", "network", "project"].map((topic) => node.json([topic, "list"])));
   expect(left).toMatchObject([{ vms: [] }, { networks: [] }, { projects: [] }]);

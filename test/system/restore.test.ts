@@ -180,9 +180,11 @@ test.skipIf(lacksQemu)(
     expect([readFileSync(volume).equals(content), (await json("snapshot list shop")).snapshots]).toEqual([true, []]);
 
     const restored = succeeded(await cli(`vm restore ${backup} --in-place --json`));
-    expect(restored.stderr).toMatch(/disk data keeps its 4 MiB[^]*disk later is not in the backup, and is empty/);
+    expect(restored.stderr).toMatch(
+      /disk data keeps its 4 MiB[^]*disk later is not in the backup, and keeps its content/,
+    );
     expect(restored.json.vm).toMatchObject({ uuid: before.uuid, publish: before.publish, desired: "stopped" });
-    expect([await read("data"), await read("logs"), await read("later")]).toEqual(["good", "kept", ""]);
+    expect([await read("data"), await read("logs"), await read("later")]).toEqual(["good", "kept", "news"]);
     await eventually(isInSync, waitMs, "the replica is filled again");
     expect(readFileSync(await pathOf("shop", "disk.raw", "n1")).equals(readFileSync(volume))).toBe(true);
 

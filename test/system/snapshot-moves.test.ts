@@ -1,5 +1,6 @@
 /** A snapshot belongs to its VM, on whichever worker it lies (row D6). */
 
+import { randomUUID } from "node:crypto";
 import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -123,14 +124,19 @@ step("keep their worker from being removed, and follow the VM in a drain", async
   await n1.json(["worker", "undrain", "n3"]);
 });
 
-step("are named when they are deleted with a copy of the disk", async () => {
+step("follow the VM before the copy beside them is deleted", async () => {
   await n1.json(["vm", "migrate", "db", "--to", "n1", ...wait]);
   await n1.json(["snapshot", "create", "db", "at-n1"]);
   await n1.json(["vm", "migrate", "db", "--to", "n3", ...wait]);
   await n1.json(["snapshot", "create", "db", "at-n3"]);
+  const request = { client: randomUUID(), sequence: 1, acknowledged: 1 };
+  const byProgram = n1.ask((client) => client.vm.forgetVolume({ request, vm: "db", node: "n2" }));
+  await expect(byProgram).rejects.toThrow(/only on worker n2.*: one, one-2, zero/);
   const { stderr } = succeeded(await n1.cli(["volume", "forget", "db", "n2"]));
-  expect(stderr).toContain("these snapshots are deleted with the copy: one, one-2, zero");
-  expect(await listed()).toEqual(["at-n1 n1", "at-n3 n3"]);
+  expect(stderr).toContain("these snapshots have moved to the worker of VM db: one, one-2, zero");
+  expect(await listed()).toEqual(["at-n1 n1", "at-n3 n3", "one n3", "one-2 n3", "zero n3"]);
+  expect(readFileSync(fileOn(n3, "snapshots/zero.raw")).equals(Buffer.alloc(8 * 2 ** 20, "0"))).toBe(true);
+  for (const snapshot of ["one", "one-2", "zero"]) await n1.json(["snapshot", "delete", "db", snapshot]);
   await eventually(async () => !existsSync(fileOn(n2)), waitMs, "n2 deletes its copy");
   const isDropped = async () => (await n1.json(["volume", "list", "--consistent"])).volumes.length === 2;
   await eventually(isDropped, waitMs, "n2 reports that");
@@ -139,6 +145,7 @@ step("are named when they are deleted with a copy of the disk", async () => {
 
 step("are named when they are lost with a dead worker", async () => {
   await n3.kill9();
+  expectRefusal(await n1.cli(["volume", "forget", "db", "n3"]), 6, "WRONG_STATE", /n3 may have snapshots of VM db/);
   const drain = ["worker", "drain", "n3", "--dead", "--assert", "off", "--yes"];
   const drained = await eventually(() => n1.cli(drain).then(succeeded), waitMs, "n3 counts as off");
   expect(drained.stderr).toContain("snapshot at-n3 of VM db stays on n3: worker n3 does not answer");

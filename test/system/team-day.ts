@@ -221,7 +221,11 @@ export class TeamDay {
     await site.admin("vm delete hush-vm --yes --wait");
     for (const user of ["tina", "hush-user"]) await site.admin(`user remove ${user} --yes`);
     for (const project of ["team", "hush-team"])
-      for (const line of [`backup remove ${project}`, `network delete ${project}-net`, `project delete ${project}`])
+      for (const line of [
+        `backup remove ${project} --yes`,
+        `network delete ${project}-net`,
+        `project delete ${project}`,
+      ])
         await site.admin(line);
     await site.admin("image remove team --yes");
   }

@@ -107,14 +107,17 @@ describe.skipIf(missingForQemu() !== null)("teams", () => {
     await site.json("sam", "vm create db --no-start");
     await schedule("of-shop", "--vms db");
     await admin("backup run of-shop --wait");
-    expect((await site.text("sam", "vm rename db orders")).stderr).toContain(
-      "schedule of-shop does not back up VM orders",
-    );
+    await site.json("sam", "vm rename db orders");
+    await site.json("sam", "vm create cart --no-start");
     for (const line of ["backup list", "cluster health"])
-      expect((await site.text("sam", line)).stderr, line).toContain("warning: no schedule backs up VM orders");
+      expect((await site.text("sam", line)).stderr, line).toContain("warning: no schedule backs up VM cart");
     await site.json("bob", "vm create db --no-start");
-    expect(await refusal("", "backup run of-shop --wait")).toContain("a VM of another project has taken the name db");
-    expect(readdirSync(site.path("target-of-of-shop/of-shop"))).toHaveLength(1);
+    await admin("backup run of-shop --wait");
+    const saved = readdirSync(site.path("target-of-of-shop/of-shop")).map((name) => name.split(".")[0]);
+    expect(saved.sort()).toEqual(["db", "orders"]);
+    await site.json("sam", "vm delete cart --wait");
+    await site.login("opal", (await admin("user add opal --role operator")).token);
+    expect(await refusal("opal", "backup run of-shop --resume")).toContain("only an admin can resume");
 
     const file = "db.2026-01-01T00-00-00Z.00000000.00000000.vmbackup";
     const answers = (name: string) =>

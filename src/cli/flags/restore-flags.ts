@@ -26,6 +26,9 @@ export const restoreFlags = {
       "Keep the fixed addresses on bridges and in networks, or fail. [default: if the original exists, only those that are free]",
     allowNo: true,
   }),
+  "keep-shares": Flags.boolean({
+    description: "Keep the shared folders, which both VMs can then change. [default: only if the original is gone]",
+  }),
   start: Flags.boolean({ description: "Start the VM." }),
   wait: waitFlag,
 };

@@ -1,6 +1,6 @@
 /** What users must know about a schedule and its backups. */
 
-import type { BackupView } from "../../transport/messages.generated.ts";
+import type { BackupView, ScheduleView } from "../../transport/messages.generated.ts";
 import { timeIn } from "./schedule-values.ts";
 
 const mostWarnings = 10;
@@ -15,6 +15,22 @@ export const recoveryKeyWarning =
 
 export function lockWarning(days: number): string {
   return `nobody can undo a lock: each run makes the backups that the schedule keeps undeletable for up to ${days + 1} days, also for the owner of the bucket`;
+}
+
+type Coverage = Pick<ScheduleView, "all" | "vms" | "project" | "cluster" | "test">;
+
+/** Says what a schedule ceases to do if its settings are replaced by `wanted`. */
+export function scheduleLosses(name: string, present: ScheduleView | undefined, wanted: Coverage): readonly string[] {
+  if (present === undefined) return [];
+  const vms = wanted.all ? [] : present.vms.filter((vm) => !wanted.vms.includes(vm));
+  const losses = [
+    present.all && !wanted.all && "back up all VMs",
+    vms.length > 0 && `name the VMs ${vms.join(", ")}`,
+    present.project !== "" && !wanted.all && wanted.project !== present.project && `back up project ${present.project}`,
+    present.cluster && !wanted.cluster && "back up the state of the cluster",
+    present.test !== "" && wanted.test === "" && "test its backups",
+  ];
+  return losses.flatMap((loss) => (loss === false ? [] : [`schedule ${name} ceases to ${loss}`]));
 }
 
 /** For a schedule that is removed. */

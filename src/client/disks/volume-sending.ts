@@ -18,6 +18,8 @@ export interface NewVm {
   readonly isCopy?: boolean;
   /** A daemon creates it for a user of projects. */
   readonly isForTeam?: boolean;
+  /** The VM from whose backup it is restored. */
+  readonly savedUuid?: string;
   /** A point-in-time view with the same content. If the new VM is placed on its worker, it is copied locally. */
   readonly like?: Pick<HeldDisk, "id" | "nodeId">;
   /** Called with the number of bytes that the worker has copied. */
@@ -30,7 +32,7 @@ export type SendPiece = (chunkIndex: number, sha256: Buffer, data: Buffer) => Pr
 /** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
 export function createVmWithVolume(
   daemon: DaemonSession,
-  { spec, bytes, dataBytes, node, start, isCopy = false, isForTeam = false, like, onCopied }: NewVm,
+  { spec, bytes, dataBytes, node, start, isCopy = false, isForTeam = false, savedUuid = "", like, onCopied }: NewVm,
   sendVolume: (send: SendPiece) => Promise<void>,
 ): Promise<VmResponse> {
   const asked = { spec: JSON.stringify(spec), bytes };
@@ -38,7 +40,7 @@ export function createVmWithVolume(
   const create = (sent: SentVolume): Promise<VmResponse> =>
     daemon.write((worker, request, options) =>
       worker.vm.createWithDisk(
-        { ...asked, ...sent, start, request, bindsDisk: true, choosesStopTimeout: !isCopy },
+        { ...asked, ...sent, start, request, savedUuid, bindsDisk: true, choosesStopTimeout: !isCopy },
         options,
       ),
     );

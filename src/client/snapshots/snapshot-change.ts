@@ -1,4 +1,4 @@
-/** Creates, restores or deletes a snapshot, and follows the work of the worker. */
+/** Creates, restores, moves or deletes a snapshot, and follows the work of the worker. */
 
 import { UserError } from "../../base/errors.ts";
 import type { SnapshotProgress } from "../../transport/messages.generated.ts";
@@ -9,7 +9,7 @@ import { rollbackNotes } from "./snapshot-notes.ts";
 export interface SnapshotChange {
   readonly name: string;
   readonly snapshot: string;
-  readonly action: "create" | "restore" | "delete";
+  readonly action: "create" | "restore" | "delete" | "move";
 }
 
 /** Returns what a rollback would do to deleted and newer disks. The rollback itself reports an unknown snapshot. */

@@ -1,6 +1,5 @@
 /** Says which snapshots and copies a command deletes or leaves behind. */
 
-import { UserError } from "../../base/errors.ts";
 import type { WorkerView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
@@ -25,22 +24,6 @@ function lostCopies({ name, lastCopies }: WorkerView): readonly string[] {
   return [
     `worker ${name} may have data of these VMs that no other worker has: ${vms}; the files remain in its data directory`,
   ];
-}
-
-/** Returns a sentence if `volume forget` deletes snapshots with the copy. */
-export async function lossByForgetting(daemon: DaemonSession, vm: string, worker: string): Promise<readonly string[]> {
-  const listed = await daemon
-    .once((client, options) => client.vm.listSnapshots({ name: vm }, options))
-    // The copy may be that of a deleted VM. Any other problem is reported by the command itself.
-    .catch((error: unknown) => (error instanceof UserError ? null : Promise.reject(error)));
-  if (listed === null) return [];
-  const isThere = ({ nodeId, nodeName }: { nodeId: string; nodeName: string }): boolean =>
-    worker === nodeId || worker === nodeName;
-  const names = [
-    ...listed.snapshots.filter(isThere).map(({ snapshot }) => snapshot),
-    ...listed.unreachable.filter(isThere).flatMap(({ snapshots }) => snapshots),
-  ];
-  return names.length === 0 ? [] : [`these snapshots are deleted with the copy: ${names.join(", ")}`];
 }
 
 /** Appends the sentences to the question of a confirmation. */

@@ -22,7 +22,10 @@ export default class BackupPrune extends DaemonCommand {
     keep: keepFlag({
       description: "Retention for this run, as for `backup schedule`. [default: that of the schedule]",
     }),
-    deleted: Flags.boolean({ description: "Also delete all backups of VMs that have been deleted." }),
+    deleted: Flags.boolean({
+      description:
+        "Also delete all backups of VMs that have been deleted. If a living VM was restored from them, or has the same name, they stay unless --vm names them.",
+    }),
     vm: Flags.custom<string>({ parse: async (text) => parseName(text, "VM") })({
       description: "Only the backups of this VM, and of deleted VMs that had its name.",
       helpValue: "NAME",

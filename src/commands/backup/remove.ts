@@ -7,7 +7,7 @@ import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 export default class BackupRemove extends DaemonCommand {
   static override summary = "Remove a schedule. Its files stay.";
   static override description =
-    "The cluster forgets the key of an encrypted schedule. Make sure that you have its recovery key. Asks for that at a terminal, not in scripts.";
+    "The cluster forgets the key of an encrypted schedule. Make sure that you have its recovery key. Asks for that at a terminal; scripts need --yes.";
   static override examples = ["<%= config.bin %> backup remove nightly"];
   static override args = { name: scheduleArgument };
   static override flags = { yes: yesFlag };
@@ -15,15 +15,17 @@ export default class BackupRemove extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(BackupRemove);
     const { name } = args;
-    if (!flags.yes && process.stdin.isTTY) {
-      const { schedules } = await this.daemon(flags).read((daemon, options) => daemon.cluster.listBackups({}, options));
-      const { encrypt = false, keyId } = schedules.find((one) => one.name === name) ?? {};
-      const question = `The cluster forgets the key ${keyId}. Without its recovery key, no backup of schedule ${name} can be restored.`;
-      if (encrypt) await confirmAtTerminal(flags, name, question);
-    }
-    const { backups } = await listBackups(this.daemon(flags), { prefix: `${name}/` });
+    const { schedules, backups } = await listBackups(this.daemon(flags), {
+      read: { consistent: true },
+      prefix: `${name}/`,
+    });
+    const { encrypt = false, lacksKey = false, keyId } = schedules.find((one) => one.name === name) ?? {};
+    const hasKey = encrypt && !lacksKey;
+    const question = `The cluster forgets the key ${keyId}. Without its recovery key, no backup of schedule ${name} can be restored.`;
+    if (hasKey) await confirmAtTerminal(flags, name, question);
+    const forgetsKey = flags.yes || (hasKey && process.stdin.isTTY === true);
     const { index, schedule } = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.cluster.removeSchedule({ request, name }, options),
+      daemon.cluster.removeSchedule({ request, name, forgetsKey }, options),
     );
     const keyNotes =
       schedule?.encrypt === true

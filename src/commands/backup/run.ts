@@ -24,6 +24,10 @@ export default class BackupRun extends DaemonCommand {
         helpValue: "NAME",
       }),
     ),
+    resume: Flags.boolean({
+      description: "After `cluster restore`: let the schedule run at its times again. Only for admins.",
+      exclusive: ["vm"],
+    }),
     wait: Flags.boolean({ description: "Wait until the run has ended, however long that takes." }),
     // A daemon of 0.2.0 starts its backups with this flag, also between an upgrade of its files and its restart.
     "of-daemon": Flags.boolean({ description: "Write the backup that stdin describes.", hidden: true }),
@@ -38,7 +42,7 @@ export default class BackupRun extends DaemonCommand {
       return exitStatus.ok;
     }
     const { index, runMs } = await daemon.write((client, request, options) =>
-      client.cluster.runSchedule({ request, name, vm: flags.vm ?? "" }, options),
+      client.cluster.runSchedule({ request, name, vm: flags.vm ?? "", resumes: flags.resume }, options),
     );
     if (!flags.wait) {
       const request = { read: { consistent: true }, prefix: `${name}/` };

@@ -4,14 +4,13 @@ import { scheduleArgument } from "../../forms/backup-flags.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { lockWarning } from "../../client/backups/schedule-notes.ts";
-import type { DaemonSession } from "../../client/session/daemon-session.ts";
-import type { BackupKey } from "../../system/backup-key.ts";
+import { lockWarning, scheduleLosses } from "../../client/backups/schedule-notes.ts";
+import { listBackups } from "../../client/backups/backup-list.ts";
 
 export default class BackupSchedule extends DaemonCommand {
   static override summary = "Schedule daily backups.";
   static override description =
-    "Each VM is backed up by the worker that has its disk. The files are in a folder of the target with the name of the schedule. For a schedule that exists, the command replaces all settings, but a schedule that is encrypted stays so, with its key, and one with a lock keeps it. --lock asks for confirmation at a terminal.";
+    "Each VM is backed up by the worker that has its disk. The files are in a folder of the target with the name of the schedule. For a schedule that exists, the command replaces all settings, but a schedule that is encrypted stays so, with its key, and one with a lock keeps it. It says what the schedule then ceases to back up or to test. That and --lock ask for confirmation at a terminal.";
   static override examples = [
     "<%= config.bin %> backup schedule nightly --vms all --at 02:00 --to /mnt/backups --keep 7d,4w,12m",
     "<%= config.bin %> backup schedule away --vms db,web --cluster --at 03:00 --to s3://backups --endpoint https://s3.example.org --encrypt --lock 30d",
@@ -25,20 +24,22 @@ export default class BackupSchedule extends DaemonCommand {
     const { args, flags } = await this.parse(BackupSchedule);
     const { name } = args;
     const daemon = this.daemon(flags);
-    const wanted = scheduleRequestOf({ ...flags, "key-file": await keyFor(daemon, name, flags["key-file"]) });
+    const key = flags["key-file"];
+    // Throws for contradicting flags before the daemon is asked.
+    scheduleRequestOf(flags);
+    // No backup matches this prefix, so the answer contains only the schedules.
+    const { schedules } = await listBackups(daemon, { read: { consistent: true }, prefix: "/" });
+    const present = schedules.find((one) => one.name === name);
+    // If an earlier release derived a different key from the same key file, pick the key that the schedule uses.
+    const wanted = scheduleRequestOf({ ...flags, "key-file": key?.isAmbiguous ? key.matching(present?.keyId) : key });
     await requireScheduleLevel(daemon, wanted.schedule);
-    if (flags.lock && wanted.schedule.endpoint !== "")
-      await confirmAtTerminal(flags, name, `${lockWarning(flags.lock)}.`);
+    const losses = scheduleLosses(name, present, wanted.schedule);
+    const lock = flags.lock && wanted.schedule.endpoint !== "" ? [lockWarning(flags.lock)] : [];
+    if (losses.length + lock.length > 0) await confirmAtTerminal(flags, name, `${[...losses, ...lock].join("; ")}.`);
+    for (const loss of losses) this.notify(`warning: ${loss}`);
     const answer = await daemon.write((client, request, options) =>
       client.cluster.setSchedule({ request, name, ...wanted }, options),
     );
     await this.print(flags, scheduled(name, answer, wanted.recoveryKey !== ""));
   }
-}
-
-/** If an earlier release derived a different key from the same key file, picks the key that the schedule uses. */
-async function keyFor(daemon: DaemonSession, name: string, key: BackupKey | undefined): Promise<BackupKey | undefined> {
-  if (key?.isAmbiguous !== true) return key;
-  const { schedules } = await daemon.read((client, options) => client.cluster.listBackups({}, options));
-  return key.matching(schedules.find((one) => one.name === name)?.keyId);
 }

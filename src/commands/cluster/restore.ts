@@ -15,7 +15,7 @@ import { UserError } from "../../base/errors.ts";
 export default class ClusterRestore extends LocalCommand {
   static override summary = "Restore a cluster from a backup, with a new node as its only member.";
   static override description =
-    "Works offline, into a new data directory. The cluster continues in a new epoch, which refuses members of the former epoch. It has the whole key-value store, and no shards. A damaged file is refused before anything is written.";
+    "Works offline, into a new data directory. The cluster continues in a new epoch, which refuses members of the former epoch. It has the whole key-value store, and no shards. Its backup schedules rest until `backup run --resume`. A damaged file is refused before anything is written.";
   static override examples = [
     "<%= config.bin %> cluster restore monday.backup --data-dir ./r1 --id r1 --address 127.0.0.1:7100",
     "<%= config.bin %> cluster restore --from /mnt/backups --data-dir ./r1 --id r1 --address 127.0.0.1:7100",

@@ -12,7 +12,7 @@ const { name: _name, address: _address, ...flags } = restoreFlags;
 export default class VmClone extends DaemonCommand {
   static override summary = "Create a VM with the settings of another one and a copy of its disk.";
   static override description =
-    "The original continues to run. The new VM does not start unless --start is given, so that it does not disturb the original. Exclusive settings, such as fixed addresses and devices, are left out; the command lists them. For cloud-init it is a new machine with its own host name and SSH host keys, but the user data does not run again.";
+    "The original continues to run. The new VM does not start unless --start is given, so that it does not disturb the original. Exclusive settings, such as fixed addresses, shared folders and devices, are left out; the command lists them. For cloud-init it is a new machine with its own host name and SSH host keys, but the user data does not run again.";
   static override examples = [
     "<%= config.bin %> vm clone db db-test",
     "<%= config.bin %> vm clone db db-test --no-publish --start --wait",
@@ -53,6 +53,7 @@ export default class VmClone extends DaemonCommand {
       project,
       publish,
       start,
+      shares: given["keep-shares"],
       runsUserData: given["run-user-data"],
     };
     const { warning, created, ...copy } = await cloneVm(this.daemon(given), options);

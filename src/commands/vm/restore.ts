@@ -40,7 +40,7 @@ export default class VmRestore extends DaemonCommand {
     "in-place": Flags.boolean({
       description:
         "Replace the disks of the stopped VM of the backup, or of the VM that --name names. It keeps its settings, and its former content becomes a snapshot. Asks for confirmation at a terminal.",
-      exclusive: ["node", "storage", "project", "publish", "address"],
+      exclusive: ["node", "storage", "project", "publish", "address", "keep-shares"],
     }),
     yes: yesFlag,
     at: atFlag,

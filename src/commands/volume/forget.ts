@@ -1,12 +1,12 @@
 import { nodeArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { lossByForgetting, withLosses } from "../../client/snapshots/snapshot-loss.ts";
+import { forgetCopy } from "../../client/disks/copy-forgetting.ts";
 
 export default class VolumeForget extends DaemonCommand {
   static override summary = "Delete a copy of the disk of a VM that a worker keeps.";
   static override description =
-    "The disk of the VM itself stays: only `vm delete` deletes it. Its snapshots on this worker are deleted as well; the command names them. If the worker does not answer now, it deletes the copy when it returns. Asks for confirmation at a terminal, not in scripts.";
+    "The disk of the VM itself stays: only `vm delete` deletes it. Its snapshots on this worker first move to the worker of the VM; if they cannot, the copy stays. If the worker has none and does not answer now, it deletes the copy when it returns. Asks for confirmation at a terminal, not in scripts.";
   static override examples = ["<%= config.bin %> volume forget db n1"];
   static override args = {
     vm: vmArgument,
@@ -17,15 +17,11 @@ export default class VolumeForget extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeForget);
     const { vm, worker } = args;
-    const notes = await lossByForgetting(this.daemon(flags), vm, worker);
-    const question = `The copy of the disk of VM ${vm} on worker ${worker} is deleted.`;
-    await confirmAtTerminal(flags, vm, withLosses(question, notes));
-    const { index } = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.vm.forgetVolume({ request, vm, node: worker }, options),
-    );
+    await confirmAtTerminal(flags, vm, `The copy of the disk of VM ${vm} on worker ${worker} is deleted.`);
+    const { index, moved } = await forgetCopy(this.daemon(flags), vm, worker);
     await this.print(flags, {
       json: { vm, worker, index },
-      notes,
+      notes: moved.length === 0 ? [] : [`these snapshots have moved to the worker of VM ${vm}: ${moved.join(", ")}`],
       text: () => `worker ${worker} deletes its copy of the disk of VM ${vm}`,
     });
   }

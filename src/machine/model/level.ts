@@ -375,7 +375,7 @@ export const levels: Readonly<Record<number, Level>> = {
     summary:
       "guests are frozen at the end of a lease unless an admin has chosen otherwise, and a replica lifts a pin that no user has chosen",
     commands: [],
-    fields: [...settingsAddedBy(10), "vm-create.spec.isPinChosen"],
+    fields: [...settingsAddedBy(10), "vm-create.spec.isPinChosen", "vm-create.spec.restoredFrom", "backup-run.resumes"],
     tables: [],
     entryKinds: [],
   },
@@ -419,6 +419,12 @@ export const pinningLevel = 5;
 
 /** From this level on, a VM records whether a user has chosen its pin (`pin-choice.ts`). */
 export const pinChoiceLevel = 10;
+
+/** From this level on, a restored VM names the VMs from whose backups it descends. */
+export const ancestryLevel = 10;
+
+/** From this level on, a schedule follows a renamed VM, and rests in a restored cluster (`schedule-record.ts`). */
+export const scheduleGuardLevel = 10;
 
 /** From this level on, traces contain the steps of volumes. */
 export const volumeTraceLevel = 5;

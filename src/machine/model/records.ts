@@ -97,6 +97,8 @@ export interface VmSpec extends PcSettings {
   readonly stopTimeoutMs?: number;
   /** Lower numbers start first with the cluster, and shut down last. Absent or 0: after all numbers. */
   readonly startOrder?: number;
+  /** The uuids of the VMs from whose backups it descends, the latest last. `backup prune --deleted` spares these. */
+  readonly restoredFrom?: readonly string[];
   /** The VM is a test guest of `cluster validate`. */
   readonly validation?: TestGuestMarker;
 }

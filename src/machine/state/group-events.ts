@@ -4,7 +4,7 @@ import { assert, present } from "../../base/assert.ts";
 import { advance, momentOf } from "./clock.ts";
 import { keepEvents } from "./events.ts";
 import { lostWorkerRows, recoveredStampRows } from "./former-disks.ts";
-import { formerDiskLevel, levelOf } from "../model/level.ts";
+import { formerDiskLevel, levelOf, scheduleGuardLevel } from "../model/level.ts";
 import { nodeSubject } from "../model/access/credential-record.ts";
 import { drainOf } from "../model/placement/drain-record.ts";
 import { roundKey, runningRound } from "../model/cluster/round-record.ts";
@@ -88,6 +88,8 @@ export function applyLeader(
 export interface LostEpoch {
   readonly epoch: number;
   readonly appliedIndex: number;
+  /** The state comes from a backup, so that epoch may live on, as in a drill. */
+  readonly isRestored?: boolean;
 }
 
 /** Applies the entry that recovers the cluster in a new `epoch`, with `after` as its only member. */
@@ -115,7 +117,24 @@ export function applyRecovery(
   const store = state as Store;
   const workers = recordLostWorkers(store, after.id, lost, entry.index - 1);
   const aside = [...dropAssertions(store), ...setCopiesAside(store), ...setCephAside(store)];
-  return [...changes, ...workers, ...aside, ...cancelRound(store)];
+  const resting = lost.isRestored === true ? restSchedules(store) : [];
+  return [...changes, ...workers, ...aside, ...cancelRound(store), ...resting];
+}
+
+/** Keeps all schedules from their targets until an admin resumes them. Their backups count as missing meanwhile. */
+function restSchedules(store: Store): readonly RowChange[] {
+  if (levelOf(store) < scheduleGuardLevel) return [];
+  const changes: RowChange[] = [];
+  for (const key of store.schedules.keys()) {
+    const schedule = present(store.schedules.get(key), "a key of a table has a record");
+    carryOut(store, { table: "schedule", key, record: { ...schedule, isResting: true } }, changes);
+  }
+  for (const key of store.backups.keys()) {
+    const { turn: _, retryMs: __, ...backup } = present(store.backups.get(key), "a key of a table has a record");
+    const problem = { kind: "missing", text: phrase("schedule-rests", backup.schedule) } as const;
+    carryOut(store, { table: "backup", key, record: { ...backup, state: "failed", problem } }, changes);
+  }
+  return changes;
 }
 
 function setCephAside(store: Store): readonly RowChange[] {

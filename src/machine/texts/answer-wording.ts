@@ -36,6 +36,8 @@ export const answerWordings = {
   },
 
   /** `settings` are the names that the front end uses, such as `ssh-key` or `ssh_key`. */
+  "copy-has-snapshots": (vm: string, worker: string, snapshots: string) =>
+    `these snapshots of VM ${vm} are only on worker ${worker}, and would be deleted with its copy: ${snapshots}`,
   "first-boot-only": (title: string, ...settings: string[]) => {
     const logins = settings.some((name) => /ssh|password/i.test(name)) ? ": until then, the former login works" : "";
     const fact = `the change of ${settings.join(", ")} does not reach the guest of ${title} if it has booted before`;

@@ -36,6 +36,10 @@ export const backupWordings = {
   "backup-of": (schedule: string, text: string) => `schedule ${schedule}: ${text}`,
   "backup-written": (file: string, note: string) => (note === "" ? file : `${file}; ${note}`),
   "backup-without-vm": () => "there is no VM of this name; change the schedule with `blixard backup schedule`",
+  "schedule-rests": (schedule: string) =>
+    `the schedule rests, because this cluster was restored from a backup; once the former cluster is gone, \`blixard backup run ${schedule} --resume\` resumes it`,
+  "schedule-resumed": () => "it is resumed",
+  "resumption-of-one": (schedule: string) => `schedule ${schedule} can only be resumed for all its VMs`,
   "backup-name-taken": (vm: string) =>
     `a VM of another project has taken the name ${vm}, and is left out; to back it up, store the schedule once without the name, and then with it`,
   "backup-without-worker": (worker: string) =>

@@ -215,7 +215,8 @@ export async function restoreIn(
     await storage.setFormat(formatOf(levelOf(recoverable.machine)));
     if (needsKeys(recoverable, address)) await (await openKeys(dataDir, identity.nodeId)).requireFounderKeys();
     const self = { id: identity.nodeId, name, address };
-    const done = await found(dataDir, storage, identity, recoverable, self, nextEpoch(epoch, nowMs), nowMs);
+    const restored = { ...recoverable, isRestored: true };
+    const done = await found(dataDir, storage, identity, restored, self, nextEpoch(epoch, nowMs), nowMs);
     return { ...done, ...(merged && { merged }) };
   } finally {
     await storage.close();

@@ -24,6 +24,7 @@ import type {
   ArrivedVolume,
   ImageDisk,
   Replacement,
+  Restore,
   Rollback,
   VolumeDraft,
   VolumeStore,
@@ -241,15 +242,16 @@ export class RbdVolume implements VolumeStore {
     }
   }
 
-  async replace(arrived: ArrivedVolume, replacement: Replacement, onBytes: CopyOptions["onBytes"]): Promise<void> {
+  async replace(arrived: ArrivedVolume, restore: Restore, onBytes: CopyOptions["onBytes"]): Promise<readonly string[]> {
     assert(arrived.kind === "held", "the new content of a volume arrives in its own pool");
     const { volume } = arrived;
     const content = {
       source: async () => volume,
-      segments: (present: Volume) => segmentsOf(present, undefined, mibOf(volume.bytes)),
+      segments: (present: Volume) => segmentsOf(present, restore.saved, mibOf(volume.bytes)),
       check: () => volume.check(),
     };
-    await this.#replace(content, replacement, { onBytes });
+    await this.#replace(content, restore, { onBytes });
+    return [];
   }
 
   #replace(content: NewContent, replacement: Replacement, options: CopyOptions): Promise<void> {

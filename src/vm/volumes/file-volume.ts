@@ -44,7 +44,15 @@ import {
   replaceVolume,
   type VolumeSnapshot,
 } from "../snapshots/volume-snapshots.ts";
-import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "./volume-store.ts";
+import type {
+  ArrivedVolume,
+  ImageDisk,
+  Replacement,
+  Restore,
+  Rollback,
+  VolumeDraft,
+  VolumeStore,
+} from "./volume-store.ts";
 import { changeFile, enlargeFile, forTemporary, punchRanges, removeTree } from "../permits/destructive-calls.ts";
 import { admit } from "./disk-gate.ts";
 import { freeUnusedRanges } from "./volume-arrangement.ts";
@@ -171,7 +179,7 @@ export class FileVolume implements VolumeStore {
       if (savedBytes !== undefined) await cutCopy(path, savedBytes);
       const incomplete = saved === undefined ? [] : await arrangeDisks(dir, path, saved, present);
       await punchRanges(forTemporary, path, await gapsWithData(path, present));
-      await this.replace({ kind: "file", path }, rollback);
+      await this.#install(path, rollback);
       return incomplete;
     });
   }
@@ -189,10 +197,16 @@ export class FileVolume implements VolumeStore {
     };
   }
 
-  async replace(arrived: ArrivedVolume, { former, layout, announce }: Replacement): Promise<void> {
+  async replace(arrived: ArrivedVolume, restore: Restore): Promise<readonly string[]> {
     assert(arrived.kind === "file", "the new content of a volume arrives in its own pool");
+    const incomplete = await arrangeDisks(this.#dir, arrived.path, restore.saved, restore.present());
+    await this.#install(arrived.path, restore);
+    return incomplete;
+  }
+
+  async #install(path: string, { former, layout, announce }: Replacement): Promise<void> {
     announce();
-    await replaceVolume(this.#dir, arrived.path, former, layout);
+    await replaceVolume(this.#dir, path, former, layout);
   }
 
   async copyFrom(source: VolumeStore, _layout: Volume, options: CopyOptions): Promise<void> {

@@ -32,6 +32,11 @@ export interface Replacement {
   readonly announce: () => void;
 }
 
+export interface Restore extends Replacement {
+  /** Those of the present disks that the backup has. The others keep their content. */
+  readonly saved: Volume;
+}
+
 export interface Rollback extends Replacement, CopyOptions {
   /** The name of a snapshot of this volume, or a function that lends a snapshot of another worker. */
   readonly snapshot: string | (<T>(use: (source: SnapshotSource) => Promise<T>) => Promise<T>);
@@ -119,8 +124,8 @@ export interface VolumeStore {
 
   /** Begins a volume that does not exist yet. Throws `DISK_FULL` if it is known not to fit. */
   receive(wanted: NewVolume): Promise<VolumeDraft>;
-  /** Gives the volume the content of a draft, which has the disks `present`. */
-  replace(arrived: ArrivedVolume, replacement: Replacement, onBytes: CopyOptions["onBytes"]): Promise<void>;
+  /** Gives the volume the content of a draft, which has the disks `present`. Returns the same as `rollBack`. */
+  replace(arrived: ArrivedVolume, restore: Restore, onBytes: CopyOptions["onBytes"]): Promise<readonly string[]>;
   /**
    * Makes a volume that no guest has used a durable copy of `source`, with its snapshots and their times. `source` has
    * the disks `layout`, and does not change meanwhile. After an error, the caller removes the copy.

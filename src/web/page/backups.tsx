@@ -54,6 +54,8 @@ const scheduleActions = (schedule: ScheduleRow) => {
       <Opener text="Change" of={name} dialog={<ScheduleDialog schedule={schedule} />} />
       <Removal verb="Remove" noun="schedule" topic="backup" name={name} call="Schedule.Remove">
         No further backups are made. Its files stay in the target, but this page lists only the files of schedules.
+        {"encrypt" in schedule.form &&
+          " The cluster forgets its key: without the recovery key, no backup can be restored."}
       </Removal>
     </>
   );

@@ -105,7 +105,9 @@ export const backupCalls: Readonly<Record<string, Call>> = {
     run: ({ fields, write }) => {
       fields.requireConfirmed("name");
       const name = scheduleIn(fields, "name");
-      return write((daemon, request, options) => daemon.cluster.removeSchedule({ request, name }, options));
+      // The dialog names the key, and the user has typed the name.
+      const removal = { name, forgetsKey: true };
+      return write((daemon, request, options) => daemon.cluster.removeSchedule({ request, ...removal }, options));
     },
   },
 };

@@ -19,6 +19,7 @@ const sentences: Readonly<Record<string, string>> = {
   "snapshot-create": "A snapshot of @ is taken",
   "snapshot-restore": "A snapshot of @ is restored",
   "snapshot-delete": "A snapshot of @ is deleted",
+  "snapshot-move": "A snapshot of @ moves to its worker",
   "backup-read-key": "The key of the backup schedule @ is read",
   "backup-restore": "@ is restored from a backup",
   "backup-run": "The backup schedule @ is started",

@@ -186,11 +186,24 @@ export function volumeContract(subject: VolumeSubject): void {
     const layout = sized(6);
     const backup = await (await subject.forDraft()).receive({ bytes: 6 * mebibyte, dataBytes: 0 });
     await backup.write(await chunkOf(2, "backup"));
-    const replacement = { former: "before-restore", layout, present: () => layout, announce() {} };
-    await backup.handOver(1, (arrived) => store.replace(arrived, replacement, quietly.onBytes));
+    const replacement = { former: "before-restore", layout, saved: layout, present: () => layout, announce() {} };
+    await backup.handOver(1, async (arrived) => void (await store.replace(arrived, replacement, quietly.onBytes)));
     await backup.close();
     expect(await markersOf(store)).toEqual({ 2: "backup" });
     expect(await markersIn(store.openSnapshotView("before-restore"))).toEqual({ 1: "sent", 5: "sent" });
+  });
+
+  test("a disk that is newer than a backup keeps its content in a restore", async () => {
+    const layout = withDisk(sized(2), "new", 2);
+    const store = await filled(layout, { 0: "broken", 3: "new" });
+    const backup = await (await subject.forDraft()).receive({ bytes: 4 * mebibyte, dataBytes: 0 });
+    await backup.write(await chunkOf(1, "backup"));
+    const restore = { former: "before-restore", layout, saved: sized(2), present: () => layout, announce() {} };
+    await backup.handOver(1, async (arrived) =>
+      expect(await store.replace(arrived, restore, quietly.onBytes)).toEqual([]),
+    );
+    await backup.close();
+    expect(await markersOf(store)).toEqual({ 1: "backup", 3: "new" });
   });
 
   test.for(["copying", "fetching"] as const)("a clone gets the content of a hold by %s", async (how) => {

@@ -8,7 +8,7 @@ import { until } from "./inspection.ts";
 import type { Site } from "./site.ts";
 
 export async function deleteEverything(site: Site): Promise<void> {
-  await site.give("backup remove nightly");
+  await site.give("backup remove nightly --yes");
   await site.give("cluster web --off");
   await site.give("vm kill pc");
   await site.give("vm set db --unset protect");

@@ -217,14 +217,15 @@ const schedule: Readonly<Record<string, Sample>> = {
   endpoint: { to: ["http://localhost:$PORT", "http://localhost:$PORT/"], beside: s3 },
   region: { to: ["eu-west-1"], usual: ["us-east-1"], beside: s3 },
   keep: { to: ["7d,4w", "4w,7d"], usual: ["all"] },
-  encrypt: { ...on, ...getsKey },
+  encrypt: { ...on, ...getsKey, beside: { forget_key: true } },
   lock: { to: ["30d"], usual: ["none"], beside: s3, isFinal: true },
   parallel: { to: [3], usual: [8] },
   bandwidth: { to: ["50MiB", "50"] },
   test: { to: ["weekly"], usual: ["never"] },
   access_key: { to: ["other"], beside: s3, isUnread: true },
   secret_key: { to: ["other"], beside: s3, isUnread: true },
-  recovery_key: { ...getsKey, to: [BackupKey.random().recoveryKey], isUnread: true },
+  forget_key: { ...on, isUnread: true },
+  recovery_key: { ...getsKey, beside: { forget_key: true }, to: [BackupKey.random().recoveryKey], isUnread: true },
 };
 
 export const resourceSamples: Readonly<Record<string, ResourceSamples>> = {

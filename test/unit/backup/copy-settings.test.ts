@@ -69,6 +69,15 @@ test("a clone also lacks the identity of the guest, and user data that has run",
   expect((await lacking(2, { ...clone, skipsUserData: true })).join(" ")).toBe(`${lacks} user-data`);
 });
 
+test("beside its original, a copy has the shared folders only on request", async () => {
+  const original = { ...plain, folders: [{ name: "data", path: "/srv/data" }] } as unknown as VmSpec;
+  const hasFolders = async (asked: Partial<Copying>) =>
+    "folders" in
+    (await copyOf(original, { isClone: true, isBeside: true, refusalOf: async () => null, ...asked })).spec;
+  const cases = [{}, { isClone: false }, { shares: true }, { isClone: false, isBeside: false }];
+  expect(await Promise.all(cases.map(hasFolders))).toEqual([false, false, true, true]);
+});
+
 const [first, second, third] = ["1", "2", "3"].map((digit) => `00000000-0000-4000-8000-00000000000${digit}`) as [
   string,
   string,

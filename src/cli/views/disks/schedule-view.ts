@@ -32,6 +32,8 @@ function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep,
     name,
     vms: all ? "all" : vms,
     ...(rest.project && { project: rest.project }),
+    ...(rest.renamedVms.length > 0 && { renamedVms: rest.renamedVms }),
+    ...(rest.isResting && { isResting: true }),
     cluster,
     at: formatDayTimes(minutes),
     zone,
@@ -91,6 +93,13 @@ function keyLine({ name, lacksKey, keyId }: ScheduleView): readonly string[] {
   return lacksKey ? [`schedule ${name} lacks its key ${keyId}, so its backups fail; ${advice}`] : [];
 }
 
+function stateLines({ name, renamedVms, isResting }: ScheduleView): readonly string[] {
+  return [
+    ...(renamedVms.length === 0 ? [] : [`schedule ${name} also backs up these renamed VMs: ${renamedVms.join(", ")}`]),
+    ...(isResting ? [`schedule ${name} rests since \`cluster restore\`; see \`blixard backup run --help\``] : []),
+  ];
+}
+
 export function scheduled(name: string, answer: ScheduleResponse, isKeyChosen = false): Answer {
   const { index, changed, schedule, recoveryKey } = answer;
   const key = recoveryKey === "" ? "" : `\nrecovery key: ${recoveryKey}`;
@@ -99,7 +108,7 @@ export function scheduled(name: string, answer: ScheduleResponse, isKeyChosen = 
     json: { name, ...(schedule && scheduleJson(schedule)), index, changed, ...(recoveryKey !== "" && { recoveryKey }) },
     text: () => `schedule ${name} ${changed ? "stored" : "has these settings already"}${next}${key}`,
     notes: [
-      ...(schedule === null ? [] : [understood(schedule)]),
+      ...(schedule === null ? [] : [understood(schedule), ...stateLines(schedule)]),
       ...answer.notes.map((note) => `warning: ${note}`),
       ...(changed ? [`\`blixard backup run ${name} --wait\` shows now whether all workers reach the target`] : []),
       ...encryptionNotes(answer, isKeyChosen),
@@ -128,6 +137,7 @@ export function backupList({ schedules, backups, freshness, unscheduled }: ListB
       ...freshnessNotes(freshness),
       ...none,
       ...schedules.flatMap(keyLine),
+      ...schedules.flatMap(stateLines),
       ...backups.flatMap(problemLine),
       ...unscheduledWarnings(unscheduled).map((text) => `warning: ${text}`),
     ],

@@ -17,7 +17,7 @@ import type { MachineState } from "../../state/state.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { advanceBackups, backupEvent, lockText, unrenewedLockEvents } from "./backup-slots.ts";
-import { covers, holdersField, isLeftOut } from "./scheduled-vms.ts";
+import { covers, followedField, followedVms, holdersField, isLeftOut } from "./scheduled-vms.ts";
 
 type Of<Kind> = Extract<BackupCommand, { kind: Kind }>;
 
@@ -32,6 +32,8 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
   const { name } = command;
   const schedule = state.schedules.get(name);
   if (schedule === undefined) return refuse("NOT_FOUND", "schedule-missing", name);
+  if (command.kind === "backup-run" && command.resumes === true)
+    return decideResumption(state, command, schedule, moment);
   if (command.kind === "backup-run" && command.vm !== undefined)
     return decideAlone(state, name, command.vm, schedule, moment);
   if (command.kind === "backup-run") return decideRun(state, command, schedule, moment);
@@ -69,6 +71,8 @@ function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { d
     ...(hasTarget && before.isUsed === true && { isUsed: true }),
     ...(encryption !== undefined && { encryption }),
     ...(levelOf(state) >= projectIdLevel && holdersField(state, vms, before?.holders)),
+    ...followedField(state, vms, before?.followed),
+    ...(hasTarget && before.isResting === true && { isResting: true }),
   };
   const subjects = hasTarget ? subjectsOf(state, name, record) : new Map<string, Subject>();
   return accept(
@@ -108,25 +112,42 @@ function revokeSlots(state: MachineState, subjects: ReadonlyMap<string, Subject>
   });
 }
 
+/** A schedule that is resumed begins with a run of all its VMs. */
+function decideResumption(
+  state: MachineState,
+  command: Of<"backup-run">,
+  before: ScheduleRecord,
+  at: Moment,
+): Decision {
+  const { isResting, ...schedule } = before;
+  if (command.vm !== undefined) return refuse("INVALID_ARGUMENT", "resumption-of-one", command.name);
+  const run = decideRun(state, command, schedule, at);
+  if (!run.accepted || isResting === undefined) return run;
+  return { ...run, writes: [scheduleEvent(command.name, "changed", phrase("schedule-resumed")), ...run.writes] };
+}
+
 function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before: ScheduleRecord, at: Moment): Decision {
   if (due !== undefined && due.sinceMs !== before.sinceMs) return refuse("CONFLICT", "run-outdated", name);
   // Backup files identify their run by this time, so it must differ from the time of the previous run.
   const wantedMs = due?.dueMs ?? at.dateMs;
   const runMs = wantedMs === before.runMs ? wantedMs + 1 : wantedMs;
   const subjects = subjectsOf(state, name, before);
+  const rests = before.isResting === true && due !== undefined;
+  const restText = phrase("schedule-rests", name);
   const writes: Write[] = [
     { table: "schedule", key: name, record: { ...before, sinceMs: due?.dueMs ?? before.sinceMs, runMs } },
     ...(due?.hasMissed === true ? [scheduleEvent(name, "missing", phrase("run-missed"))] : []),
-    scheduleEvent(name, "run-begun", ""),
+    rests ? scheduleEvent(name, "missing", restText) : scheduleEvent(name, "run-begun", ""),
     ...rowsExcept(state, name, subjects),
   ];
   for (const [key, subject] of subjects) {
     const was = state.backups.get(key);
     const stranger = subject.uuid === "" ? state.vms.peek(subject.vm) : undefined;
     const isTaken = stranger !== undefined && isLeftOut(before, stranger);
-    const text = isTaken ? phrase("backup-name-taken", subject.vm) : missingText(subject, was, due !== undefined);
+    const lack = isTaken ? phrase("backup-name-taken", subject.vm) : missingText(subject, was, due !== undefined);
+    const text = rests ? restText : lack;
     const { problem = was?.problem } = text === null ? {} : { problem: { kind: "missing", text } as const };
-    const next = subject.vm !== "" && subject.uuid === "" ? "failed" : "waiting";
+    const next = rests || (subject.vm !== "" && subject.uuid === "") ? "failed" : "waiting";
     const record: BackupRecord = {
       // A running backup continues. The next backup of this VM begins after its report.
       ...(was?.state === "running"
@@ -219,9 +240,11 @@ function subjectsOf(state: MachineState, name: string, schedule: ScheduleRecord)
   const { all, vms = [], project, cluster } = schedule.settings;
   const selected = all || project !== undefined ? listVms(state).filter((vm) => covers(schedule, vm)) : [];
   const subjects = new Map<string, Subject>(cluster ? [[backupKey(name, "cluster"), { vm: "", uuid: "" }]] : []);
-  for (const vm of [...selected.map(({ spec }) => spec.name), ...vms]) {
+  for (const vm of [...[...selected, ...followedVms(state, schedule)].map(({ spec }) => spec.name), ...vms]) {
     const found = state.vms.get(vm);
     const uuid = found !== undefined && covers(schedule, found) ? found.uuid : "";
+    // No backup is missing for a name whose VM has been renamed.
+    if (uuid === "" && followedVms(state, schedule, vm).length > 0) continue;
     subjects.set(backupKey(name, uuid || `vm:${vm}`), { vm, uuid });
   }
   return subjects;

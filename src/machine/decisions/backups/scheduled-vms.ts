@@ -6,12 +6,14 @@
  *     another VM, in the holder's project     becomes the holder
  *     the holder, in another project          stays the holder, with that project
  *     another VM, in another project          is left out
+ *
+ * From level 10 on, the schedule also follows a VM that gives up its name, as long as it lists that name.
  */
 
 import { kindOf } from "../../../base/workload-name.ts";
 import type { Command, VmAnswered } from "../../model/commands.ts";
 import type { Decision, Write } from "../../model/decision.ts";
-import { levelOf, projectIdLevel } from "../../model/level.ts";
+import { levelOf, projectIdLevel, scheduleGuardLevel } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { backupKey, type NameHolder, type ScheduleRecord } from "../../model/disks/schedule-record.ts";
 import { projectIdOf } from "../../state/project-ids.ts";
@@ -22,7 +24,7 @@ import { isTestGuest } from "../../model/cluster/validation-record.ts";
 /** Label of the VMs that `backup test` creates. */
 const testLabel = "backup-test=yes";
 
-type Selection = Pick<ScheduleRecord, "settings" | "holders">;
+type Selection = Pick<ScheduleRecord, "settings" | "holders" | "followed">;
 
 /** Returns whether the schedule backs up this VM. */
 export function covers(schedule: Selection, vm: VmRecord): boolean {
@@ -39,7 +41,37 @@ export function isAmongAll({ spec: { name, driver, labels = [] }, desired }: VmR
 
 function isNamedIn(schedule: Selection, vm: VmRecord): boolean {
   const { vms = [] } = schedule.settings;
-  return vm.desired !== "deleted" && vms.includes(vm.spec.name) && !isLeftOut(schedule, vm);
+  const isFollowed = schedule.followed?.some(({ uuid }) => uuid === vm.uuid) === true;
+  return vm.desired !== "deleted" && (isFollowed || (vms.includes(vm.spec.name) && !isLeftOut(schedule, vm)));
+}
+
+/** Returns the living VMs that the schedule backs up under a former name, or under the former name `name`. */
+export function followedVms(state: MachineState, { followed = [] }: Selection, name?: string): readonly VmRecord[] {
+  return followed
+    .flatMap(({ vm, uuid }) => (vm === (name ?? vm) ? (getVmByUuid(state, uuid) ?? []) : []))
+    .filter(({ desired }) => desired !== "deleted");
+}
+
+/** Returns the field `followed`, without deleted VMs and without the names that the schedule does not list. */
+export function followedField(
+  state: MachineState,
+  names: readonly string[] = [],
+  known: ScheduleRecord["followed"] = [],
+): Pick<ScheduleRecord, "followed"> {
+  const followed = known.filter(({ vm, uuid }) => names.includes(vm) && state.vmUuids.has(uuid));
+  return followed.length === 0 ? {} : { followed };
+}
+
+/** Returns the same object unless the VM gives up a name that the schedule lists, or gets it back. */
+function withRenamed(state: MachineState, schedule: ScheduleRecord, before: VmRecord, vm: VmRecord): ScheduleRecord {
+  const { followed = [], ...others } = schedule;
+  const { uuid, spec } = before;
+  if (spec.name === vm.spec.name || levelOf(state) < scheduleGuardLevel || !isNamedIn(schedule, before))
+    return schedule;
+  const own = followed.find((one) => one.uuid === uuid) ?? { vm: spec.name, uuid };
+  const isBack = own.vm === vm.spec.name && !isLeftOut(schedule, vm);
+  const all = [...followed.filter((one) => one !== own), ...(isBack ? [] : [own])];
+  return { ...others, ...followedField(state, schedule.settings.vms, all) };
 }
 
 /** Returns whether the schedule lists this VM's name, but that name refers to a VM of another project. */
@@ -97,7 +129,8 @@ export function withScheduledVms(state: MachineState, command: Command, decision
   const followingSchedules: string[] = [];
   for (const key of state.schedules.keys()) {
     const schedule = state.schedules.get(key) as ScheduleRecord;
-    const record = withHolder(state, schedule, vm);
+    const following = before === undefined ? schedule : withRenamed(state, schedule, before, vm);
+    const record = withHolder(state, following, vm);
     if (record !== schedule) writes.push({ table: "schedule", key, record });
     const wasCovered = before !== undefined && covers(schedule, before);
     const isCovered = covers(record, vm);

@@ -9,6 +9,7 @@ import {
   inField,
   isBoolean,
   isCount,
+  isIdentifier,
   isIpv4,
   isListOf,
   isName,
@@ -51,6 +52,8 @@ export const cpuLimit = 4_096;
 export const mibLimit = 2 ** 40;
 /** Upper limit of times such as grace periods and deadlines. */
 export const dayMs = 86_400_000;
+/** Keeps `restoredFrom` short. */
+export const mostAncestors = 32;
 export const isDriver = isOneOf("qemu", "process", "runner");
 
 const portShape = shape({
@@ -150,6 +153,7 @@ const optionalChecks = inOrder(checkOrder, {
   devices: areDevices,
   validation: isTestGuestMarker,
   isPinChosen: isTrue,
+  restoredFrom: isListOf(isIdentifier, mostAncestors),
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);
@@ -158,7 +162,17 @@ export const specShape: Shape = shape(requiredChecks, optionalChecks);
 export const plainSpecShape: Shape = shape(requiredChecks, { ...optionalChecks, nics: arePlainNics });
 
 /** Fields that a patch cannot set: they are immutable, or other decisions set them. */
-const unpatched = new Set(["name", "driver", "diskMib", "disks", "nvram", "boot", "timeoutMs", "validation"]);
+const unpatched = new Set([
+  "name",
+  "driver",
+  "diskMib",
+  "disks",
+  "nvram",
+  "boot",
+  "timeoutMs",
+  "validation",
+  "restoredFrom",
+]);
 
 /** The shape of a `SpecPatch` in a command. */
 export const patchShape: Shape = specShape
@@ -240,6 +254,7 @@ const copies: { readonly [Field in keyof VmSpec]?: (value: NonNullable<VmSpec[Fi
   validation: ({ run, replica }) => ({ run, ...(replica !== undefined && { replica }) }),
   folders: (folders) => folders.map(({ name, path }) => ({ name, path })),
   devices: (devices) => [...devices],
+  restoredFrom: (uuids) => [...uuids],
 };
 
 /**

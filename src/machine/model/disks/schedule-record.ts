@@ -92,6 +92,10 @@ export interface ScheduleRecord {
   readonly encryption?: ScheduleEncryption;
   /** From level 8 on: the VM behind each name in `settings.vms` that has ever been in use. Absent if empty. */
   readonly holders?: readonly NameHolder[];
+  /** From level 10 on: the VMs that were renamed while `settings.vms` named them, with that name. Absent if empty. */
+  readonly followed?: readonly Pick<NameHolder, "vm" | "uuid">[];
+  /** The cluster was restored, and its original may still write to the target. Only runs that users ask for begin. */
+  readonly isResting?: true;
 }
 
 export interface BackupFile {
@@ -162,6 +166,8 @@ export type BackupCommand =
       readonly name: Name;
       /** The user asks for a backup of this VM alone. */
       readonly vm?: Name;
+      /** Ends the rest of the schedule. */
+      readonly resumes?: true;
       readonly due?: { readonly sinceMs: number; readonly dueMs: number; readonly hasMissed: boolean };
     }
   /** Revokes and assigns backup slots; see `backup-slots.ts`. */
@@ -229,7 +235,7 @@ export const backupShapes: ReadonlyMap<string, Shape> = new Map([
     ),
   ],
   ["backup-remove", shape({ kind: isMessage, name: isName })],
-  ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName })],
+  ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName, resumes: isTrue })],
   ["backup-advance", shape({ kind: isMessage })],
   [
     "backup-report",

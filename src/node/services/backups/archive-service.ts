@@ -9,7 +9,7 @@ import { parseJson } from "../../../base/json.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import { planVm } from "../../../machine/decisions/placement/plan.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { levelOf, pinChoiceLevel } from "../../../machine/model/level.ts";
+import { levelOf, ancestryLevel, pinChoiceLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { copyKey } from "../../../machine/model/disks/volume-record.ts";
@@ -27,6 +27,7 @@ import { kindOf, titleOf } from "../../../base/workload-name.ts";
 import { requireWholeSnapshot, contentOfSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { patched } from "../../../machine/model/vms/vm-settings.ts";
+import { mostAncestors } from "../../../machine/decisions/vms/vm-spec.ts";
 import { withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
@@ -206,9 +207,7 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
 export function specOf(parts: Pick<VmServiceParts, "groupMember">, text: string): VmSpec {
   const parsed = parseJson(text);
   if (parsed === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
-  // A cluster of a lower level keeps every pin, and cannot record the choice.
-  const isTooNew = levelOf(parts.groupMember.machine) < pinChoiceLevel && (parsed as VmSpec | null)?.isPinChosen;
-  const spec = isTooNew === true ? patched(parsed as VmSpec, { isPinChosen: null }) : parsed;
+  const spec = withoutLaterNotes(parsed, levelOf(parts.groupMember.machine));
   const command = { kind: "vm-create", spec, uuid: "planned", start: false };
   const problem = commandProblem(command, levelOf(parts.groupMember.machine));
   if (problem !== null)
@@ -224,6 +223,22 @@ export function specOf(parts: Pick<VmServiceParts, "groupMember">, text: string)
   return valid;
 }
 
+/** A cluster of a lower level cannot record these fields. They are no settings, so the VM works without them. */
+function withoutLaterNotes(spec: unknown, level: number): unknown {
+  if (typeof spec !== "object" || spec === null) return spec;
+  const later = {
+    ...(level < pinChoiceLevel && { isPinChosen: null }),
+    ...(level < ancestryLevel && { restoredFrom: null }),
+  };
+  return Object.keys(later).some((field) => field in spec) ? patched(spec as VmSpec, later) : spec;
+}
+
+/** Without `savedUuid`, the VM is a clone or an import. */
+function withAncestors(spec: VmSpec, savedUuid: string, level: number): VmSpec {
+  if (savedUuid === "" || level < ancestryLevel) return patched(spec, { restoredFrom: null });
+  return { ...spec, restoredFrom: [...(spec.restoredFrom ?? []), savedUuid].slice(-mostAncestors) };
+}
+
 /** Creates the VM on the worker that has received its volume. */
 async function createWithDisk(
   parts: VmServiceParts,
@@ -233,7 +248,7 @@ async function createWithDisk(
 ): Promise<Init<VmResponse>> {
   requireCluster(parts);
   const { nodeId: node, uuid, start, chunks, bytes } = request;
-  const spec = specOf(parts, request.spec);
+  const spec = withAncestors(specOf(parts, request.spec), request.savedUuid, levelOf(parts.groupMember.machine));
   requireResources(context.caller, spec);
   if (node !== parts.self)
     return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));

@@ -25,6 +25,8 @@ import { patchLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
+import { disksOnlyIn } from "../../../machine/model/disks/snapshot-layout.ts";
+import { incompleteWarning } from "../snapshots/snapshot-rollback.ts";
 import { disksOf, type Volume } from "../../../machine/model/disks/volume-layout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrasedError } from "../../../machine/texts/wording.ts";
@@ -74,7 +76,8 @@ export async function replaceDisk(
     return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(parts, begun, pollMs)) };
   const { layout, changes } = planReplacement(parts.groupMember.machine, vm, saved);
   if (Object.keys(changes).length > 0) requireLevel(parts, patchLevel, "a restore can change the disks of a VM");
-  const answer = { nodeId: vm.owner, layout: JSON.stringify(layout) };
+  const keptDisks = disksOnlyIn(layout, saved.spec).map((disk) => disk.name);
+  const answer = { nodeId: vm.owner, layout: JSON.stringify(layout), keptDisks };
   if (request.uuid === "") return answer;
   const prepare = async (): Promise<VmRecord> => {
     // The VM may have changed while its volume arrived. From here on, it cannot start.
@@ -92,8 +95,10 @@ export async function replaceDisk(
   };
   const former = datedName("before-restore");
   const sent = { vmUuid: vm.uuid, former, chunks: request.chunks, diskMib: layout.diskMib };
+  const restored = { ...layout, disks: disksOf(layout).filter((disk) => !keptDisks.includes(disk.name)) };
+  const { user } = jobClientOf(context);
   const handover = parts.incomingVolumes.handOver(request.uuid, sent, (arrived, onBytes) =>
-    parts.snapshots.replace(vm.uuid, arrived, { former, user: jobClientOf(context).user, prepare, onBytes }),
+    parts.snapshots.replace(vm.uuid, arrived, { saved: restored, former, user, prepare, onBytes }),
   );
   return { ...answer, ...(await outcomeOf(parts, handover, request.polls ? pollMs : Infinity)) };
 }
@@ -106,13 +111,14 @@ async function outcomeOf(
 ): Promise<Init<ReplaceDiskResponse>> {
   const { done, vmUuid, former, copied } = handover;
   if (!(await settlesWithin(waitMs, done))) return { isRunning: true, copied: copied() };
-  await done;
-  return { former: await snapshots.keptAs(vmUuid, former) };
+  const warning = incompleteWarning(await done);
+  return { former: await snapshots.keptAs(vmUuid, former), warning };
 }
 
 /**
  * Decides how `vm` takes the disks of a backup, or throws. It keeps its own disks, because its snapshots and copies
- * have their layout: it only gains the disks and the sizes that it lacks.
+ * have their layout: it only gains the disks and the sizes that it lacks. A disk that the backup lacks keeps its
+ * content.
  */
 function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Replacement {
   const { name } = vm.spec;

@@ -4,13 +4,14 @@ import { nextRunMs } from "../../../schedule/due-runs.ts";
 import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
 import { UserError } from "../../../base/errors.ts";
 import { workerFor } from "../../../machine/decisions/backups/backup-slots.ts";
-import { covers, isLeftOut } from "../../../machine/decisions/backups/scheduled-vms.ts";
+import { covers, followedVms, isLeftOut } from "../../../machine/decisions/backups/scheduled-vms.ts";
 import {
   backupLevel,
   backupLockLevel,
   largeBackupLevel,
   levelOf,
   projectIdLevel,
+  scheduleGuardLevel,
   singleBackupLevel,
 } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
@@ -67,7 +68,7 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const isMade = newKeyId !== undefined && newKeyId === encryption?.keyId && asked.recoveryKey === "";
       const lockDays = record?.settings.lockDays;
       const settings = { ...command.settings, ...(lockDays !== undefined && { lockDays }) };
-      const schedule = scheduleView(name, { settings, ...(encryption && { encryption }) });
+      const schedule = scheduleView(name, { ...record, settings });
       const notes = [
         ...missingVmNotes(parts, name, command.settings),
         ...leftOutNotes(groupMember.machine, name, record),
@@ -76,14 +77,18 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
     },
     async removeSchedule(asked, context) {
       const name = nameOf(asked);
+      await readAs(parts, { consistent: true }, context);
       const before = groupMember.machine.schedules.get(name);
+      if (before?.encryption?.key !== undefined && !asked.forgetsKey) throw keyLoss(name, before.encryption.keyId);
       const answer = await execute(asked, { kind: "backup-remove", name }, context);
       return { ...answer, ...(before && { schedule: scheduleView(name, before) }) };
     },
     async runSchedule(asked, context) {
       if (asked.vm !== "") requireLevel(parts, singleBackupLevel, "a schedule can back up one VM alone");
       const alone = asked.vm === "" ? {} : { vm: parseName(asked.vm, "VM name") };
-      return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone }, context);
+      if (asked.resumes) requireResumption(parts, context);
+      const resumes = asked.resumes ? { resumes: true as const } : {};
+      return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone, ...resumes }, context);
     },
     async listBackups({ read, prefix, after, onlyProblems }, context) {
       const freshness = await readAs(parts, read, context);
@@ -96,7 +101,8 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
         freshness,
         schedules: schedules.map((name) => {
           const record = machine.schedules.get(name) as ScheduleRecord;
-          return { ...scheduleView(name, record), id: record.id };
+          const renamedVms = followedVms(machine, record).map(({ spec }) => spec.name);
+          return { ...scheduleView(name, record), id: record.id, renamedVms };
         }),
         backups: keys.slice(0, pageRows).map((key) => backupView(machine, key)),
         truncated: keys.length > pageRows,
@@ -104,6 +110,20 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
     },
     readScheduleKey: async (asked, context) => readKeys(parts, nameOf(asked), context),
   };
+}
+
+function keyLoss(name: string, keyId: string): UserError {
+  return new UserError("INVALID_ARGUMENT", `the cluster would forget the key ${keyId} of schedule ${name}`, {
+    next: "Nothing was changed. Make sure that you have its recovery key; then send `forgets_key`, or give --yes.",
+  });
+}
+
+function requireResumption(parts: ServiceParts, { caller }: CallContext): void {
+  requireLevel(parts, scheduleGuardLevel, "a schedule can rest");
+  if (caller.kind !== "user" || caller.role === "admin") return;
+  throw new UserError("FORBIDDEN", `${caller.name} is ${caller.role}; only an admin can resume a schedule`, {
+    next: "Ask an admin.",
+  });
 }
 
 /** A schedule finds its VMs by name when a run begins, so it may name one that is created later. */
@@ -207,8 +227,8 @@ function settingsOf(asked: SetScheduleRequest, stored: S3Access | undefined): Sc
 /** The view never contains a key. */
 function scheduleView(
   name: string,
-  { settings, encryption }: Pick<ScheduleRecord, "settings" | "encryption">,
-): Omit<ScheduleView, "id"> {
+  { settings, encryption, isResting }: Pick<ScheduleRecord, "settings" | "encryption" | "isResting">,
+): Omit<ScheduleView, "id" | "renamedVms"> {
   const {
     all,
     vms = [],
@@ -243,6 +263,7 @@ function scheduleView(
     test,
     lockDays,
     removesLock: false,
+    isResting: isResting === true,
     encrypt: encryption !== undefined,
     keyId: encryption?.keyId ?? "",
     lacksKey: encryption !== undefined && encryption.key === undefined,

@@ -24,6 +24,8 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { disksOf, usedMib } from "../../../machine/model/disks/volume-layout.ts";
+import { decideVolume } from "../../../machine/decisions/disks/volume.ts";
+import { refuseLostSnapshots } from "../snapshots/snapshot-move.ts";
 import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
@@ -138,7 +140,10 @@ async function forgetVolume(
       next: "See `blixard volume list`.",
     });
   await refuseLastCopy(parts, copy, memberTimeOf(context));
-  const { index } = await execute(parts, request, { kind: "volume-forget", uuid: copy.uuid, node }, context);
+  const command = { kind: "volume-forget", uuid: copy.uuid, node } as const;
+  // A client moves the snapshots after this refusal, so it comes after those of the state machine.
+  if (decideVolume(parts.groupMember.machine, command, 0).accepted) await refuseLostSnapshots(parts, copy, context);
+  const { index } = await execute(parts, request, command, context);
   return { index };
 }
 

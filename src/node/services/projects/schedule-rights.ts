@@ -29,7 +29,8 @@ export function ownSchedule(scope: ProjectScope, view: Init<ScheduleView>): read
   const { name = "", project } = view;
   const schedule = scope.machine.schedules.peek(name);
   if (schedule === undefined || !maySeeSchedule(scope, name)) return [];
-  return [{ ...view, vms: ownNames(scope, schedule), project: scope.hasProject(project) ? project : "" }];
+  const renamedVms = (view.renamedVms ?? []).filter((vm) => scope.hasName(vm));
+  return [{ ...view, vms: ownNames(scope, schedule), renamedVms, project: scope.hasProject(project) ? project : "" }];
 }
 
 /** A hidden schedule gets the same refusal as one that does not exist. */

@@ -99,12 +99,15 @@ export async function rollBack(
     onBytes,
     client: jobClientOf(context),
   });
-  const warning = `the former file was damaged, so the newer disk ${incomplete.join(", ")} may lack data`;
   return {
     done: true,
     former: await parts.snapshots.keptAs(vm.uuid, former),
-    warning: incomplete.length === 0 ? "" : warning,
+    warning: incompleteWarning(incomplete),
   };
+}
+
+export function incompleteWarning(disks: readonly string[]): string {
+  return disks.length === 0 ? "" : `the former file was damaged, so the newer disk ${disks.join(", ")} may lack data`;
 }
 
 /** Gives the VM the disks of the snapshot that it lacks. They are empty until the rollback is complete. */

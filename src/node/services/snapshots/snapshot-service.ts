@@ -29,9 +29,10 @@ import { askOwner } from "../consoles/vm-streams.ts";
 import { splitSnapshotName } from "../../../machine/model/disks/snapshot-name.ts";
 import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/migrations/snapshot-drain.ts";
 import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
+import { moveSnapshotHere } from "./snapshot-move.ts";
 import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";
 
-const actions: readonly string[] = ["create", "restore", "delete"];
+const actions: readonly string[] = ["create", "restore", "delete", "move"];
 
 export type SnapshotCalls =
   | "listSnapshots"
@@ -134,6 +135,9 @@ async function change(
     }
     case "restore":
       return spare.forSnapshot(vm, context, () => rollBack(parts, vm, snapshot, onBytes, context));
+    case "move":
+      await moveSnapshotHere(parts, vm, snapshot, context);
+      return { done: true };
     case "delete": {
       const search = await searchSnapshots(parts, vm, context);
       for (const copy of copiesOf(search.found, chooseSnapshot(search, vm, snapshot)))

@@ -35,6 +35,7 @@ export function settingDetails(vm: VmRecord): SettingDetails {
   const details: Record<string, unknown> = {};
   for (const field of fields) if (spec[field] !== undefined) details[field] = spec[field];
   if (spec.isPinChosen === true) details["isPinChosen"] = true;
+  if (spec.restoredFrom !== undefined) details["restoredFrom"] = spec.restoredFrom;
   return Object.assign(details, publicParts(spec), {
     hiddenSettings: hidden.length === 0 ? undefined : hidden,
     guestId: guestIdOf(wanted.cloudInit),

@@ -36,7 +36,8 @@ export interface Handover {
   readonly vmUuid: string;
   /** The snapshot that gets the former content. */
   readonly former: string;
-  readonly done: Promise<void>;
+  /** Has the names of the newer disks that may lack data, because the volume was damaged. */
+  readonly done: Promise<readonly string[]>;
   /** In bytes. */
   readonly copied: () => number;
 }
@@ -159,7 +160,7 @@ export class IncomingVolumes {
   handOver(
     uuid: string,
     sent: Pick<Handover, "vmUuid" | "former"> & { readonly chunks: number; readonly diskMib: number },
-    take: (arrived: ArrivedVolume, onBytes: OnBytes) => Promise<void>,
+    take: (arrived: ArrivedVolume, onBytes: OnBytes) => Handover["done"],
   ): Handover {
     const { vmUuid, former, chunks, diskMib } = sent;
     const volume = this.#of(uuid);
@@ -170,7 +171,11 @@ export class IncomingVolumes {
       });
     this.#volumes.delete(uuid);
     let copied = 0;
-    const done = volume.handOver(chunks, (arrived) => take(arrived, (bytes) => void (copied = bytes)));
+    let incomplete: readonly string[] = [];
+    const taken = volume.handOver(chunks, async (arrived) => {
+      incomplete = await take(arrived, (bytes) => void (copied = bytes));
+    });
+    const done = taken.then(() => incomplete);
     const handover = { vmUuid, former, done, copied: () => copied };
     this.#handovers.set(uuid, handover);
     return handover;

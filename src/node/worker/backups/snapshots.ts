@@ -49,7 +49,7 @@ export interface Rollback {
   readonly client: JobClient & { readonly signal: AbortSignal };
 }
 
-interface Restore extends Pick<Rollback, "former" | "onBytes"> {
+interface Restore extends Pick<Rollback, "saved" | "former" | "onBytes"> {
   readonly user: string;
   /** Runs first, as soon as the job keeps the VM from starting. */
   readonly prepare: () => Promise<VmRecord>;
@@ -196,7 +196,8 @@ export class Snapshots {
   }
 
   /** Like `revert`, with content that a client has sent. */
-  replace(uuid: string, arrived: ArrivedVolume, { former, user, prepare, onBytes }: Restore): Promise<void> {
+  replace(uuid: string, arrived: ArrivedVolume, restore: Restore): Promise<readonly string[]> {
+    const { saved, former, user, prepare, onBytes } = restore;
     return this.#change(uuid, "restore", { user }, async (grant) => {
       const vm = await prepare();
       const volume = volumeOf(this.#runs.of(uuid));
@@ -205,11 +206,12 @@ export class Snapshots {
           next: "Its disks were not replaced. Run the command again.",
         });
       const replacement = await this.#beginReplacement(vm, former, "a backup is restored");
-      await volume.replace(arrived, replacement, (bytes, total) => {
+      const incomplete = await volume.replace(arrived, { ...replacement, saved }, (bytes, total) => {
         grant.noteProgress(bytes, total);
         onBytes(bytes, total);
       });
       await this.#vms.disks.noteReplaced(uuid);
+      return incomplete;
     });
   }
 

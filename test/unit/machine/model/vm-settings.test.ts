@@ -287,6 +287,7 @@ test("every field of a specification and every flag of `vm create` belongs to a 
     "boot",
     "isPinChosen",
     "nvram",
+    "restoredFrom",
     "validation",
   ]);
   const ofVms = settingNames.filter((setting) => vmSettings[setting].isOfServices !== true).flatMap(flagsOf);

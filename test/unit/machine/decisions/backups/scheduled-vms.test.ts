@@ -4,6 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command, VmAnswered } from "../../../../../src/machine/model/commands.ts";
 import type { ScheduleSettings } from "../../../../../src/machine/model/disks/schedule-record.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";
+import { applyRecovery } from "../../../../../src/machine/state/group-events.ts";
 import { digest } from "../../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
 
@@ -138,4 +139,48 @@ test("level 7 goes by the name alone; level 8 gives the name to the project of t
   expect(run()).toEqual([]);
   log = before;
   expect(run()).toEqual(["stranger"]);
+});
+
+test("from level 10 on, a schedule follows a renamed VM, and takes in a successor of the same project", () => {
+  start(10);
+  expect(rename("db", "orders").lostSchedules).toBeUndefined();
+  expect(run()).toEqual(["first"]);
+  expect(rows().map(({ problem }) => problem)).toEqual([undefined]);
+  add("db", "bank", "stranger");
+  expect(run()).toEqual(["first"]);
+  remove("db");
+  add("db", "shop", "second");
+  rename("orders", "old");
+  log.accept(scheduling({ vms: ["db"], minutes: [180] }));
+  expect(run()).toEqual(["first", "second"]);
+  expect(digest(MachineLog.restarted(log).state)).toEqual(digest(log.state));
+  log.accept(scheduling({ vms: ["web"] }));
+  expect(run()).toEqual([]);
+});
+
+test("the former name of a VM that is deleted is missing again", () => {
+  start(10);
+  rename("db", "orders");
+  remove("orders");
+  expect(run()).toEqual([]);
+  expect(rows()).toMatchObject([{ vm: "db", problem: { kind: "missing" } }]);
+});
+
+test.each([true, false])("a schedule rests until it is resumed only if the cluster is restored (%s)", (isRestored) => {
+  start(10);
+  run();
+  const founder = { id: "r1", name: "r1", address: "r1:1", role: "voter" } as const;
+  const lost = { epoch: 1, appliedIndex: log.index, isRestored };
+  applyRecovery(log.state, { index: ++log.index, timeMs: log.timeMs }, 2, [], founder, lost);
+  const states = () => rows().map(({ state, problem }) => `${state} ${problem?.text[0] === "schedule-rests"}`);
+  const due = () => {
+    const { sinceMs } = log.state.schedules.get(nightly)!;
+    log.accept({ kind: "backup-run", name: nightly, due: { sinceMs, dueMs: sinceMs + 1_000, hasMissed: false } });
+    return states();
+  };
+  expect(states()).toEqual([isRestored ? "failed true" : "waiting false"]);
+  log.accept(scheduling({ vms: ["db"], minutes: [180] }));
+  expect(due()).toEqual([isRestored ? "failed true" : "waiting false"]);
+  log.accept({ kind: "backup-run", name: nightly, resumes: true });
+  expect(due()[0]).toMatch(/^waiting/);
 });
