@@ -1,4 +1,4 @@
-/** Gives the copy of a snapshot the present disks of its VM (`machine/model/disks/snapshot-layout.ts`). */
+/** Gives a copy of a snapshot or backup the present disks of its VM (`machine/model/disks/snapshot-layout.ts`). */
 
 import { type FileHandle, open } from "node:fs/promises";
 
@@ -9,7 +9,7 @@ import type { RunDir } from "../driver.ts";
 import { volumePath } from "../run-directory.ts";
 import { copyRange, fitVolume } from "../volumes/volume-fitting.ts";
 import { inspectVolume } from "../volumes/volume-integrity.ts";
-import { changeFile, forTemporary } from "../permits/destructive-calls.ts";
+import { changeFile, forTemporary, type Permit } from "../permits/destructive-calls.ts";
 import { checkLayout } from "../volumes/layout-file.ts";
 
 const mebibyte = 1024 * 1024;
@@ -18,11 +18,17 @@ const mebibyte = 1024 * 1024;
  * `path` has the disks `saved`, and is durable with the disks `present` afterwards. Returns the names of newer disks
  * that the volume could not supply, because it is damaged. This must not prevent the rollback.
  */
-export async function arrangeDisks(dir: RunDir, path: string, saved: Volume, present: Volume): Promise<string[]> {
+export async function arrangeDisks(
+  dir: RunDir,
+  path: string,
+  saved: Volume,
+  present: Volume,
+  permit: Permit = forTemporary,
+): Promise<string[]> {
   const transfers = transfersOf(present, saved);
   if (transfers.length === 0) return [];
   const incomplete: string[] = [];
-  await changeFile(forTemporary, path, "r+", async (copy) => {
+  await changeFile(permit, path, "r+", async (copy) => {
     const savedMib = (await copy.stat()).size / mebibyte;
     await fitVolume(fileDevice(copy), present);
     for (const transfer of transfers) {

@@ -53,7 +53,14 @@ import type {
   VolumeDraft,
   VolumeStore,
 } from "./volume-store.ts";
-import { changeFile, enlargeFile, forTemporary, punchRanges, removeTree } from "../permits/destructive-calls.ts";
+import {
+  changeFile,
+  enlargeFile,
+  forDraft,
+  forTemporary,
+  punchRanges,
+  removeTree,
+} from "../permits/destructive-calls.ts";
 import { admit } from "./disk-gate.ts";
 import { freeUnusedRanges } from "./volume-arrangement.ts";
 import { withFile } from "../../system/open-file.ts";
@@ -199,7 +206,13 @@ export class FileVolume implements VolumeStore {
 
   async replace(arrived: ArrivedVolume, restore: Restore): Promise<readonly string[]> {
     assert(arrived.kind === "file", "the new content of a volume arrives in its own pool");
-    const incomplete = await arrangeDisks(this.#dir, arrived.path, restore.saved, restore.present());
+    const incomplete = await arrangeDisks(
+      this.#dir,
+      arrived.path,
+      restore.saved,
+      restore.present(),
+      forDraft(arrived.path),
+    );
     await this.#install(arrived.path, restore);
     return incomplete;
   }
