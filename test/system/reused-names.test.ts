@@ -46,6 +46,8 @@ interface Schedule {
   /** It selects the VMs of this team, or the VM `name` while that is of this team. */
   team: Team;
   readonly name: string | null;
+  /** The VMs that have given up that name. */
+  readonly followed: Set<Vm>;
   /** The markers of the VMs that it may have written. */
   readonly saved: Set<string>;
 }
@@ -152,6 +154,10 @@ class World {
     expect(vm?.team).toBe(team);
     this.#vms.delete(name);
     this.#vms.set(newName, vm!);
+    for (const schedule of this.#schedules.values()) {
+      if (schedule.team === team && schedule.name === name) schedule.followed.add(vm!);
+      if (schedule.team === team && schedule.name === newName) schedule.followed.delete(vm!);
+    }
   }
 
   async #delete(team: Team, name: string): Promise<void> {
@@ -205,7 +211,13 @@ class World {
     await this.#removeSchedule(name);
     const marker = this.#marker();
     const holder = this.#vms.get(vm);
-    const schedule = { marker, team, name: holder === undefined ? null : vm, saved: new Set<string>() };
+    const schedule = {
+      marker,
+      team,
+      name: holder === undefined ? null : vm,
+      followed: new Set<Vm>(),
+      saved: new Set<string>(),
+    };
     this.#entrust(schedule, holder?.team ?? team);
     this.#schedules.set(name, schedule);
     mkdirSync(this.#site.path(marker));
@@ -216,7 +228,10 @@ class World {
   async #backUp(name: string): Promise<void> {
     const schedule = this.#schedules.get(name);
     if (schedule === undefined) return;
-    const covered = [...this.#vms].filter(([vm, { team }]) => team === schedule.team && vm === (schedule.name ?? vm));
+    const covered = [...this.#vms].filter(
+      ([vmName, vm]) =>
+        schedule.followed.has(vm) || (vm.team === schedule.team && vmName === (schedule.name ?? vmName)),
+    );
     for (const [, vm] of covered) {
       for (const marker of vm.markers) schedule.saved.add(marker);
       this.#give(vm, schedule.marker);
