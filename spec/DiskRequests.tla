@@ -12,7 +12,8 @@ CephRequests == {"fence-writers", "release-writers", "note-claim", "confirm-end"
 
 DiskRequests ==
     {"await-pool", "check-volume", "make-volume", "advance-stamp", "copy-volume", "sync-replica", "mirror-volume",
-     "link-copy", "fill-copy", "join-copy", "watch-link", "unlink-copy", "take-equal-mark", "delete-copy", "remove-directory"}
+     "link-copy", "fill-copy", "join-copy", "watch-link", "unlink-copy", "take-equal-mark", "delete-copy", "remove-directory",
+     "fill-successor", "complete-successor", "swap-link", "keep-link"}
         \cup CephRequests
 
 (* The log expects nothing of the files at i.                              *)
@@ -20,12 +21,16 @@ HasNoPart(i, disk) == disk.home # i /\ CopyAt(disk, i).state = "none"
 
 (* The other requests keep the data, or pass the gate before they do not.  *)
 FileRequestFits(i, vm, uuid, request) ==
-    LET disk == View(i, uuid)
+    LET disk  == View(i, uuid)
+        turns == NextTurns(i, uuid)
     IN  CASE request = "make-volume"   -> disk.home = i /\ disk.state # "made"
           [] request = "copy-volume"   -> IsTarget(i, uuid)
           [] request = "sync-replica"  -> IsTarget(i, uuid) /\ i \in InSync(disk)
           [] request = "mirror-volume" -> disk.home = i /\ disk.target # ""
           [] request \in {"link-copy", "fill-copy"}          -> disk.home = i /\ SecondOf(disk) # {}
+          [] request \in {"fill-successor", "complete-successor"} -> disk.home = i /\ NextOf(disk) # {} /\ InSync(disk) # {}
+          [] request = "swap-link" -> disk.home = i /\ (turns # <<>> => LastOf(turns).op = "volume-swap")
+          [] request = "keep-link" -> AwaitsNoSwap(i, uuid) /\ (turns # <<>> => LastOf(turns).op # "volume-swap")
           [] request = "unlink-copy"                         -> disk.home = i => MayWriteAlone(i, uuid)
           [] request \in {"delete-copy", "remove-directory"} -> MayDelete(i, vm, uuid) \/ HasNoPart(i, disk)
           [] OTHER -> TRUE

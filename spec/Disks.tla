@@ -31,6 +31,8 @@ CopyAt(disk, w) == IF \E c \in CopiesOf(disk) : c.node = w THEN CHOOSE c \in Cop
 Others(disk, workers) == {c \in CopiesOf(disk) : c.node \notin workers}
 IsSecond(c)     == c.state \in {"empty", "behind", "in-sync"}
 SecondOf(disk)  == {c \in CopiesOf(disk) : IsSecond(c)}
+IsNext(c)       == c.state \in {"next-empty", "next-behind"}  \* the successor of the replica, see ReplicaSwaps
+NextOf(disk)    == {c \in CopiesOf(disk) : IsNext(c)}
 InSync(disk)    == {c.node : c \in {x \in CopiesOf(disk) : x.state = "in-sync"}}
 LastOf(s)       == s[Len(s)]
 
@@ -78,7 +80,7 @@ LastTurn(changes) ==
 
 IsDisk(disk) ==
     /\ Cardinality({c.node : c \in CopiesOf(disk)} \ {disk.home}) = Len(disk.copies)
-    /\ Cardinality(SecondOf(disk)) <= 1
+    /\ Cardinality(SecondOf(disk)) <= 1 /\ Cardinality(NextOf(disk)) <= 1
     /\ disk.arrived => disk.target # ""
     /\ disk.state = "none" <=> disk.home = ""
 
@@ -91,15 +93,38 @@ SameCopies(s) == s.after.copies = s.before.copies
 OnlyCopies(s, copies) == SameHome(s) /\ SameMove(s) /\ CopiesOf(s.after) = copies
 
 (* The replica is kept as an older one, unless it never was complete.      *)
-Released(disk) ==
-    {IF IsSecond(c) THEN [c EXCEPT !.state = IF @ = "empty" THEN "forgotten" ELSE "kept"] ELSE c : c \in CopiesOf(disk)}
+Older(c) == [c EXCEPT !.state = IF @ \in {"empty", "next-empty"} THEN "forgotten" ELSE "kept"]
+Released(disk) == {IF IsSecond(c) \/ IsNext(c) THEN Older(c) ELSE c : c \in CopiesOf(disk)}
+WithoutNext(disk) == {IF IsNext(c) THEN Older(c) ELSE c : c \in CopiesOf(disk)}
 
 (* A new replica overwrites none that may have data of its own.            *)
 Place(s) ==
     \E c \in SecondOf(s.after) :
         /\ c.since = s.index
-        /\ <<CopyAt(s.before, c.node).state, c.state>> \in {<<"none", "empty">>, <<"kept", "behind">>}
+        /\ <<CopyAt(s.before, c.node).state, c.state>> \in
+              {<<"none", "empty">>, <<"kept", "behind">>, <<"next-empty", "empty">>, <<"next-behind", "behind">>}
         /\ Others(s.after, {c.node}) = {x \in Released(s.before) : x.node # c.node}
+
+(* Neither does a successor.  The replica stays in sync.                   *)
+PlaceNext(s) ==
+    \E c \in NextOf(s.after) :
+        /\ c.since = s.index /\ InSync(s.before) # {}
+        /\ <<CopyAt(s.before, c.node).state, c.state>> \in {<<"none", "next-empty">>, <<"kept", "next-behind">>}
+        /\ Others(s.after, {c.node}) = {x \in WithoutNext(s.before) : x.node # c.node}
+
+(* One entry puts the successor in sync, and the replica out of it.  No    *)
+(* exclusion and no withdrawal has let the guest go on since the report.   *)
+Swap(s) ==
+    \E c \in NextOf(s.before), old \in SecondOf(s.before) :
+        /\ s.node = s.before.home /\ s.since = c.since /\ s.before.target = ""
+        /\ old.state = "in-sync" /\ old.since < c.since
+        /\ OnlyCopies(s, Others(s.before, {c.node, old.node}) \cup {Older(old), [c EXCEPT !.state = "in-sync"]})
+
+Withdraw(s) ==
+    \E c \in NextOf(s.before) :
+        /\ s.node = s.before.home
+        /\ \/ OnlyCopies(s, Others(s.before, {c.node}) \cup {[c EXCEPT !.since = s.index]})
+           \/ OnlyCopies(s, WithoutNext(s.before)) /\ s.before.target # c.node
 
 Create(s) ==
     /\ s.before.state = "none" /\ s.after.state \in {"absent", "made"} /\ s.after.target = ""
@@ -130,7 +155,7 @@ MigrateOrStay(s) ==
 (* newer than the one that it gets.  Below level 7, no line says that.     *)
 IsPassedOver(s, c) ==
     /\ s.before.state = "given-up" /\ Synced(s.after) # {}
-    /\ c.state \in {"kept", "behind"} /\ ~IsAsNew(s.before, s.after.home, c.node)
+    /\ c.state \in {"kept", "behind", "next-behind"} /\ ~IsAsNew(s.before, s.after.home, c.node)
 
 (* A disk with data gets another home only where all of it is.  The former *)
 (* home keeps its file.  No start follows a live migration, so its entry   *)
@@ -152,7 +177,7 @@ Switch(s) ==
         /\ live /\ s.since # 0 => /\ s.before.arrived /\ s.since < s.index
                                   /\ \E c \in SecondOf(s.before) : c.state = "in-sync" /\ c.since < s.since
         /\ there.state # "forgotten" /\ s.after.target = ""
-        /\ s.after.state = (IF whole \/ there.state \notin {"none", "empty"} THEN "made" ELSE "absent")
+        /\ s.after.state = (IF whole \/ there.state \notin {"none", "empty", "next-empty"} THEN "made" ELSE "absent")
         /\ CopiesOf(s.after) = {Third(c) : c \in Others(s.before, {new})} \cup left
 
 (* A copy in sync is given up with the disk only if the entry excludes it. *)
@@ -184,7 +209,7 @@ OnlyStamps(s) == SameHome(s) /\ SameMove(s) /\ SameCopies(s)
 KeepsStamps(s) ==
     \/ s.before.state = "none" \/ s.after.state = "none"
     \/ Stamps(s.after) = Stamps(s.before)
-    \/ /\ s.op \in {"volume-stamp", "volume-exclude", "volume-in-sync", "volume-dropped"}
+    \/ /\ s.op \in {"volume-stamp", "volume-exclude", "volume-in-sync", "volume-swap", "volume-dropped"}
        /\ \A x \in Stamps(s.before) :
              \/ StampAt(s.after, x.node).run >= x.run
              \/ x.node \notin {s.after.home, s.after.target} /\ CopyAt(s.after, x.node).state = "none"
@@ -226,8 +251,10 @@ IsDiskChange(s) ==
     /\ CASE s.op = "volume-made"    -> Made(s)
          [] s.op = "volume-copied"  -> Arrive(s)
          [] s.op = "volume-give-up" -> GiveUp(s)
-         [] s.op = "volume-place"   -> s.node = s.before.home /\ SameHome(s) /\ SameMove(s) /\ Place(s)
+         [] s.op = "volume-place"   -> s.node = s.before.home /\ SameHome(s) /\ SameMove(s) /\ (Place(s) \/ PlaceNext(s))
          [] s.op = "volume-in-sync" -> Include(s)
+         [] s.op = "volume-swap"    -> Swap(s)
+         [] s.op = "volume-withdraw" -> Withdraw(s)
          [] s.op = "volume-exclude" -> IF SecondOf(s.before) = {} THEN OnlyStamps(s) ELSE Exclude(s)
          [] s.op = "volume-damage"  -> Distrust(s)
          [] s.op = "volume-stamp"   -> OnlyStamps(s)
@@ -260,12 +287,12 @@ NoFillOfNewer(s) ==
 (* From level 7 on, no copy with data loses its place in this order.       *)
 KeepsCopyOrder(s) ==
     \A c \in CopiesOf(s.after) :
-        c.state \in {"behind", "kept", "only"} /\ ~HasAllData(s.after, c.node) =>
+        c.state \in {"behind", "next-behind", "kept", "only"} /\ ~HasAllData(s.after, c.node) =>
             SyncedAt(s.after, c.node) = (IF HasAllData(s.before, c.node) THEN s.index ELSE SyncedAt(s.before, c.node))
 
 VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", "volume-in-sync", "volume-exclude",
               "volume-found", "volume-forget", "volume-dropped", "volume-add", "volume-replace",
-              "volume-damage", "volume-stamp", "shared-use", "shared-leave"}
+              "volume-damage", "volume-stamp", "volume-swap", "volume-withdraw", "shared-use", "shared-leave"}
 
 (* Lines do not list the commands about disks alone.                       *)
 FitsEntry(s, entry) ==
@@ -286,7 +313,7 @@ WasFilled(s, disk, files) ==
                  isKnown \/ (disk.changes # <<>> /\ disk.changes[1].before.state = "none") => Is(<<s.uuid, s.node>>)
           [] s.op = "volume-copied" ->
                  isKnown \/ began > 0 => Is(MoveKey(s.uuid, s.node)) \/ (s.since = began /\ Is(<<s.uuid, s.node>>))
-          [] s.op = "volume-in-sync" -> isKnown => \A w \in InSync(s.after) : Is(<<s.uuid, w>>)
+          [] s.op \in {"volume-in-sync", "volume-swap"} -> isKnown => \A w \in InSync(s.after) : Is(<<s.uuid, w>>)
           [] OTHER -> TRUE
 
 (* The line may lie in a gap of the worker's trace, also if the entry that *)
@@ -311,7 +338,8 @@ Recorded(history, fresh) ==
          IN  [ok       |-> disk.changes # <<>> => LastOf(disk.changes).after = s.before /\ LastOf(disk.changes).index < s.index,
               unfilled |-> history.unfilled \cup IF WasFilled(s, disk, history.filled) \/ MayHaveFilled(s, disk) THEN {} ELSE {s.op},
               disks    |-> Put(history.disks, s.uuid, [disk EXCEPT !.changes = Append(@, s)]),
-              filled   |-> IF s.before.target = s.after.target THEN history.filled ELSE Over(history.filled)]
+              filled   |-> IF s.op = "volume-swap" THEN Without(history.filled, KillKey(s.uuid, s.node))
+                           ELSE IF s.before.target = s.after.target THEN history.filled ELSE Over(history.filled)]
 
 (* No guest runs at the home that a disk leaves.  A failover waits for the *)
 (* end of the lease instead: see vm-reassign in Cluster.                   *)
@@ -393,13 +421,23 @@ ReceiveDisk(i, uuid, since) ==
 
 MaySync(i, uuid, w, since) ==
     LET disk == View(i, uuid)
-    IN  disk.home = i /\ disk.state # "absent" /\ \E c \in SecondOf(disk) : c.node = w /\ c.since = since
+    IN  disk.home = i /\ disk.state # "absent" /\ \E c \in SecondOf(disk) \cup NextOf(disk) : c.node = w /\ c.since = since
 
 (* The replica at w is equal to the disk, and durable.  A running          *)
-(* guest writes both from now on.                                          *)
+(* guest writes both from now on.  If w has the successor, the guest is    *)
+(* held instead, and the replica may differ until the swap.                *)
 SyncCopy(i, uuid, w, since) ==
-    /\ Knows(i, uuid) => MaySync(i, uuid, w, since)
-    /\ SetFilled(Put(Without(filled, KillKey(uuid, i)), <<uuid, w>>, since))
+    LET isNext == Knows(i, uuid) /\ IsNext(CopyAt(View(i, uuid), w))
+    IN  /\ Knows(i, uuid) => MaySync(i, uuid, w, since)
+        /\ SetFilled(Put(IF isNext THEN filled ELSE Without(filled, KillKey(uuid, i)), <<uuid, w>>, since))
+
+(* No report that the successor is complete can be accepted any more.      *)
+AwaitsNoSwap(i, uuid) ==
+    \A c \in NextOf(View(i, uuid)), old \in SecondOf(View(i, uuid)) :
+        Has(filled, <<uuid, c.node>>) /\ old.since < c.since => filled[<<uuid, c.node>>] # c.since
+
+(* The commands that have changed the successor, as i has applied them.    *)
+NextTurns(i, uuid) == SelectSeq(disks[uuid].changes, LAMBDA s : s.index <= applied[i] /\ NextOf(s.before) # NextOf(s.after))
 
 (* A resync has `found` this stamp on the copy at w.  Only the recorded    *)
 (* file may get just the latest changes, and a newer one must be kept.     *)
@@ -428,7 +466,7 @@ MayWriteAlone(i, uuid) ==
 (* The guest waits for its link with the copy of entry `since`, if not 0.  *)
 MayWrite(i, uuid, since) ==
     IF since = 0 THEN MayWriteAlone(i, uuid)
-    ELSE \E c \in SecondOf(View(i, uuid)) : c.state = "in-sync" /\ c.since = since
+    ELSE AwaitsNoSwap(i, uuid) /\ \E c \in SecondOf(View(i, uuid)) : c.state = "in-sync" /\ c.since = since
 
 (* The log has the disk at i, and no target has copied it for its move.    *)
 IsOnlyPlace(i, uuid) ==

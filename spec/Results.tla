@@ -22,6 +22,7 @@ ResultsOf(request) ==
       [] request = "fetch-memory-and-disk"           -> {"memory-received", "disk-received"}
       [] request \in {"copy-volume", "sync-replica"} -> {"disk-received"}
       [] request \in {"link-copy", "fill-copy"}      -> {"replica-filled"}
+      [] request = "complete-successor"              -> {"replica-filled"}
       [] request = "fence-writers"                   -> {"writers-blocked"}
       [] request = "failed-probe"                    -> {"unhealthy"}
       [] OTHER                                       -> {}

@@ -317,6 +317,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-place", shape({ ...ownerFields, since: isCount(0) })],
   ["volume-in-sync", shape({ ...ownerFields, since: isCount(1) }, { stamps: isStampReport })],
   ["volume-exclude", shape({ ...ownerFields, reason: isMessage }, { stamps: isStampReport })],
+  ["volume-swap", shape({ ...ownerFields, since: isCount(1) }, { stamps: isStampReport })],
+  ["volume-withdraw", shape({ ...ownerFields, releases: isBoolean })],
   ["volume-stamp", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier, stamps: isStampReport })],
   ["volume-layout", shape({ ...ownerFields, layout: isVolumeLayout, changedIndex: isCount(0) })],
   ["volume-replace", shape({ ...ownerFields, reason: isMessage })],

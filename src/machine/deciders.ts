@@ -166,6 +166,8 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "volume-place": atIndex(decideVolume),
   "volume-in-sync": atIndex(decideVolume),
   "volume-exclude": atIndex(decideVolume),
+  "volume-swap": atIndex(decideVolume),
+  "volume-withdraw": atIndex(decideVolume),
   "volume-replace": atIndex(decideVolume),
   "volume-stamp": atIndex(decideVolume),
   "volume-copied": atIndex(decideVolume),

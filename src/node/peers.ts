@@ -202,6 +202,8 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-place",
   "volume-in-sync",
   "volume-exclude",
+  "volume-swap",
+  "volume-withdraw",
   "volume-replace",
   "volume-damage",
   "volume-stamp",

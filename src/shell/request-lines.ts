@@ -41,6 +41,10 @@ const changes = {
   "delete-copy": "disk",
   "link-copy": "disk",
   "fill-copy": "disk",
+  "fill-successor": "disk",
+  "complete-successor": "disk",
+  "swap-link": "disk",
+  "keep-link": "disk",
   "take-equal-mark": "disk",
   "watch-link": "disk",
   "join-copy": "disk",
@@ -170,6 +174,7 @@ const tracedResults: Readonly<Record<TracedDriverResult, true>> = {
   "sync-replica": true,
   "link-copy": true,
   "fill-copy": true,
+  "complete-successor": true,
   "fence-writers": true,
 };
 

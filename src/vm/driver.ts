@@ -255,6 +255,26 @@ export interface VmLink {
   cut(): Promise<void>;
   /** Lets the guest continue without the copy. */
   detach(): Promise<void>;
+  readonly successor: SuccessorLink;
+  /** Like `whilePaused`. If `work` succeeds, the guest stays paused until `leaveFor`, `keep` or `detach`. */
+  holdAfter<T>(since: number, work: () => Promise<T>): Promise<T>;
+  /** Ends the link of a held guest, which then waits for the replica `since` as after a start. */
+  leaveFor(since: number): Promise<void>;
+  /** Lets a held guest continue with its link, and ends the fill of the successor. */
+  keep(): Promise<void>;
+}
+
+/** Fills the copy that is to replace the replica. The guest does not write to it, and never waits for it. */
+export interface SuccessorLink extends Pick<VmLink, "sendsInBackground" | "progress" | "probe" | "cut"> {
+  readonly isConnected: boolean;
+  /** Starts tracking the writes of the guest, and returns the size of the volume. */
+  begin(): Promise<number>;
+  /** Sends all but the last changes. Unless its `base` is "", the file has all that was written before `begin`. */
+  fill(target: CopyTarget, onProgress: OnProgress): Promise<void>;
+  /** Sends the last changes. The guest must be paused. */
+  sendRest(): Promise<void>;
+  /** Must follow each `begin`. */
+  end(): Promise<void>;
 }
 
 /** The right of a process to write a volume in Ceph. Its guest cannot run without it. It outlives the daemon. */

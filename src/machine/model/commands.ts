@@ -224,6 +224,9 @@ export type ReplicaCommand = { readonly name: Name; readonly uuid: string; reado
   | { readonly kind: "volume-place"; readonly since: number }
   | { readonly kind: "volume-in-sync"; readonly since: number; readonly stamps?: StampReport }
   | { readonly kind: "volume-exclude"; readonly reason: string; readonly stamps?: StampReport }
+  /** These two are about the successor of the replica (`decisions/disks/successor.ts`). */
+  | { readonly kind: "volume-swap"; readonly since: number; readonly stamps?: StampReport }
+  | { readonly kind: "volume-withdraw"; readonly releases: boolean }
 );
 
 /**

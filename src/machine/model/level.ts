@@ -373,8 +373,8 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   10: {
     summary:
-      "guests are frozen at the end of a lease unless an admin has chosen otherwise, and a replica lifts a pin that no user has chosen",
-    commands: [],
+      "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, and ports and links change at once",
+    commands: ["volume-swap", "volume-withdraw"],
     fields: [...settingsAddedBy(10), "vm-create.spec.isPinChosen", "vm-create.spec.restoredFrom", "backup-run.resumes"],
     tables: [],
     entryKinds: [],
@@ -574,6 +574,9 @@ export const actionTraceLevel = 9;
 
 /** From this level on, the line about an overdue process says when it got SIGKILL (`spec/Deadlines.tla`). */
 export const killTraceLevel = 10;
+
+/** From this level on, a replica stays in sync until the copy that replaces it is (`successor.ts`). */
+export const successorLevel = 10;
 
 /** From this level on, guests can be frozen at the end of a lease (`worker/vms/freezer.ts`). */
 export const freezeLevel = 9;

@@ -169,7 +169,7 @@ function cancelRound(store: Store): readonly RowChange[] {
  */
 function setCopiesAside(store: Store): readonly RowChange[] {
   const changes: RowChange[] = [];
-  for (const { state, syncedIndex, ...copy } of listCopies(store)) {
+  for (const { state, isSuccessor: _, syncedIndex, ...copy } of listCopies(store)) {
     if (state === undefined && syncedIndex === undefined) continue;
     const record = state === undefined ? copy : { ...copy, isOnly: true as const };
     carryOut(store, { table: "copy", key: copyKey(copy.uuid, copy.node), record }, changes);

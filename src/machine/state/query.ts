@@ -151,6 +151,11 @@ export function replicaOf(state: MachineState, uuid: string): CopyRecord | undef
   return node === undefined ? undefined : state.copies.get(copyKey(uuid, node));
 }
 
+/** Returns the copy that is filled to replace the replica. */
+export function successorOf(state: MachineState, uuid: string): CopyRecord | undefined {
+  return listCopies(state, uuid).find(({ isSuccessor }) => isSuccessor === true);
+}
+
 /** Returns the copy from which another worker can start the VM without a loss. */
 export function copyInSync(state: MachineState, { uuid }: Pick<VmRecord, "uuid">): CopyRecord | undefined {
   const copy = replicaOf(state, uuid);

@@ -87,7 +87,7 @@ export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after
   if (copy === undefined) return;
   viewFailoverCopy(views, copy.uuid, -1);
   if (before !== undefined && replicaHolders.get(before.uuid) === before.node) replicaHolders.delete(before.uuid);
-  if (after?.state !== undefined) replicaHolders.set(after.uuid, after.node);
+  if (after?.state !== undefined && after.isSuccessor !== true) replicaHolders.set(after.uuid, after.node);
   viewFailoverCopy(views, copy.uuid, 1);
   const others = (copyHolders.get(copy.uuid) ?? []).filter((node) => node !== copy.node);
   const holders = after === undefined ? others : [...others, copy.node].sort();

@@ -16,7 +16,7 @@ interface VolumeLocations {
   readonly arrived: boolean;
   readonly copies: readonly {
     readonly node: NodeId;
-    readonly state: CopyState | "kept" | "only" | "forgotten";
+    readonly state: CopyState | "next-empty" | "next-behind" | "kept" | "only" | "forgotten";
     readonly since: number;
   }[];
   readonly synced?: readonly { readonly node: NodeId; readonly index: number }[];
@@ -69,7 +69,8 @@ function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op"
   if (command.kind === "volume-copied") return { op, node, since: command.move };
   if (command.kind === "vm-hand-over" && state.vms.get(command.name)?.migration?.copy !== undefined)
     return { op, node, since: command.move };
-  return { op, node, since: command.kind === "volume-in-sync" ? command.since : 0 };
+  const isReport = command.kind === "volume-in-sync" || command.kind === "volume-swap";
+  return { op, node, since: isReport ? command.since : 0 };
 }
 
 function locationsOf(state: MachineState, uuid: string): VolumeLocations {
@@ -92,6 +93,7 @@ function locationsOf(state: MachineState, uuid: string): VolumeLocations {
   };
 }
 
-function stateOf({ isForgotten, isOnly, state }: CopyRecord): VolumeLocations["copies"][number]["state"] {
+function stateOf({ isForgotten, isOnly, isSuccessor, state }: CopyRecord): VolumeLocations["copies"][number]["state"] {
+  if (isSuccessor === true) return state === "empty" ? "next-empty" : "next-behind";
   return isForgotten === true ? "forgotten" : isOnly === true ? "only" : (state ?? "kept");
 }

@@ -37,6 +37,8 @@ export const volumeWordings = {
   "disk-given-up": (worker: string) => `it may start without its disk, which is kept on worker ${worker}`,
   "copy-placed": (worker: string) => `worker ${worker} gets the second copy of its disk`,
   "copy-in-sync": (worker: string) => `the copy of its disk on worker ${worker} is in sync`,
+  "copy-moving": (from: string, to: string) =>
+    `its replica moves from worker ${from} to ${to}, and stays in sync on ${from} until the new copy is`,
   "copy-excluded": (worker: string, why: string) => `the copy of its disk on worker ${worker} falls behind: ${why}`,
   "disk-failed": (fault: string, worker: string) =>
     `its disk ${fault === "full" ? "stays full" : "fails"}, so it restarts from its second copy on worker ${worker}`,

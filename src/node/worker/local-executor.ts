@@ -330,6 +330,11 @@ export class LocalExecutor {
       case "watch-link":
       case "unlink-copy":
         return this.links.perform(request, signal);
+      case "fill-successor":
+      case "complete-successor":
+      case "swap-link":
+      case "keep-link":
+        return this.links.swap(request, signal);
       case "mirror-volume":
         return void (await this.#mirror(request.question, signal));
       case "send-memory":

@@ -74,7 +74,7 @@ type LocalRequest = Exclude<
   Request,
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
   | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
-  | { kind: "await-pool" | "advance-stamp" }
+  | { kind: "await-pool" | "advance-stamp" | "fill-successor" | "complete-successor" | "swap-link" | "keep-link" }
   | CephImageRequest
 >;
 

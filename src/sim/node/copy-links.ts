@@ -1,5 +1,7 @@
 /** Links between simulated guests and the replicas of their volumes. They outlive daemons, as real ones do. */
 
+import { replicaOf } from "../../machine/state/query.ts";
+import type { FoundCopy } from "../../shell/copy-stamps.ts";
 import type { Request } from "../../worker/vms/event.ts";
 import { joinedVm, mayFill, mayReopen, usesVolume } from "../../worker/vms/replica.ts";
 import type { Waiting } from "./virtual-vms.ts";
@@ -12,15 +14,32 @@ const lookEveryMs = 20;
 /** Interval at which the replica is made durable, and the oldest writes leave the dirty bitmap. */
 const ageEveryMs = 1_500;
 
-type FillRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" }>;
-type LinkRequest = FillRequest | Extract<Request, { kind: "unlink-copy" | "take-equal-mark" }>;
+const fillKinds = [
+  "link-copy",
+  "join-copy",
+  "fill-copy",
+  "watch-link",
+  "fill-successor",
+  "complete-successor",
+  "swap-link",
+] as const;
+const linkKinds = [...fillKinds, "unlink-copy", "take-equal-mark", "keep-link"] as const;
+
+type FillRequest = Extract<Request, { kind: (typeof fillKinds)[number] }>;
+type LinkRequest = Extract<Request, { kind: (typeof linkKinds)[number] }>;
 type Link = NonNullable<GuestVolume["link"]>;
 type FillStep = (other: SimulatedNode, volume: GuestVolume) => void;
+
+/** The new file of a successor, which lacks the changes since its last round. */
+interface Successor {
+  readonly link: Link;
+  readonly found: FoundCopy | null;
+}
 
 const noFile = (): GuestVolume => ({ records: -1, durable: 0, sinceMs: null });
 
 export function isAboutLink(request: Request): request is LinkRequest {
-  return ["link-copy", "join-copy", "fill-copy", "watch-link", "unlink-copy", "take-equal-mark"].includes(request.kind);
+  return linkKinds.some((kind) => kind === request.kind);
 }
 
 export class CopyLinks {
@@ -29,6 +48,7 @@ export class CopyLinks {
   readonly #servers = new Map<string, readonly (() => void)[]>();
   /** The links of guests that come by live migration, until they continue. */
   readonly #joined = new Map<string, Link>();
+  readonly #successors = new Map<string, Successor>();
 
   constructor(node: SimulatedNode) {
     this.#node = node;
@@ -43,7 +63,11 @@ export class CopyLinks {
       stamps.keepTicking();
       return this.#watch(request, waiting);
     }
-    if (request.kind === "take-equal-mark") return waiting.done(this.#takeMarker(request.uuid) === request.since);
+    if (request.kind === "fill-successor") return this.#fillSuccessor(request, waiting, stamps);
+    if (request.kind === "complete-successor") return this.#completeSuccessor(request, waiting);
+    if (request.kind === "swap-link") return this.#swap(request, waiting, stamps);
+    if (request.kind === "keep-link") return waiting.done(void this.#keep(request.uuid));
+    if (request.kind === "take-equal-mark") return waiting.done(this.#takeMarker(request.uuid).includes(request.since));
     stamps.beforeUnlink();
     this.unlink(request.uuid);
     waiting.done();
@@ -52,6 +76,7 @@ export class CopyLinks {
   unlink(uuid: string): void {
     const { volumes } = this.#node.host;
     const volume = volumes.fileOf(uuid);
+    this.#successors.delete(uuid);
     if (volume?.link === undefined) return;
     volumes.advance(uuid);
     volume.link = undefined;
@@ -60,11 +85,85 @@ export class CopyLinks {
       volume.marked.after = volume.records;
   }
 
-  #takeMarker(uuid: string): number | undefined {
+  #takeMarker(uuid: string): readonly (number | undefined)[] {
     const volume = this.#node.host.volumes.fileOf(uuid);
-    const since = volume?.equalSince;
-    if (volume !== undefined) volume.equalSince = undefined;
-    return since;
+    const marked = [volume?.equalSince, volume?.formerEqualSince];
+    if (volume !== undefined) volume.equalSince = volume.formerEqualSince = undefined;
+    return marked;
+  }
+
+  /** Sends the volume to a new file on the other host, whose server ends with that host or with the connection. */
+  #fillSuccessor(request: FillRequest, waiting: Waiting, stamps: LinkStamps): void {
+    const { uuid, since } = request;
+    const { host } = this.#node;
+    const present = host.volumes.fileOf(uuid)?.link;
+    const isLinked = (): boolean => present?.isBroken === false && host.volumes.fileOf(uuid)?.link === present;
+    if (!isLinked()) return waiting.failed("the guest is not linked");
+    stamps.beforeSuccessor(request, (found) =>
+      this.#step(request, waiting, isLinked, (other, volume) => {
+        const link = { file: this.#filled(uuid, volume, undefined), since, isBroken: false };
+        other.host.links.endServer(uuid);
+        this.#serve(uuid, link, other);
+        this.#successors.set(uuid, { link, found });
+        this.#step(request, waiting, isLinked, () => waiting.done());
+      }),
+    );
+  }
+
+  /** Holds the guest, sends the rest, and lets the other daemon install the file. After a failure, the guest goes on. */
+  #completeSuccessor(request: FillRequest, waiting: Waiting): void {
+    const { uuid } = request;
+    const { host, world } = this.#node;
+    const next = this.#successors.get(uuid);
+    const present = host.volumes.fileOf(uuid)?.link;
+    const isLinked = (): boolean => present?.isBroken === false && host.volumes.fileOf(uuid)?.link === present;
+    if (next === undefined || present === undefined || !isLinked() || host.pauseOf(uuid)?.has("leaving") === true)
+      return waiting.failed("its fill was interrupted");
+    this.flush(uuid);
+    present.isHeld = true;
+    if (world.planted?.links !== "not-held") host.pauseOf(uuid)?.stop("awaits-link");
+    const failed: Waiting["failed"] = (reason) => {
+      if (waiting.isOpen() && host.volumes.fileOf(uuid)?.link === present) this.#keep(uuid);
+      waiting.failed(reason);
+    };
+    const holding = { ...waiting, failed };
+    this.#step(request, holding, isLinked, (other, volume) => {
+      const { file, isBroken } = next.link;
+      if (isBroken || volume.fault !== undefined) return failed("the link is broken");
+      if (world.planted?.links !== "no-last-round") file.records = host.volumes.sync(uuid);
+      file.durable = file.records;
+      other.host.volumes.install(uuid, file);
+      this.#successors.delete(uuid);
+      new LinkStamps(this.#node, uuid, holding).afterSuccessor(request, next.found);
+    });
+  }
+
+  /** Ends the link of a held guest. The real daemon also waits until the other one has applied the swap. */
+  #swap(request: FillRequest, waiting: Waiting, stamps: LinkStamps): void {
+    const { uuid, since } = request;
+    const node = this.#node;
+    const volume = node.host.volumes.fileOf(uuid);
+    const held = volume?.link;
+    node.later(node.chance.between(fillMs.least, fillMs.most), () =>
+      stamps.beforeSwap((report) => {
+        if (held?.isHeld !== true || volume?.link !== held) return waiting.failed("it is gone");
+        node.host.volumes.advance(uuid);
+        volume.link = { file: noFile(), since, isBroken: true, isAwaited: true };
+        volume.marked = undefined;
+        node.host.pauseOf(uuid)?.end("swap");
+        waiting.done(report);
+      }),
+    );
+  }
+
+  #keep(uuid: string): void {
+    const { host } = this.#node;
+    const link = host.volumes.fileOf(uuid)?.link;
+    this.#successors.delete(uuid);
+    if (link?.isHeld !== true) return;
+    host.volumes.advance(uuid);
+    link.isHeld = false;
+    host.pauseOf(uuid)?.resumeAfter("link");
   }
 
   /** Keeps a newly started guest paused until it is linked to its replica, or unlinked. */
@@ -191,6 +290,9 @@ export class CopyLinks {
       const records = host.volumes.sync(uuid);
       step((_, volume) => {
         other.host.volumes.install(uuid, { records, durable: records, sinceMs: null, origin: volume.origin });
+        const machine = this.#node.groupMember?.machine;
+        const former = "isSuccessor" in request ? machine && replicaOf(machine, uuid)?.sinceIndex : undefined;
+        volume.formerEqualSince = this.#takeMarker(uuid).includes(former) ? former : undefined;
         volume.equalSince = request.since;
         done(true);
       });
@@ -272,7 +374,7 @@ export class CopyLinks {
     if (host.processes.get(request.uuid)?.exit !== null) return waiting.failed("it is gone");
     const link = host.volumes.fileOf(request.uuid)?.link;
     if (link?.isAwaited === true && link.since === request.since) return this.#reopen(request, link, waiting);
-    if (link?.isBroken !== false) return waiting.done("the link is broken");
+    if (link?.isBroken !== false || link.isHeld === true) return waiting.done("the link is broken");
     const { uuid } = request;
     const fault = host.volumes.fileOf(uuid)?.fault;
     if (fault !== undefined) this.#node.parts?.executor.handle({ kind: "disk-fault", uuid, fault });

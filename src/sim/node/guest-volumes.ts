@@ -11,6 +11,16 @@ import type { SimulatedPause } from "./simulated-pause.ts";
 const recordEveryMs = 10;
 const recordsPerFlush = 8;
 
+interface SimulatedLink {
+  readonly file: GuestVolume;
+  readonly since: number;
+  isBroken: boolean;
+  /** The guest waits for its first connection to this replica. */
+  isAwaited?: boolean;
+  /** The guest waits since the successor of this replica was completed. */
+  isHeld?: boolean;
+}
+
 export interface GuestVolume {
   records: number;
   /** The number of records that survive a power cut. */
@@ -22,11 +32,13 @@ export interface GuestVolume {
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
   /** The replica, which gets every record until the link is broken. */
-  link?: { readonly file: GuestVolume; readonly since: number; isBroken: boolean; isAwaited?: boolean } | undefined;
+  link?: SimulatedLink | undefined;
   /** Why the guest stands still until its process ends. */
   fault?: DiskFault | undefined;
   /** The `since` of the replica that was equal to this file when the guest's process ended. */
   equalSince?: number | undefined;
+  /** The same for the replica whose successor has that `since`. */
+  formerEqualSince?: number | undefined;
   /** The dirty bitmap in the guest's process: the replica `file` lacks at most the records after number `after`. */
   marked?: { readonly file: GuestVolume; after: number } | undefined;
 }
@@ -107,7 +119,7 @@ export class GuestVolumes {
     const disk = this.#volumes.get(uuid) ?? { records: 0, durable: 0, sinceMs: null };
     this.#volumes.set(uuid, disk);
     disk.sinceMs = this.#world.scheduler.nowMs;
-    disk.equalSince = disk.fault = undefined;
+    disk.equalSince = disk.formerEqualSince = disk.fault = undefined;
     const expected = this.#world.written.get(uuid)?.records ?? 0;
     if (disk.records < expected)
       recordProblem(this.#world, `VM ${name} has lost data on ${this.#host}: ${disk.records} of ${expected} records`);

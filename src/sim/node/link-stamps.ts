@@ -2,12 +2,14 @@
 
 import { UserError } from "../../base/errors.ts";
 import { present } from "../../base/assert.ts";
+import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import { type FoundCopy, tracedResync } from "../../shell/copy-stamps.ts";
 import { tickEveryMs } from "../../shell/own-stamps.ts";
 import type { GivenStamp } from "../../shell/stamp-ports.ts";
 import type { Stamps } from "../../shell/stamps.ts";
+import { successorReport, successorStamp } from "../../shell/successor-stamps.ts";
 import { spawn, type Task, wait } from "../../shell/task.ts";
 import type { CopyFilled } from "../../worker/vms/event.ts";
 import { mayFill } from "../../worker/vms/replica.ts";
@@ -22,6 +24,7 @@ interface Asked {
   readonly kind: string;
   readonly to: NodeId;
   readonly since: number;
+  readonly isSuccessor?: true;
 }
 
 interface Begun {
@@ -51,11 +54,29 @@ export class LinkStamps {
     );
   }
 
-  *#beginFill({ kind, to, since }: Asked): Task<Begun> {
+  /** The two halves of `aroundFill`, for the successor of a running guest. */
+  beforeSuccessor(asked: Asked, fill: (found: FoundCopy | null) => void): void {
+    runFor(this.#waiting, this.#beginFill({ ...asked, isSuccessor: true }), ({ found }) => fill(found));
+  }
+
+  afterSuccessor(asked: Asked, found: FoundCopy | null): void {
+    const waiting = this.#waiting;
+    runFor(waiting, successorStamp(this.#stamps, this.#uuid), (given) =>
+      runFor(waiting, this.#endFill({ ...asked, isSuccessor: true }, { given, found }, true), waiting.done),
+    );
+  }
+
+  beforeSwap(swap: (stamps: StampReport | undefined) => void): void {
+    runFor(this.#waiting, this.#stamps.own.advance(this.#uuid, "linked"), swap);
+  }
+
+  *#beginFill({ kind, to, since, isSuccessor }: Asked): Task<Begun> {
     const uuid = this.#uuid;
     const asked = { uuid, owner: this.#node.id, since };
     yield* requireMatch(this.#stamps.own.check(uuid));
-    const given = yield* this.#stamps.own.offer(uuid, kind === "link-copy");
+    const given = yield* isSuccessor
+      ? successorStamp(this.#stamps, uuid)
+      : this.#stamps.own.offer(uuid, kind === "link-copy");
     function* atCopy(other: SimulatedNode): Task<FoundCopy | null> {
       if (other.groupMember === null || !mayFill(other.groupMember.machine, to, asked))
         throw new UserError("CONFLICT", "refused");
@@ -64,12 +85,14 @@ export class LinkStamps {
     return { given, found: given === undefined ? null : yield* wait(call(this.#node, to, atCopy)) };
   }
 
-  *#endFill({ kind, to }: Asked, { given, found }: Begun, whole: boolean): Task<CopyFilled | undefined> {
+  *#endFill({ kind, to, isSuccessor }: Asked, { given, found }: Begun, whole: boolean): Task<CopyFilled | undefined> {
     const uuid = this.#uuid;
     if (given === undefined) return undefined;
     yield* wait(call(this.#node, to, (_, { copies }) => copies.afterFill(uuid, given.stamp)));
     const occasion = kind === "link-copy" ? "linked" : "filled";
-    const stamps = yield* this.#stamps.own.advance(uuid, occasion, () => !this.#waiting.isOpen());
+    const stamps = isSuccessor
+      ? successorReport(given, to)
+      : yield* this.#stamps.own.advance(uuid, occasion, () => !this.#waiting.isOpen());
     return { stamps, found: found === null ? undefined : tracedResync(found, whole) };
   }
 

@@ -72,7 +72,8 @@ export interface PlantedBug {
    * A replica is reported before it is durable; QEMU connects again after its link has broken; a repair sends only the
    * writes since the exclusion; a worker does not end the link to its copy when it takes over; the files count as equal
    * after any end of the process; or a guest runs before it has its link. In a live migration, the guest continues at
-   * the target without its link.
+   * the target without its link. In the move of a replica, the guest is not held after the last round, or that round is
+   * left out.
    */
   readonly links?:
     | "not-synced"
@@ -81,7 +82,9 @@ export interface PlantedBug {
     | "not-ended"
     | "any-end-is-orderly"
     | "runs-before-link"
-    | "arrives-unlinked";
+    | "arrives-unlinked"
+    | "not-held"
+    | "no-last-round";
   /** Replaces the clock of a worker. */
   readonly workerClockMs?: (node: SimulatedNode) => number;
   /** Replaces the start time of a process as the worker knows it. */

@@ -9,10 +9,13 @@ export interface TracedDisk {
   /** The worker to which a move copies the disk, or `""`. */
   readonly target: string;
   readonly arrived: boolean;
-  /** The files on other workers, sorted by worker. The first three states are those of a replica. */
+  /**
+   * The files on other workers, sorted by worker. The first three states are those of a replica. The next two are those
+   * of its successor, from level 10 on.
+   */
   readonly copies: readonly {
     readonly node: string;
-    readonly state: "empty" | "behind" | "in-sync" | "kept" | "only" | "forgotten";
+    readonly state: "empty" | "behind" | "in-sync" | "next-empty" | "next-behind" | "kept" | "only" | "forgotten";
     /** The entry that has placed, excluded or left the copy. */
     readonly since: number;
   }[];
@@ -55,7 +58,10 @@ export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
     | { readonly event: "MakeDisk" | "ReceiveDisk"; readonly since: number }
     /** The owner is about to replace the content of the disk, as entry `since` allows. From level 7 on. */
     | { readonly event: "ReplaceDisk"; readonly since: number }
-    /** The replica on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
+    /**
+     * The replica on worker `to` is equal to the disk, and durable. A running guest writes both from now on. If the
+     * copy is the successor of the replica, that guest is paused instead.
+     */
     | { readonly event: "SyncCopy"; readonly to: string; readonly since: number; readonly found?: TracedResync }
     /** The worker is about to let a guest use the disk; with `linkedSince`, only together with that copy in sync. */
     | {

@@ -10,6 +10,7 @@ export type TracedDriverResult =
   | "sync-replica"
   | "link-copy"
   | "fill-copy"
+  | "complete-successor"
   | "fence-writers";
 
 /** The requests that a job may send: for an operator who changes disks, and for a machine that shuts down. */
@@ -35,6 +36,9 @@ export type TracedDriverRequest =
   | "join-copy"
   | "watch-link"
   | "unlink-copy"
+  | "fill-successor"
+  | "swap-link"
+  | "keep-link"
   | "take-equal-mark"
   | "delete-copy"
   | "remove-directory"

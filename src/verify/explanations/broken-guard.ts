@@ -47,6 +47,8 @@ const invariantOfCommand: Readonly<Record<string, string>> = {
   "volume-exclude": "InSyncHasFlushed",
   "volume-replace": "NoLostReplacement",
   "volume-place": "InSyncHasFlushed",
+  "volume-swap": "InSyncHasFlushed",
+  "volume-withdraw": "InSyncHasFlushed",
   "volume-forget": "NeverDeleteLast",
   "volume-dropped": "NeverDeleteLast",
 };

@@ -81,6 +81,16 @@ function brokenDiskRequest(line: Extract<TraceLine, { event: "AskDriver" }>, vm:
     case "link-copy":
     case "fill-copy":
       return broken("InSyncHasFlushed", `fills a replica of ${vm} that the log has not given to it`);
+    case "fill-successor":
+    case "complete-successor":
+      return broken("InSyncHasFlushed", `fills a successor for the replica of ${vm} that the log has not given to it`);
+    case "swap-link":
+      return broken("InSyncHasFlushed", `ends the link of ${vm} with its replica, which no entry has replaced`);
+    case "keep-link":
+      return broken(
+        "InSyncHasFlushed",
+        `lets ${vm} write without the successor of its replica, which may count as in sync`,
+      );
     case "unlink-copy":
       return broken("InSyncHasFlushed", `lets ${vm} write without its replica, which still counts as in sync`);
     case "delete-copy":

@@ -135,6 +135,7 @@ export class QemuControl implements VmControl {
     this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
     this.#released = qmp
       .cleanUp((patient) => releaseFormerView(dir, patient).then(() => this.#disks.finishFormer()))
+      .then(() => this.link.successor.endFormer())
       .catch(logUnexpected); // refused: the next backup or move tries again
     this.#describe();
   }

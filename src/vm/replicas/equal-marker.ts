@@ -16,11 +16,25 @@ import { removeTemporary } from "../permits/destructive-calls.ts";
 
 const file = "equal.json";
 
-/** Syncs the volume. Writes the marker if `makeEqual` resolves, which must leave the replica equal and durable. */
-export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Promise<unknown>): Promise<void> {
+/**
+ * Syncs the volume. Writes the marker if `makeEqual` resolves, which must leave the copy `since` equal and durable. If
+ * that is the successor of the replica `formerSince`, a marker that is valid for this replica stays valid for it.
+ */
+export async function markEqual(
+  dir: RunDir,
+  since: number,
+  makeEqual?: () => Promise<unknown>,
+  formerSince?: number,
+): Promise<void> {
   const stamp = await stampOf(dir);
   await makeEqual?.();
-  await writeJson(dir, file, { since, stamp }).catch(ignore("disk-full"));
+  const isKept = formerSince !== undefined && isValid(await readJson(dir, file), formerSince, stamp);
+  await writeJson(dir, file, { since, stamp, ...(isKept && { formerSince }) }).catch(ignore("disk-full"));
+}
+
+function isValid(marker: Readonly<Record<string, unknown>> | null, since: number, stamp: string): boolean {
+  if (marker === null || (marker["since"] !== since && marker["formerSince"] !== since)) return false;
+  return withoutChangeTime(String(marker["stamp"])) === withoutChangeTime(stamp);
 }
 
 /** Renews the marker of a volume that was copied to a new file, after a comparison found it equal to the replica. */
@@ -35,9 +49,7 @@ export async function takeEqualMarker(dir: RunDir, since: number): Promise<boole
     if (marker === null) return false;
     await removeEqualMarker(dir);
     await syncDirectory(dir.path);
-    return (
-      marker["since"] === since && withoutChangeTime(String(marker["stamp"])) === withoutChangeTime(await stampOf(dir))
-    );
+    return isValid(marker, since, await stampOf(dir));
   } catch (error) {
     if (!isError(error, "absent")) logUnexpected(error);
     return false;

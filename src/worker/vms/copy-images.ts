@@ -6,7 +6,7 @@
 import { nextBackoffMs } from "../../base/backoff.ts";
 import { lacksBootFiles, missingImage } from "../../machine/decisions/failover/takeover.ts";
 import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
-import { getVmByUuid, listImages } from "../../machine/state/query.ts";
+import { getVmByUuid, listImages, successorOf } from "../../machine/state/query.ts";
 import { listCephVolumes, reachesPool } from "../../machine/state/ceph-volumes.ts";
 import { pause } from "./replica.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
@@ -19,7 +19,9 @@ export function watchCopyImages(worker: Worker): void {
 
 function missingImages({ machine, options: { self } }: Worker): readonly ImageRecord[] {
   if (!listImages(machine).some((image) => lacksBootFiles(image, self))) return [];
-  const copied = [...machine.replicaHolders].filter(([, node]) => node === self).map(([uuid]) => uuid);
+  const copied = [...machine.replicaHolders]
+    .filter(([uuid, node]) => node === self || successorOf(machine, uuid)?.node === self)
+    .map(([uuid]) => uuid);
   const inCeph = listCephVolumes(machine).filter(
     ({ state, pool }) => state === "used" && reachesPool(machine, self, pool),
   );

@@ -219,7 +219,11 @@ export type Request =
   /** Create and sync the volume of a VM. An existing volume is not changed. `volume`: make this draft in Ceph. */
   | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec; readonly volume?: CephVolumeRecord }
   /** Give the volume its next stamp (`shell/own-stamps.ts`). */
-  | { readonly kind: "advance-stamp"; readonly uuid: string; readonly occasion: "exclusion" | "rest" | "handover" }
+  | {
+      readonly kind: "advance-stamp";
+      readonly uuid: string;
+      readonly occasion: "exclusion" | "rest" | "handover" | "filled";
+    }
   /** Returns whether a VM has a volume here, or ran here and therefore had one. */
   | { readonly kind: "find-volume"; readonly uuid: string }
   /** Copy the volume of a VM from its owner, for the move that began at entry `move`. */
@@ -238,8 +242,22 @@ export type Request =
   | { readonly kind: "delete-copy"; readonly uuid: string }
   /** Fill the replica on worker `to`, link it, and make it durable. `since` is the `sinceIndex` of its row. */
   | { readonly kind: "link-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
-  /** Make that copy equal to the volume of a VM that is stopped, and durable. */
-  | { readonly kind: "fill-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** Make that copy, or its successor, equal to the volume of a VM that is stopped, and durable. */
+  | {
+      readonly kind: "fill-copy";
+      readonly uuid: string;
+      readonly to: NodeId;
+      readonly since: number;
+      readonly isSuccessor?: true;
+    }
+  /** Send the successor all but the last changes, while the guest writes its replica (`successor.ts`). */
+  | { readonly kind: "fill-successor"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** Pause the guest, send the rest, and make it durable. After a success, the guest stays paused. */
+  | { readonly kind: "complete-successor"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** End the link of that guest. It then waits for the link with its new replica, or for `unlink-copy`. */
+  | { readonly kind: "swap-link"; readonly uuid: string; readonly to: NodeId; readonly since: number }
+  /** Let the guest continue with the link that it has, and end the fill of its successor. */
+  | { readonly kind: "keep-link"; readonly uuid: string }
   /** Returns whether the volume is equal to the copy of the row `since`, and both are durable. True at most once. */
   | { readonly kind: "take-equal-mark"; readonly uuid: string; readonly since: number }
   /**
@@ -363,6 +381,8 @@ interface Results {
   readonly "advance-stamp": StampReport | undefined;
   readonly "link-copy": CopyFilled | undefined;
   readonly "fill-copy": CopyFilled | undefined;
+  readonly "complete-successor": CopyFilled | undefined;
+  readonly "swap-link": StampReport | undefined;
   /** Set if the pool has failed, and the replica can take over. */
   readonly "await-pool": Damage | undefined;
   readonly "find-volume": boolean;

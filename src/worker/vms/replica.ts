@@ -7,6 +7,7 @@
  *
  * While the link is broken, QEMU completes no write. It is unlinked only after the log has excluded the copy. A start
  * after an orderly end begins at `watch`, and so does a guest that has arrived by live migration with its copy in sync.
+ * From level 10 on, a replica in sync moves without an exclusion (`successor.ts`).
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
@@ -16,10 +17,9 @@ import {
   type LiveMigratingVm,
   nextCopyNode,
 } from "../../machine/decisions/migrations/live-migration.ts";
-import { placeReplica } from "../../machine/decisions/placement/placement.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { wantsReplica, type CopyRecord } from "../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, replicaOf } from "../../machine/state/query.ts";
+import { getVmByUuid, replicaOf, successorOf } from "../../machine/state/query.ts";
 import { hasJob } from "./jobs.ts";
 import { advanceStamp } from "./stamps.ts";
 import { report, traceDisk } from "./volume.ts";
@@ -31,6 +31,9 @@ import type { CopyFilled, Request } from "./event.ts";
 import { isLeaving } from "../../machine/decisions/migrations/copy-drain.ts";
 import { lastingLack } from "../../machine/decisions/failover/takeover.ts";
 import { reportReplicaFailure } from "./measurements.ts";
+import { nextReplicaNode } from "../../machine/decisions/disks/successor.ts";
+import { levelOf, successorLevel } from "../../machine/model/level.ts";
+import { swapLink, withdraw } from "./replica-swap.ts";
 
 export const pause = { firstMs: 500, lastMs: 30_000 };
 /** After so long without a copy in sync, another worker gets the copy. */
@@ -49,7 +52,7 @@ export function usesVolume(request: Request): request is Request & { readonly uu
   return usingVolume.has(request.kind) || (request.kind === "launch" && request.waits === true);
 }
 
-/** Returns whether `owner` may fill the replica here. Only a copy that the log has excluded may be replaced. */
+/** Returns whether `owner` may fill the replica here, or its successor. No copy in sync may be replaced. */
 export function mayFill(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
   return (askedCopy(machine, self, asked)?.state ?? "in-sync") !== "in-sync";
 }
@@ -70,8 +73,8 @@ export function joinedVm(machine: MachineState, self: NodeId, asked: CopyRequest
 }
 
 function askedCopy(machine: MachineState, self: NodeId, { uuid, owner, since }: CopyRequest): CopyRecord | undefined {
-  const copy = replicaOf(machine, uuid);
-  const isAsked = copy?.node === self && copy.sinceIndex === since && getVmByUuid(machine, uuid)?.owner === owner;
+  const copy = [replicaOf(machine, uuid), successorOf(machine, uuid)].find((one) => one?.node === self);
+  const isAsked = copy?.sinceIndex === since && getVmByUuid(machine, uuid)?.owner === owner;
   return isAsked ? copy : undefined;
 }
 
@@ -87,6 +90,8 @@ interface CopyRequest {
  */
 export function* prepareCopy(worker: Worker, vm: VmRecord): Steps<number | undefined> {
   if (!wantsReplica(latestOf(worker.machine, vm).spec)) return undefined;
+  // A swap that is still under way would put a copy in sync that this guest does not write.
+  if (successorOf(worker.machine, vm.uuid) !== undefined) yield* withdraw(worker, vm, false);
   const usable = (): number | undefined => {
     const copy = replicaOf(worker.machine, vm.uuid);
     return copy?.state === "in-sync" && !isExpired(worker.machine, copy.node) ? copy.sinceIndex : undefined;
@@ -128,9 +133,11 @@ function* keepReplica(worker: Worker, running: Process): Steps {
   for (let vm = ownVm(worker, running); vm !== undefined; vm = ownVm(worker, running)) {
     const copy = replicaOf(worker.machine, vm.uuid);
     const isLinked = running.mayBeLinked || copy?.state === "in-sync";
+    if (!isLinked) endSwap(worker, running);
     if (!isLinked && (!wantsReplica(vm.spec) || isMigratingLive(vm))) break;
     try {
-      if (isLinked) yield* watchAndUnlink(worker, vm, running, copy);
+      if (running.filledSuccessor !== undefined) yield* swap(worker, vm, running, running.filledSuccessor);
+      else if (isLinked) yield* watchAndUnlink(worker, vm, running, copy);
       else if (copy === undefined || mustMove(worker, vm, copy, behindSinceMs)) yield* place(worker, vm, copy);
       else yield* link(worker, vm, running, copy);
       pauseMs = pause.firstMs;
@@ -153,6 +160,24 @@ function* keepReplica(worker: Worker, running: Process): Steps {
   }
 }
 
+function* swap(worker: Worker, vm: VmRecord, running: Process, next: CopyRecord): Steps {
+  try {
+    yield* swapLink(worker, vm, running, next, () => ownVm(worker, running) !== undefined);
+  } catch (error) {
+    if (!(error instanceof RequestFailed)) throw error;
+    // The watch follows at once. It finds a guest that is still held, and excludes the replica.
+    log(worker, "warn", "the link of a disk is not swapped", { vm: vm.spec.name, error: error.message });
+  } finally {
+    endSwap(worker, running);
+  }
+}
+
+function endSwap(worker: Worker, running: Process): void {
+  if (running.filledSuccessor === undefined) return;
+  running.filledSuccessor = undefined;
+  wakeAt(worker, worker.nowMs); // for the work that has filled the successor
+}
+
 /** Returns the VM of this process while it lives and belongs here. */
 function ownVm({ machine, processes, options }: Worker, running: Process): VmRecord | undefined {
   const vm = processes.get(running.uuid) === running ? getVmByUuid(machine, running.uuid) : undefined;
@@ -173,15 +198,16 @@ function circumstances(worker: Worker, running: Process): string {
 
 /** Returns whether the copy should go to another worker, and can. */
 export function mustMove({ machine, nowMs }: Worker, vm: VmRecord, copy: CopyRecord, behindSinceMs = nowMs): boolean {
-  const isDue = isLeaving(machine, copy) || nowMs - behindSinceMs >= replaceAfterMs;
+  const isReplaced = isExpired(machine, copy.node) && successorOf(machine, vm.uuid) !== undefined;
+  const isDue = isLeaving(machine, copy) || isReplaced || nowMs - behindSinceMs >= replaceAfterMs;
   if (!isDue && lastingLack(machine, vm, copy.node) === null) return false;
-  const other = placeReplica(machine, vm);
+  const other = nextReplicaNode(machine, vm);
   return typeof other === "string" && (isDue || lastingLack(machine, vm, other) === null);
 }
 
 export function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
   const { spec, uuid, owner: node } = vm;
-  if (typeof placeReplica(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has capacity");
+  if (typeof nextReplicaNode(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has capacity");
   yield* report(worker, { kind: "volume-place", name: spec.name, uuid, node, since: copy?.sinceIndex ?? 0 });
 }
 
@@ -224,29 +250,30 @@ function* watchAndUnlink(worker: Worker, vm: VmRecord, running: Process, copy: C
   running.mayBeLinked = true;
   const reason = copy?.state === "in-sync" ? yield* watch(worker, vm, running, copy) : "its link was interrupted";
   // The copy stays in sync when the process ends.
-  if (ownVm(worker, running) === undefined) return;
+  if (ownVm(worker, running) === undefined || reason === null) return;
   yield* exclude(worker, vm, reason);
   yield* unlink(worker, running);
 }
 
-/** Returns why the link is over. */
-function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord): Steps<string> {
+/** Returns why the link is over, or null if it is intact and the successor is filled. */
+function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord): Steps<string | null> {
   const { uuid, node: to, sinceIndex: since } = copy;
   let reason: string | null = null;
+  // No other copy can be filled from a disk that fails.
+  const isMovedByExclusion = (): boolean => levelOf(worker.machine) < successorLevel && running.diskFault === null;
   const isOver = (): boolean => {
     if (ownVm(worker, running) === undefined) reason = "the VM has ended";
     else if (replicaOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
     else if (isExpired(worker.machine, to)) reason = "its worker has lost its lease";
     else if (leavesAlone(worker, running)) reason = "the VM moves";
-    // No other copy can be filled from a disk that fails.
-    else if (running.diskFault === null && mustMove(worker, ownVm(worker, running) ?? vm, copy))
+    else if (isMovedByExclusion() && mustMove(worker, ownVm(worker, running) ?? vm, copy))
       reason = isLeaving(worker.machine, copy) ? "its worker is drained" : "its worker could not start the VM";
-    return reason !== null;
+    return reason !== null || running.filledSuccessor !== undefined;
   };
   try {
     return yield* request(worker, { kind: "watch-link", uuid, to, since }, isOver);
   } catch (error) {
-    if (reason === null) throw error;
+    if (reason === null && running.filledSuccessor === undefined) throw error;
     return reason;
   } finally {
     running.diskFault = null;

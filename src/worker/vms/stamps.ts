@@ -12,13 +12,18 @@ type Occasion = Extract<Request, { kind: "advance-stamp" }>["occasion"];
 const advanceWithinMs = 10_000;
 
 /** Returns undefined if the file keeps its stamp. A failure must not block a guest or the stop of a VM. */
-export function* advanceStamp(worker: Worker, uuid: string, occasion: Occasion): Steps<StampReport | undefined> {
+export function* advanceStamp(
+  worker: Worker,
+  uuid: string,
+  occasion: Occasion,
+  isUseless = (): boolean => false,
+): Steps<StampReport | undefined> {
   const vm = getVmByUuid(worker.machine, uuid);
   if (vm?.stamps === undefined || vm.owner !== worker.options.self || vm.disk !== "made") return undefined;
   const untilMs = worker.nowMs + advanceWithinMs;
   const isOver = (): boolean => {
     if (worker.nowMs < untilMs) wakeAt(worker, untilMs);
-    return worker.nowMs >= untilMs;
+    return worker.nowMs >= untilMs || isUseless();
   };
   try {
     return yield* request(worker, { kind: "advance-stamp", uuid, occasion }, isOver);
@@ -36,6 +41,6 @@ export function* recordStamp(worker: Worker, uuid: string, stamps: StampReport |
   if (!reply.ok) throw new CommandRefused(reply.message);
 }
 
-export function* renewStamp(worker: Worker, uuid: string, occasion: Occasion): Steps {
-  yield* recordStamp(worker, uuid, yield* advanceStamp(worker, uuid, occasion));
+export function* renewStamp(worker: Worker, uuid: string, occasion: Occasion, isUseless?: () => boolean): Steps {
+  yield* recordStamp(worker, uuid, yield* advanceStamp(worker, uuid, occasion, isUseless));
 }

@@ -7,7 +7,7 @@ import { nextBackoffMs } from "../../base/backoff.ts";
 import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { type CopyRecord, isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, replicaOf } from "../../machine/state/query.ts";
+import { getVmByUuid, replicaOf, successorOf } from "../../machine/state/query.ts";
 import type { CopyFilled } from "./event.ts";
 import { include, mustMove, pause, place } from "./replica.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
@@ -31,6 +31,7 @@ function lackOf(worker: Worker, uuid: string): Lack | undefined {
   if (vm?.owner !== options.self || !isVolumeAtRest(vm) || processes.has(uuid) || !mayRun) return undefined;
   const copy = replicaOf(machine, uuid);
   if (copy === undefined) return undefined;
+  if (copy.state === "in-sync" && successorOf(machine, uuid) !== undefined) return undefined; // see `successor.ts`
   const lacks = copy.state !== "in-sync" || isExpired(machine, copy.node) || mustMove(worker, vm, copy);
   return lacks ? { vm, copy } : undefined;
 }
@@ -58,18 +59,27 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
   }
 }
 
-/** One copy is filled at a time, so that a drain does not take the whole network. */
 function* fill(worker: Worker, { vm, copy }: Lack, isOver: () => boolean): Steps {
-  const { uuid, node: to, sinceIndex: since } = copy;
-  const isLost = (): boolean => isOver() || isExpired(worker.machine, to);
+  const filled = yield* fillStopped(worker, copy, () => isOver() || isExpired(worker.machine, copy.node));
+  if (filled !== null && !isOver()) yield* include(worker, vm, copy, filled);
+}
+
+/**
+ * One copy is filled at a time, so that a drain does not take the whole network. Returns null if `isLost` has come
+ * before its turn.
+ */
+export function* fillStopped(
+  worker: Worker,
+  copy: CopyRecord,
+  isLost: () => boolean,
+): Steps<CopyFilled | undefined | null> {
+  const { uuid, node: to, sinceIndex: since, isSuccessor } = copy;
   while (worker.isFillingCopy && !isLost()) yield;
-  if (isLost()) return;
+  if (isLost()) return null;
   worker.isFillingCopy = true;
-  let filled: CopyFilled | undefined;
   try {
-    filled = yield* request(worker, { kind: "fill-copy", uuid, to, since }, isLost);
+    return yield* request(worker, { kind: "fill-copy", uuid, to, since, ...(isSuccessor && { isSuccessor }) }, isLost);
   } finally {
     worker.isFillingCopy = false;
   }
-  if (!isOver()) yield* include(worker, vm, copy, filled);
 }

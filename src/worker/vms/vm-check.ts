@@ -34,6 +34,7 @@ import { request, trace, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { watchReplicas } from "./replica.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
+import { watchSuccessors } from "./successor.ts";
 import { watchCopyImages } from "./copy-images.ts";
 import { rescueVms } from "./rescue.ts";
 import { checkCephVolumes } from "./ceph-check.ts";
@@ -62,6 +63,7 @@ export function checkVms(worker: Worker): void {
   watchReplicas(worker, own);
   rescueVms(worker, own);
   watchStoppedCopies(worker);
+  watchSuccessors(worker);
   watchCopyImages(worker);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);

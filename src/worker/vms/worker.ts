@@ -14,7 +14,7 @@
 
 import { GrowingPauses } from "../../base/backoff.ts";
 import type { DriverName, FreezePermit, NodeId, Sighting } from "../../machine/model/records.ts";
-import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
+import type { CopyRecord, DiskFault } from "../../machine/model/disks/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/lines/traced-cause.ts";
 import type { AskedJob, ProcessEnd, Result, ShutdownPhase, FencedAsk, VmEffect } from "./event.ts";
@@ -83,6 +83,8 @@ export interface Process {
   killReason?: KillReason;
   /** Whether the process may write a replica of its volume (`replica.ts`). */
   mayBeLinked: boolean;
+  /** The successor of the replica, from the end of its fill until the end of the swap (`successor.ts`). */
+  filledSuccessor?: CopyRecord | undefined;
   /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
   diskFault: DiskFault | null;
   isBeingRescued: boolean;

@@ -1,4 +1,4 @@
-/** Live migrations with a replica, and leases that change: the models hold, and each mistake breaks a law. */
+/** Moves of VMs and of their replicas, and leases that change: the models hold, and each mistake breaks a law. */
 
 import { expect, test } from "vitest";
 import { exploreInstance } from "./seeded-raft.ts";
@@ -14,6 +14,21 @@ const ofMoves: Mistakes = {
     "OneGuest|OneWriter|InSync",
   ],
   "the target keeps the server of its former copy": ["{c \\in open : c[2] # t} \\cup", "open \\cup", "OneWriter"],
+};
+
+const ofSwaps: Mistakes = {
+  "the replica is given up when its successor is placed": [
+    "    /\\ Number(m)\n    /\\ UNCHANGED <<diskVars,",
+    "    /\\ Number(m) /\\ disk' = [disk EXCEPT !.inSync = {disk.home}]\n    /\\ UNCHANGED <<view, leased, runs, linked, open, asked, claimed, issued, file, durable, acked, gone, marked,",
+    "SwapKeepsCopy",
+  ],
+  "the guest is not held after the last round": ["held \\cup ({n} \\cap runs)", "held", "InSyncHasFlushed"],
+  "the last round is left out": ["Reached(n) \\cup {next.node}", "Reached(n)", "InSyncHasFlushed"],
+  "the guest goes on without a withdrawal": ["n \\in held /\\ n \\notin pending", "n \\in held", "InSyncHasFlushed"],
+  "a VM starts without a withdrawal": ["n \\notin pending /\\ StartLinked", "StartLinked", "InSyncHasFlushed"],
+  "a late swap counts": ["NoNext /\\ next \\in offered", "NoNext /\\ offered # {}", "InSyncHasFlushed"],
+  "a swap counts after an exclusion": ["    /\\ next.since = disk.since\n", "", "InSyncHasFlushed|NothingReturns"],
+  "the guest keeps its link after the swap": ["    /\\ view[n].inSync = {n} \\cup linked[n]\n", "", "InSyncHasFlushed"],
 };
 
 const ofTerms: Mistakes = {
@@ -36,6 +51,7 @@ const ofTerms: Mistakes = {
 test.each([
   ["MCReplicaMoves", {}],
   ["MCReplicaMoves", { Node: "{a, b, c}", MaxMoves: "1", MaxSince: "2" }],
+  ["MCReplicaSwaps", {}],
   ["MCLeaseTerms", {}],
 ] as const)("%s holds with %o", { timeout: 900_000 }, (root, bounds) => {
   const result = exploreInstance(root, undefined, bounds);
@@ -45,6 +61,7 @@ test.each([
 
 test.each([
   ...Object.entries(ofMoves).map((row) => [...row, "ReplicaMoves"] as const),
+  ...Object.entries(ofSwaps).map((row) => [...row, "ReplicaSwaps"] as const),
   ...Object.entries(ofTerms).map((row) => [...row, "LeaseTerms"] as const),
 ])("%s", { timeout: 900_000 }, (_what, [from, to, invariant], file) => {
   expect(exploreInstance(`MC${file}`, { file, from, to }).violation).toMatchObject({

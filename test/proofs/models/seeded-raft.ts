@@ -41,6 +41,7 @@ export interface Planted {
     | "Volumes"
     | "Replicas"
     | "ReplicaMoves"
+    | "ReplicaSwaps"
     | "LeaseTerms"
     | "Recovery"
     | "Resync"

@@ -4,43 +4,12 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { drainObstacles } from "../../../src/machine/decisions/migrations/drain.ts";
 import { PauseReasons } from "../../../src/machine/model/vms/pause-reasons.ts";
 import { copyInSync } from "../../../src/machine/state/query.ts";
-import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { replaceAfterMs } from "../../../src/worker/vms/replica.ts";
 import { awayMs, type Steps } from "./pinned-vms.ts";
 import { copyMistakes, endangersData, moveMistakes } from "./copy-mistakes.ts";
+import { play, stop } from "./replica-play.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
-import { copiesBySeed as bySeed, CopyOperator, name, uuid } from "./replicas.ts";
-
-/** Runs these steps to their end or to the expected problems, beginning with a VM whose copy is in sync. */
-function play(steps: (ops: CopyOperator) => Steps, nodes = 3, seconds = 60, problems: readonly unknown[] = []) {
-  let isOver = false;
-  const script = (parts: SimulationParts): void => {
-    const ops = new CopyOperator(parts);
-    function* all(): Steps {
-      yield* ops.createWithCopy();
-      yield* steps(ops);
-      isOver = true;
-    }
-    ops.run(all());
-  };
-  const result = simulate({
-    nodes,
-    clients: 0,
-    leases: true,
-    seed: 1,
-    seconds,
-    faults: [],
-    script,
-    isOver: () => isOver,
-  });
-  expect([isOver, result.problems]).toEqual([problems.length === 0, problems]);
-  return result;
-}
-
-function* stop(ops: CopyOperator): Steps {
-  ops.give({ kind: "vm-stop", name, force: false });
-  while (ops.vm(name)?.observed !== "stopped") yield 20;
-}
+import { copiesBySeed as bySeed, type CopyOperator, name, uuid } from "./replicas.ts";
 
 test("deaths, cuts, moves and drains by seed lose nothing, and the copy comes back", { timeout: 900_000 }, async () => {
   let failovers = 0;

@@ -153,6 +153,27 @@ function* liveMove(operator: CopyOperator, _node: SimulatedNode, ms: number): St
   if (victim?.state === "up") yield* lots.pick(episodes.slice(0, 5))(operator, victim, ms);
 }
 
+/** Drains the worker of the copy. One of the episodes meets the owner, that worker or the third one in some step. */
+function* swap(operator: CopyOperator, _node: SimulatedNode, ms: number): Steps {
+  const { nodes, chance, scheduler } = operator.world;
+  const lots = chance.stream(`swap at ${scheduler.nowMs}`);
+  const owner = operator.ownerOf(name);
+  const keeper = operator.keeper;
+  if (keeper === undefined) return;
+  if (lots.happens(0.25)) operator.give({ kind: "vm-stop", name, force: false });
+  operator.give({ kind: "worker-admin", node: keeper.id, admin: "draining" });
+  const untilHeld = lots.happens(0.7);
+  for (let left = lots.between(untilHeld ? 2_000 : 0, 2_000); left > 0; left -= 2) {
+    if (untilHeld && owner?.host.volumes.fileOf(uuid)?.link?.isHeld === true) break;
+    yield 2;
+  }
+  yield lots.pick([0, 20, 100, 300, 600, 1_000, 1_500]);
+  const victim = lots.pick([...nodes.values()]);
+  if (victim.state === "up") yield* lots.pick([...episodes.slice(0, 10), liveMove])(operator, victim, ms);
+  yield lots.pick([0, 1_500]);
+  operator.give({ kind: "worker-admin", node: keeper.id, admin: "active" });
+}
+
 const deaths = episodes.filter((episode) => /^powerCut|Dies$/.test(episode.name));
 
 /** How long a run takes, and which share of its episodes are deaths for certain. */
@@ -161,6 +182,8 @@ export interface CopyPlan {
   readonly deathShare: number;
   /** Each episode is a live migration with a fault. */
   readonly movesLive?: boolean;
+  /** Each episode is a move of the replica with a fault. */
+  readonly swaps?: boolean;
 }
 
 export interface CopyCounts {
@@ -172,7 +195,8 @@ export interface CopyCounts {
 
 /** The script of a run in which the seed selects the episodes. Some begin before the copy is in sync again. */
 function replicaOperator(parts: SimulationParts, counts: CopyCounts, plan: CopyPlan): CopyOperator {
-  const { untilMs, deathShare, movesLive = false } = plan;
+  const { untilMs, deathShare, movesLive = false, swaps = false } = plan;
+  const only = movesLive ? liveMove : swaps ? swap : undefined;
   const { chance, scheduler } = parts.world;
   const operator = new CopyOperator(parts);
   const lots = chance.stream("copies");
@@ -182,7 +206,7 @@ function replicaOperator(parts: SimulationParts, counts: CopyCounts, plan: CopyP
     while (scheduler.nowMs < endMs) {
       const owner = operator.ownerOf(name);
       const node = lots.happens(0.5) ? owner : operator.keeper;
-      const episode = movesLive ? liveMove : lots.pick(deathShare > 0 && lots.happens(deathShare) ? deaths : episodes);
+      const episode = only ?? lots.pick(deathShare > 0 && lots.happens(deathShare) ? deaths : episodes);
       const isUp = node?.state === "up";
       if (isUp) yield* episode(operator, node, lots.pick([10, 150, 700, awayMs]));
       if (deaths.includes(episode) && isUp) counts.deaths += 1;
@@ -216,8 +240,11 @@ export function copiesBySeed(seed: number, mistake: Mistake = {}, plan: CopyPlan
   const faults = seed % 3 === 0 ? (["loss", "crash", "pause", "isolate-leader"] as const) : [];
   let operator: CopyOperator;
   const delayed = ({ chance, world, id }: SimulatedNode, effect: VmEffect): VmEffect => {
-    if (effect.kind !== "submit" || effect.command.kind !== "volume-in-sync" || !chance.happens(0.15)) return effect;
+    if (effect.kind !== "submit" || !["volume-in-sync", "volume-swap"].includes(effect.command.kind)) return effect;
+    if (!chance.happens(0.15)) return effect;
     world.scheduler.after(chance.between(1, 600), () => operator.give(effect.command));
+    // The worker takes any refusal for a swap without an answer.
+    if (effect.command.kind === "volume-swap") return { ...effect, command: { ...effect.command, since: 1 } };
     return withoutCommand(effect, id);
   };
   const vmEffects: Mistake["vmEffects"] = (node, effects) =>

@@ -95,6 +95,8 @@ test.each([
   "volume-place",
   "volume-in-sync",
   "volume-exclude",
+  "volume-swap",
+  "volume-withdraw",
   "volume-dropped",
   "image-hold",
   "renew-lease",

@@ -287,7 +287,7 @@ function damageField(damage: DiskDamage): readonly [string, Cell] {
 
 /** The rows of a move and of a resync have their own progress. */
 function progressCell({ doing }: VmView, { move, secondCopy }: VmDetails): Cell {
-  const isResync = secondCopy?.state === "empty" || secondCopy?.state === "behind";
+  const isResync = secondCopy?.state === "empty" || secondCopy?.state === "behind" || secondCopy?.movesTo !== undefined;
   return doing === "" || move !== undefined || isResync ? null : doing;
 }
 
@@ -307,10 +307,11 @@ function storedInCell({ jobs }: VmView, { storedIn, storageFailure, sharedPool, 
 
 function replicaCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {
   if (secondCopy === undefined) return null;
-  const { worker, state, lacks, reason = "no worker is chosen for it" } = secondCopy;
+  const { worker, state, lacks, movesTo, reason = "no worker is chosen for it" } = secondCopy;
+  const move = movesTo === undefined ? "" : `; moves to ${movesTo}${doing === "" ? "" : `: ${doing}`}`;
   if (state === "in-sync" && lacks !== undefined)
-    return { text: `in sync on ${worker}, but cannot take over: ${worker} ${lacks}`, tone: "warning" };
-  if (state === "in-sync") return `in sync on ${worker}`;
+    return { text: `in sync on ${worker}, but cannot take over: ${worker} ${lacks}${move}`, tone: "warning" };
+  if (state === "in-sync") return `in sync on ${worker}${move}`;
   if (state === "none") return { text: `none: ${reason}`, tone: "warning" };
   return { text: doing === "" ? `${state} on ${worker}` : `${state}: ${doing}`, tone: "warning" };
 }

@@ -128,9 +128,9 @@ function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
 }
 
 /**
- * Objects if a replica could move to a worker that does not answer. A replica is excluded before its replacement is
- * filled, and a VM that leaves a worker leaves its copy there. Each placement affects the next, so any worker that
- * accepts VMs may be chosen.
+ * Objects if a replica could move to a worker that does not answer. Below level 10, a replica is excluded before its
+ * replacement is filled; from then on, the drain would wait for that worker. A VM that leaves a worker leaves its copy
+ * there. Each placement affects the next, so any worker that accepts VMs may be chosen.
  */
 function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers): CopyObjection | null {
   const silent = state.workers.keys().filter((other) => {

@@ -8,7 +8,7 @@ import type { Moment } from "../../model/moment.ts";
 import type { Decision, Write } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { asOlderCopy, copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { getVmByUuid, listCopies } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 
@@ -41,9 +41,8 @@ function orderedRows(state: MachineState, writes: readonly Write[], uuid: string
     const syncedIndex = syncedIndexOf(before, after, copy, index);
     const isKept = isPassedOver(before, after, copy);
     if (syncedIndex === given && !isKept) return [];
-    const { state: _, ...older } = row;
     const record: CopyRecord = {
-      ...(isKept ? { ...older, isOnly: true } : row),
+      ...(isKept ? { ...asOlderCopy(row), isOnly: true } : row),
       ...(syncedIndex === undefined ? {} : { syncedIndex }),
     };
     return [{ table: "copy", key: copyKey(uuid, copy.node), record }];

@@ -10,22 +10,25 @@
  * exclusion changes `sinceIndex`, and a `volume-in-sync` with an older index is refused, even if it comes from a daemon
  * that has crashed since. If the owner fails before its exclusion is committed, the guest has completed no flush
  * without the replica, which may therefore still take over.
+ *
+ * From level 10 on, `volume-place` leaves a replica in sync as it is, and chooses its successor (`successor.ts`).
  */
 
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { isPinned } from "../../model/vms/pinning.ts";
 import type { ReplicaCommand } from "../../model/commands.ts";
-import { type Decision, isRefusal, refuse, type Refused, type Write, written } from "../../model/decision.ts";
-import { levelOf, takeoverLevel } from "../../model/level.ts";
-import type { VmRecord } from "../../model/records.ts";
+import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
+import { levelOf, successorLevel, takeoverLevel } from "../../model/level.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, wantsReplica, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import { replicaOf, workerName } from "../../state/query.ts";
+import { replicaOf, successorOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
 import { freeOn, placeReplica } from "../placement/placement.ts";
 import { stampWrites } from "./stamps.ts";
+import { decideSwap, decideWithdrawal, nextReplicaNode, release, rowOf } from "./successor.ts";
 import { noSuchVm } from "../vms/vm-answer.ts";
 
 export function decideReplica(state: MachineState, command: ReplicaCommand, index: number): Decision {
@@ -36,8 +39,10 @@ export function decideReplica(state: MachineState, command: ReplicaCommand, inde
   if (vm.owner !== node) return refuse("CONFLICT", "report-owner-differs", name, vm.owner, node);
   // The guest has ended with the lease. A late exclusion would only keep the copy from taking over.
   if (isExpired(state, node) && !isPinned(vm)) return refuse("WRONG_STATE", "lease-expired", node);
+  if (command.kind === "volume-withdraw") return decideWithdrawal(state, vm, command.releases, index);
   const copy = replicaOf(state, uuid);
   const stamped = command.kind === "volume-place" ? [] : stampWrites(state, vm, node, command.stamps);
+  if (command.kind === "volume-swap") return decideSwap(state, vm, command.since, stamped);
   if (command.kind === "volume-exclude")
     return written(...(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index)), ...stamped);
   if (!wantsReplica(vm.spec) || (copy?.sinceIndex ?? 0) !== command.since)
@@ -46,11 +51,24 @@ export function decideReplica(state: MachineState, command: ReplicaCommand, inde
     return written(
       ...(copy === undefined || copy.state === "in-sync" ? stamped : [...include(state, vm, copy), ...stamped]),
     );
-  // Keep the replica on a migration's target: deleting it would also delete the volume that was sent there.
-  if (copy !== undefined && copy.node === vm.migration?.disk?.to && levelOf(state) >= takeoverLevel)
-    return refuse("CONFLICT", "copy-in-use", name, copy.node);
-  const placed = withNewCopy(state, vm, index);
-  return isRefusal(placed) ? placed : written(...release(copy), ...placed);
+  return decidePlace(state, vm, copy, index);
+}
+
+/** A replica in sync stays, and gets a successor on another worker. Any other is replaced, if possible by that one. */
+function decidePlace(state: MachineState, vm: VmRecord, copy: CopyRecord | undefined, index: number): Decision {
+  const next = successorOf(state, vm.uuid);
+  const stays = copy?.state === "in-sync" && levelOf(state) >= successorLevel;
+  // Keep the copy on a migration's target: deleting it would also delete the volume that was sent there.
+  const target = levelOf(state) >= takeoverLevel ? vm.migration?.disk?.to : undefined;
+  if (target !== undefined && [copy?.node, next?.node].includes(target))
+    return refuse("CONFLICT", "copy-in-use", vm.spec.name, target);
+  const node = stays ? placeReplica(state, vm) : nextReplicaNode(state, vm);
+  if (typeof node !== "string") return node;
+  const former = next?.node === node ? [] : release(next);
+  if (!stays) return written(...release(copy), ...former, ...placed(state, vm, node, index));
+  const text = phrase("copy-moving", workerName(state, copy.node), workerName(state, node));
+  const row = rowOf({ ...newCopy(state, vm, node, index), isSuccessor: true });
+  return written(...former, row, recordVmEvent(state, vm, "changed", text));
 }
 
 /** Marks the replica as out of sync. `sinceIndex` always changes, to invalidate any in-sync report in flight. */
@@ -73,26 +91,18 @@ function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly 
   return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 
-/** Returns the writes for a replica on a worker that has none yet, and reserves its disk space. */
-function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly Write[] | Refused {
-  const node = placeReplica(state, vm);
-  if (typeof node !== "string") return node;
-  const { spec, uuid } = vm;
-  const older = state.copies.get(copyKey(uuid, node));
-  const copyState = older === undefined ? "empty" : "behind";
-  const kept = older?.keptIndex === undefined ? {} : { keptIndex: older.keptIndex };
+/** Returns the writes for a replica on a worker that has none yet. */
+function placed(state: MachineState, vm: VmRecord, node: NodeId, index: number): readonly Write[] {
   const text = phrase("copy-placed", workerName(state, node));
-  return [
-    rowOf({ vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex: index, state: copyState, ...kept }),
-    recordVmEvent(state, vm, "copy-placed", text),
-  ];
+  return [rowOf(newCopy(state, vm, node, index)), recordVmEvent(state, vm, "copy-placed", text)];
 }
 
-/** The copy is kept as an older one. If it was never complete, its worker may delete it. */
-function release(copy: CopyRecord | undefined): readonly Write[] {
-  if (copy === undefined) return [];
-  const { state, ...kept } = copy;
-  return [rowOf(state === "empty" ? { ...kept, isForgotten: true } : kept)];
+/** Returns the row of a copy that is to be filled, which reserves its disk space. */
+function newCopy(state: MachineState, { spec, uuid }: VmRecord, node: NodeId, index: number): CopyRecord {
+  const older = state.copies.get(copyKey(uuid, node));
+  const copyState = older === undefined || older.state === "empty" ? "empty" : "behind";
+  const kept = older?.keptIndex === undefined ? {} : { keptIndex: older.keptIndex };
+  return { vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex: index, state: copyState, ...kept };
 }
 
 /** Returns what follows when a VM is created, or its settings change: it gets or loses its replica. */
@@ -104,23 +114,28 @@ export function copyWritesFor(
 ): readonly Write[] | Refused {
   const { spec } = vm;
   if (wantsReplica(spec) === (before !== undefined && wantsReplica(before.spec))) return [];
-  if (!wantsReplica(spec)) return release(replicaOf(state, vm.uuid));
+  if (!wantsReplica(spec)) return [replicaOf(state, vm.uuid), successorOf(state, vm.uuid)].flatMap(release);
   if (spec.driver !== "qemu") return refuse("INVALID_ARGUMENT", "copies-of-driver", spec.name, spec.driver);
-  return spec.diskMib === 0
-    ? refuse("INVALID_ARGUMENT", "copies-without-disk", spec.name)
-    : withNewCopy(state, vm, index);
+  if (spec.diskMib === 0) return refuse("INVALID_ARGUMENT", "copies-without-disk", spec.name);
+  const node = placeReplica(state, vm);
+  return typeof node === "string" ? placed(state, vm, node, index) : node;
 }
 
 /**
- * If the decision enlarges the disks of a VM, reserves the additional space on the replica's worker. Returns a refusal
- * if that worker lacks the space.
+ * If the decision enlarges the disks of a VM, reserves the additional space on the workers of its replica and of its
+ * successor. Returns a refusal if one of them lacks the space.
  */
 export function withCopyCapacity(state: MachineState, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;
   const vm = decision.writes.find((write) => write.table === "vm")?.record;
-  const copy = vm == null || !wantsReplica(vm.spec) ? undefined : replicaOf(state, vm.uuid);
+  if (vm == null || !wantsReplica(vm.spec)) return decision;
+  const withReplica = withCapacityFor(state, decision, vm, replicaOf(state, vm.uuid));
+  return withCapacityFor(state, withReplica, vm, successorOf(state, vm.uuid));
+}
+
+function withCapacityFor(state: MachineState, decision: Decision, vm: VmRecord, copy?: CopyRecord): Decision {
   const worker = copy && state.workers.get(copy.node);
-  if (vm == null || copy === undefined || worker === undefined) return decision;
+  if (!decision.accepted || copy === undefined || worker === undefined) return decision;
   const { name } = vm.spec;
   const diskMib = usedMib(vm.spec);
   if (diskMib <= Math.max(copy.diskMib, usedMib((state.vms.get(name) ?? vm).spec))) return decision;
@@ -128,8 +143,4 @@ export function withCopyCapacity(state: MachineState, decision: Decision): Decis
   const moreMib = diskMib - copy.diskMib;
   if (freeMib < moreMib) return refuse("NO_CAPACITY", "copy-without-room", name, worker.name, freeMib, moreMib);
   return { ...decision, writes: [...decision.writes, rowOf({ ...copy, diskMib })] };
-}
-
-function rowOf(record: CopyRecord): Write {
-  return { table: "copy", key: copyKey(record.uuid, record.node), record };
 }

@@ -21,8 +21,9 @@ import { mayHaveData } from "./local-volume.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { listCopies, replicaOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { copyKey, hasVolume, type CopyRecord } from "../../model/disks/volume-record.ts";
+import { asOlderCopy, copyKey, hasVolume, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { copyWritesFor } from "./replica.ts";
+import { rowOf } from "./successor.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
 import { restoredWrites, cephSettingsRefusal, cephWritesFor } from "../ceph/ceph-rules.ts";
 
@@ -111,9 +112,10 @@ function changeOwner(
   if (there !== undefined) writes.push({ table: "copy", key: copyKey(uuid, record.owner), record: null });
   // The primary copy and the replica swap roles.
   const second = cause === "vm-hand-over" ? afterHandOver(before, index) : { state: "behind" as const };
-  if (disk === "made") writes.push(copyOf(before, before.owner, index, there?.state === undefined ? {} : second));
+  const isToReplica = there?.state !== undefined && there.isSuccessor !== true;
+  if (disk === "made") writes.push(copyOf(before, before.owner, index, isToReplica ? second : {}));
   if (disk === "given-up") writes.push(copyOf(before, before.owner, index, { isOnly: true }));
-  const third = cause === "vm-hand-over" && there?.state === undefined ? replicaOf(state, uuid) : undefined;
+  const third = cause === "vm-hand-over" && !isToReplica ? replicaOf(state, uuid) : undefined;
   if (third === undefined) return writes;
   const changed = { ...third, ...second, ...(third.state === "empty" ? { state: third.state } : {}) };
   return [...writes, { table: "copy", key: copyKey(uuid, third.node), record: changed }];
@@ -154,10 +156,7 @@ function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[
 /** `isLeft` is true if the owner has not deleted the volume, because it does not answer. */
 function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
   const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
-  const writes = copies.map((copy): Write => {
-    const { state: _, ...older } = copy;
-    return { table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...older, isForgotten: true } };
-  });
+  const writes = copies.map((copy) => rowOf({ ...asOlderCopy(copy), isForgotten: true }));
   return isLeft && vm.disk !== "shared" ? [...writes, copyOf(vm, vm.owner, index, { isForgotten: true })] : writes;
 }
 

@@ -70,6 +70,8 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
     case "volume-place":
     case "volume-in-sync":
     case "volume-exclude":
+    case "volume-swap":
+    case "volume-withdraw":
       return decideReplica(state, command, index);
     default:
       return unreachable(command);

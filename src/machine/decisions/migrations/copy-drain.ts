@@ -3,7 +3,7 @@
 import { isDrainedBriefly, isEmptied } from "../../model/placement/drain-record.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { type CopyRecord, copyKey, containsData, isAsNew } from "../../model/disks/volume-record.ts";
-import { getVmByUuid, isAlive, replicaOf } from "../../state/query.ts";
+import { getVmByUuid, isAlive, replicaOf, successorOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { type StoredCopy, lastCopiesOn } from "../disks/copy-guard.ts";
 import { isExpired } from "../failover/lease.ts";
@@ -15,8 +15,9 @@ export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
 }
 
 /**
- * Returns the VMs with a copy on `node` whose replica can leave it, or is being filled on another worker. A copy that
- * no other worker can take stays, so that a cluster of two workers can be drained.
+ * Returns the VMs with a copy on `node` whose replica can leave it, or is being filled on another worker. `copy` is the
+ * one that is being filled, if there is one. A copy that no other worker can take stays, so that a cluster of two
+ * workers can be drained.
  */
 export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
   if (isDrainedBriefly(state.workers.get(node))) return;
@@ -24,6 +25,11 @@ export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ v
     const vm = getVmByUuid(state, uuid);
     const copy = replicaOf(state, uuid);
     if (vm === undefined || copy === undefined || !isCopyKept(state, vm)) continue;
+    const next = successorOf(state, uuid);
+    if (next !== undefined && [copy.node, next.node].includes(node)) {
+      yield { vm, copy: next };
+      continue;
+    }
     const isUnderWay =
       copy.node === node
         ? typeof placeReplica(state, vm) === "string"

@@ -37,7 +37,9 @@ export function drainObstacles(state: MachineState, node: NodeId, limit: number)
     const there = workerName(state, copy.node);
     const filling = isExpired(state, copy.node) ? `${there}, which has failed` : `${there} yet`;
     const what = copy.node === node ? "has not left yet" : `is not in sync on ${filling}`;
-    if (obstacles.push({ name, reason: `the replica of ${titleOf(name)} ${what}` }) === limit) return obstacles;
+    const stays =
+      copy.node !== node && copyInSync(state, vm)?.node === node ? ", and stays in sync here until then" : "";
+    if (obstacles.push({ name, reason: `the replica of ${titleOf(name)} ${what}${stays}` }) === limit) return obstacles;
   }
   for (const { vm } of strandedCopies(state, node)) {
     const { name } = vm.spec;

@@ -23,6 +23,8 @@ export interface CopyRecord {
   readonly isForgotten?: true;
   /** Set for the replica, which the VM writes, too. Each exclusion gives it another `sinceIndex`. */
   readonly state?: CopyState;
+  /** Set beside the state `empty` or `behind`: this is not the replica yet, but is filled to replace it. */
+  readonly isSuccessor?: true;
   /**
    * Index of the entry until which this copy had all data of its VM. Absent if it still has, if it has no data, or if
    * this is not known: for a copy from before level 7, for one that was found, and after a recovery.
@@ -70,6 +72,11 @@ export function isVolumeAtRest(vm: VmRecord): boolean {
   const hasEnded = vm.observed === "stopped" || vm.observed === "failed" || vm.desired === "stopped";
   const isSettled = hasEnded && vm.observedGeneration === vm.generation;
   return isSettled && isVolumeMade(vm) && vm.desired !== "deleted" && vm.migration === undefined;
+}
+
+/** Returns the row of a replica or a successor without that role. */
+export function asOlderCopy({ state: _, isSuccessor: __, ...older }: CopyRecord): CopyRecord {
+  return older;
 }
 
 export function containsData({ isForgotten, state }: CopyRecord): boolean {

@@ -20,7 +20,7 @@ const endedBy = {
   leaving: ["resume", "cancel-move"],
   /** The guest arrives by live migration with a replica, and its worker has not resumed it yet. */
   arriving: ["arrive", "unlink"],
-  /** The log says that its replica is in sync, but its writes would not reach that copy yet. */
+  /** The log says, or may come to say, that a copy is in sync which its writes would not reach yet. */
   "awaits-link": ["link", "unlink"],
   /** Its block nodes are being changed, or its disk is being compared with the replica. */
   "link-work": ["finish-link-work"],
@@ -29,7 +29,7 @@ const endedBy = {
    * QEMU cannot detach the replica until the guest has run. The next write then fails again, because the replica's
    * server accepts no second connection.
    */
-  "copy-failed": ["unlink", "abort-move"],
+  "copy-failed": ["unlink", "swap", "abort-move"],
   /** Its disk has returned an error. Each of these steps repeats the request, and QEMU stops again if that fails. */
   "disk-error": ["retry", "resume", "finish-link-work"],
   /** A flush of its replicated disk has failed, so writes may be lost. An unlink would clear QEMU's error. */

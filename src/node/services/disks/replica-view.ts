@@ -3,12 +3,13 @@
 import { isProtected, lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
 import { copiesOn, type StoredCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
+import { nextReplicaNode } from "../../../machine/decisions/disks/successor.ts";
 import { placeReplica } from "../../../machine/decisions/placement/placement.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
 import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { type CopyRecord, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, isAlive, listVms, replicaOf, workerName } from "../../../machine/state/query.ts";
+import { getVmByUuid, isAlive, listVms, replicaOf, successorOf, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, worded } from "../../../machine/texts/wording.ts";
 import type { MissingCopies, WorkerView } from "../../../transport/messages.generated.ts";
@@ -26,6 +27,8 @@ export interface ReplicaView {
   readonly lacks?: string;
   /** The worker lacks only an image, which it fetches by itself. */
   readonly awaitsImage?: true;
+  /** The worker on which a copy is filled to replace this one. */
+  readonly movesTo?: string;
 }
 
 const namedLimit = 10;
@@ -37,11 +40,13 @@ export function replicaView(machine: MachineState, vm: VmRecord): ReplicaView | 
   if (copy?.state !== undefined) {
     const lacks = takeoverProblem(machine, vm);
     const awaitsImage = lacks !== null && lastingLack(machine, vm, copy.node) === null;
+    const next = successorOf(machine, vm.uuid);
     return {
       worker: workerName(machine, copy.node),
       state: copy.state,
       ...(lacks !== null && worded("lacks", lacks, levelOf(machine))),
       ...(awaitsImage && { awaitsImage }),
+      ...(next && { movesTo: workerName(machine, next.node) }),
     };
   }
   return { worker: "", state: "none", ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) };
@@ -86,7 +91,7 @@ export function copyWarnings(
     return { lastCopies: [...new Set(names([...lastCopiesOn(machine, node), ...only]))], blockedFailovers: [] };
   }
   const staying = (admin === "active" ? [] : copiesOn(machine, node)).filter(
-    ({ vm, copy }) => copy.state === "in-sync" && typeof placeReplica(machine, vm) !== "string",
+    ({ vm, copy }) => copy.state === "in-sync" && typeof nextReplicaNode(machine, vm) !== "string",
   );
   return { lastCopies: [], blockedFailovers: names(staying) };
 }

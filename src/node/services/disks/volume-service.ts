@@ -115,7 +115,8 @@ export function volumePage(sorted: readonly Init<VolumeView>[], after: string | 
   return end < 0 ? { volumes: rest } : { volumes: rest.slice(0, end), truncated: true };
 }
 
-function stateOf({ isForgotten, isOnly, state }: CopyRecord): string {
+function stateOf({ isForgotten, isOnly, isSuccessor, state }: CopyRecord): string {
+  if (isSuccessor === true) return "copying";
   return isForgotten === true ? "deleting" : isOnly === true ? "only" : (state ?? "kept");
 }
 

@@ -168,7 +168,8 @@ function reportBackups({ backups }: MachineState, report: Report): void {
 /** Counts the copies of volumes other than the primary ones. */
 function copyStates(machine: MachineState, vms: readonly VmRecord[]): Readonly<Record<string, number>> {
   const states = { copying: 0, complete: 0, failed: 0, kept: 0, only: 0, empty: 0, behind: 0, "in-sync": 0 };
-  for (const { isOnly, state = "kept" } of listCopies(machine)) states[isOnly === true ? "only" : state] += 1;
+  for (const { isOnly, isSuccessor, state = "kept" } of listCopies(machine))
+    states[isOnly === true ? "only" : isSuccessor === true ? "copying" : state] += 1;
   for (const { migration } of vms) if (migration?.disk !== undefined) states[migration.disk.state] += 1;
   return states;
 }

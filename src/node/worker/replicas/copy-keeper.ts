@@ -3,7 +3,8 @@
  * (`copy-links.ts`). The caller may act on an outdated state, so the steps that open or replace the file are checked
  * against the applied state of this worker:
  *
- * - `open`, `apply`, `apply-last`, `complete` and `fill` resync the file. They need a replica that is not in sync.
+ * - `open`, `apply`, `apply-last`, `complete` and `fill` resync the file. They need a replica that is not in sync,
+ *   or its successor.
  * - `reopen` and `grow` let a guest write the file without a resync. They need a replica in sync.
  * - `join` lets the target of a live migration connect. It needs that migration to be in progress.
  *
@@ -80,6 +81,7 @@ export class CopyKeeper {
   async #serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
     const { runs, copyEndpoint } = this.#options;
     const { step, uuid, since, bytes, base } = request;
+    if (step === "catch-up") return this.#catchUp(since, signal);
     const vm = getVmByUuid(this.#options.machine(), uuid);
     if (vm === undefined) throw this.#refusal();
     const server = new CopyServer(runs.of(uuid));
@@ -131,6 +133,13 @@ export class CopyKeeper {
       return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyEndpoint })) };
     });
     return whileAdvancing(done, async () => pieces + (await server.progress()), stalled);
+  }
+
+  /** Waits until this node has applied the entry `index`, after which it may accept the caller's next step. */
+  async #catchUp(index: number, signal: AbortSignal): Answer {
+    const { machine } = this.#options;
+    for (let ms = 0; ms < hangMs && machine().lastIndex < index && !signal.aborted; ms += pollMs) await delay(pollMs);
+    return {};
   }
 
   async #answer({ uuid, owner, stamp }: LinkCopyRequest): Answer {

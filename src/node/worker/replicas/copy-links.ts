@@ -10,6 +10,8 @@
  * - `unlink-copy` lets the guest continue without the replica.
  * - `fill-copy` lets the other worker fetch the volume of a stopped VM.
  *
+ * `successor-links.ts` has the requests that move a replica in sync.
+ *
  * The requests for one link run one at a time. A replica that hangs would block QEMU, so `link-watch.ts` watches the
  * transfers and cuts the connection. This file never decides that a replica is in sync or excluded: the log does.
  *
@@ -20,38 +22,33 @@
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
-import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { SerialQueues } from "../../../base/serial-queue.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { DiskFault } from "../../../machine/model/disks/volume-record.ts";
 import { levelOf, liveCopyLevel, resyncLevel } from "../../../machine/model/level.ts";
-import { copyInSync, listCopies } from "../../../machine/state/query.ts";
-import { type FoundCopy, tracedResync } from "../../../shell/copy-stamps.ts";
+import { copyInSync, listCopies, successorOf } from "../../../machine/state/query.ts";
 import { tickEveryMs } from "../../../shell/own-stamps.ts";
 import type { GivenStamp } from "../../../shell/stamp-ports.ts";
 import { fallBack, ignore, sleep } from "../../../system/expected-errors.ts";
-import { parseAddress } from "../../../transport/address.ts";
 import type { Connection } from "../../../transport/client.ts";
-import { knock } from "../../../transport/knock.ts";
-import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
-import type { Init } from "../../../transport/wire.ts";
+import type { LinkCopyResponse } from "../../../transport/messages.generated.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../../vm/driver.ts";
 import { markEqual } from "../../../vm/replicas/equal-marker.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
-import type { CopyFilled, Request, VmEvent } from "../../../worker/vms/event.ts";
+import type { CopyFilled, Request, Result, VmEvent } from "../../../worker/vms/event.ts";
 import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
-import { watchLink } from "./link-watch.ts";
+import { checkMs, checkOf, foundBy, longStep, reachServer } from "./copy-calls.ts";
+import { watchLink, whileWatched } from "./link-watch.ts";
 import { encodeGiven } from "./local-stamps.ts";
 import type { LocalVms } from "../local-vms.ts";
 import { isLastRound, lastPatchMs } from "./resync-rounds.ts";
+import { SuccessorLinks } from "./successor-links.ts";
 import { keepUp, type LinkedCopy } from "./link-upkeep.ts";
 
-/** Time for the other worker to accept a connection, or to check its disk. */
-const checkMs = 10_000;
 const faultEveryMs = 1_000;
 /** QEMU does not notice that its file is truncated or deleted, so every fifth check looks at the file. */
 const inspectEveryTicks = 5;
@@ -59,6 +56,7 @@ const inspectEveryTicks = 5;
 const reopenMs = 8_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "watch-link" }>;
+type SwapRequest = Extract<Request, { kind: "fill-successor" | "complete-successor" | "swap-link" | "keep-link" }>;
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "scrubEveryMs" | "log" | "pacer">;
 
 export class CopyLinks {
@@ -68,23 +66,43 @@ export class CopyLinks {
   /** A request that was cancelled must end before the next one for its link begins. */
   readonly #requests = new SerialQueues<VmLink>();
   readonly #doing = new WeakMap<VmLink, string>();
+  readonly #successors: SuccessorLinks;
 
   constructor(options: Options, vms: LocalVms, report: (event: VmEvent) => void) {
     this.#report = report;
     this.#options = options;
     this.#vms = vms;
+    this.#successors = new SuccessorLinks(options, vms);
   }
 
   /** Returns a status text with the progress of the resync or the reason for its failure. Empty if there is neither. */
   doingFor(uuid: string): string {
     const link = this.#vms.handleOf(uuid)?.link;
-    return (link && this.#doing.get(link)) ?? "";
+    const next = successorOf(this.#options.machine(), uuid);
+    return this.#successors.doingFor(uuid, next?.sinceIndex) || ((link && this.#doing.get(link)) ?? "");
+  }
+
+  /** Only the fill of the successor runs beside the other requests for the link. */
+  async swap(request: SwapRequest, signal: AbortSignal): Promise<Result> {
+    const link = this.#linkOf(request.uuid);
+    if (request.kind === "fill-successor") return void (await this.#successors.fill(link, request, signal));
+    return this.#requests.run(link, async (): Promise<Result> => {
+      if (request.kind === "keep-link") return void (await link.keep());
+      return request.kind === "swap-link"
+        ? this.#successors.swap(link, request, signal)
+        : this.#successors.complete(link, request, signal);
+    });
+  }
+
+  #linkOf(uuid: string): VmLink {
+    const link = this.#vms.handleOf(uuid)?.link;
+    if (link === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
+    return link;
   }
 
   /** Carries out a request of the owner. */
   perform(request: LinkRequest | Extract<Request, { kind: "unlink-copy" }>, signal: AbortSignal) {
-    const link = this.#vms.handleOf(request.uuid)?.link;
-    if (link === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
+    const link = this.#linkOf(request.uuid);
     // The guest does not wait for this write. The watch of the disk reports what fails.
     if (request.kind === "unlink-copy")
       promiseOf(this.#vms.disks.stamps.own.noteRecorded(request.uuid)).catch(ignore("UserError"));
@@ -120,11 +138,12 @@ export class CopyLinks {
 
   /** Lets the other worker fetch the volume of a stopped VM. */
   async fillStopped(
-    { uuid, to, since }: Extract<Request, { kind: "fill-copy" }>,
+    { uuid, to, since, isSuccessor }: Extract<Request, { kind: "fill-copy" }>,
     signal: AbortSignal,
   ): Promise<CopyFilled> {
     const { runs, self: owner, dialNode } = this.#options;
     signal.throwIfAborted();
+    if (isSuccessor === true) return this.#successors.fillStopped({ uuid, to, since }, signal);
     const peer = dialNode(to, hangMs);
     if (peer === null) throw new UserError("UNREACHABLE", `${this.#nameOf(to)} is not a member of the cluster`);
     signal.addEventListener("abort", () => peer.close(), { once: true });
@@ -269,7 +288,7 @@ export class CopyLinks {
     await this.#watched(link, peer, uuid, target, signal, () => attach(target));
   }
 
-  async #watched<T>(
+  #watched<T>(
     link: VmLink,
     peer: Connection,
     uuid: string,
@@ -277,20 +296,7 @@ export class CopyLinks {
     signal: AbortSignal,
     work: () => Promise<T>,
   ): Promise<T> {
-    const over = new AbortController();
-    const verdict = watchLink(link, this.#checkOf(peer, uuid, name), over.signal, signal);
-    let result: T;
-    try {
-      result = await work();
-    } catch (error) {
-      over.abort();
-      const reason = await verdict;
-      throw reason === null ? error : new UserError("DRIVER_FAILED", reason);
-    }
-    over.abort();
-    const reason = await verdict;
-    if (reason !== null) throw new UserError("DRIVER_FAILED", reason);
-    return result;
+    return whileWatched(link, checkOf(peer, uuid, name), signal, work);
   }
 
   /** Returns why the link has ended. Rejects if QEMU has exited, because the replica then stays in sync. */
@@ -321,7 +327,7 @@ export class CopyLinks {
     const watching = AbortSignal.any([signal, over.signal]);
     this.#watchOwnDisk(uuid, watching);
     void this.#tickStamps(uuid, watching);
-    const failure = watchLink(link, this.#checkOf(peer, uuid, name), watching);
+    const failure = watchLink(link, checkOf(peer, uuid, name), watching);
     let relinked: Promise<void> | undefined;
     link.onGrowth = async (growth) => {
       if (levelOf(this.#options.machine()) < liveCopyLevel) return false;
@@ -372,44 +378,9 @@ export class CopyLinks {
     }, faultEveryMs).unref();
   }
 
-  #checkOf(peer: Connection, uuid: string, link: string): () => Promise<unknown> {
-    return () => peer.vm.linkCopy({ step: "check", uuid, link }, { timeoutMs: checkMs });
-  }
-
   #nameOf(node: NodeId): string {
     return this.#options.machine().workers.get(node)?.name ?? node;
   }
-}
-
-function foundBy({ stamp }: LinkCopyResponse, whole: boolean): CopyFilled["found"] {
-  return stamp === "" ? undefined : tracedResync(JSON.parse(stamp) as FoundCopy, whole);
-}
-
-/** Adds the host to `server`. Throws if its port accepts no connection, because QEMU blocks while it connects. */
-async function reachServer(peer: Connection, server: Omit<CopyTarget, "host">): Promise<CopyTarget> {
-  const { host } = parseAddress(peer.address);
-  if ((await knock(host, server.port, checkMs)) === "accepted") return { ...server, host };
-  throw new UserError("UNREACHABLE", `${host} accepts no connection at port ${server.port}`, {
-    next: withFlags`Open the ports of ${flag("disk-ports")} between the workers.`,
-  });
-}
-
-/** Runs a step that copies a volume. It needs no time limit here: the other worker ends it if it does not advance. */
-function longStep(
-  peer: Connection,
-  step: Init<LinkCopyRequest>,
-  signal: AbortSignal,
-  timeoutMs = Infinity,
-): Promise<LinkCopyResponse> {
-  signal.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason as Error);
-    signal.addEventListener("abort", abort, { once: true });
-    peer.vm
-      .linkCopy(step, { timeoutMs })
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener("abort", abort));
-  });
 }
 
 async function requireRunning(link: VmLink): Promise<void> {

@@ -11,12 +11,45 @@ const mostSilentTicks = 5;
 /** Errors by which the other worker reports the replica as lost. Other errors may only mean that its daemon is down. */
 const finalCodes: ReadonlySet<string> = new Set(["NOT_FOUND", "DISK_FULL", "DISK_FAILED"]);
 
+/** The ticks that a replica has to answer after its successor was cut. */
+const sparedTicks = 3;
+
+/** The link to a replica, or to its successor. */
+export type WatchedLink = Pick<
+  VmLink,
+  "hasFailed" | "onFailure" | "sendsInBackground" | "progress" | "probe" | "ping" | "cut"
+> &
+  Partial<Pick<VmLink, "successor">>;
+
+/** Runs `work`, and cuts the link if the copy hangs meanwhile, or if `cancel` aborts. */
+export async function whileWatched<T>(
+  link: WatchedLink,
+  check: () => Promise<unknown>,
+  cancel: AbortSignal,
+  work: () => Promise<T>,
+): Promise<T> {
+  const over = new AbortController();
+  const verdict = watchLink(link, check, over.signal, cancel);
+  let result: T;
+  try {
+    result = await work();
+  } catch (error) {
+    over.abort();
+    const reason = await verdict;
+    throw reason === null ? error : new UserError("DRIVER_FAILED", reason);
+  }
+  over.abort();
+  const reason = await verdict;
+  if (reason !== null) throw new UserError("DRIVER_FAILED", reason);
+  return result;
+}
+
 /**
  * Returns why the link was cut, or null if `over` came first. With `cancel`, it goes on cutting until `over`, because
  * the connection may not exist yet. `check` asks the other worker whether its disk works.
  */
 export function watchLink(
-  link: VmLink,
+  link: WatchedLink,
   check: () => Promise<unknown>,
   over: AbortSignal,
   cancel?: AbortSignal,
@@ -59,7 +92,7 @@ export function watchLink(
  * must answer a read, and `check` must return true. A background resync, for which no guest waits, may be very slow.
  */
 class LinkSilence {
-  readonly #link: VmLink;
+  readonly #link: WatchedLink;
   readonly #check: () => Promise<boolean>;
   #silentTicks = 0;
   /** Ticks without progress, while no guest waits. */
@@ -71,7 +104,7 @@ class LinkSilence {
   #isLooking = false;
   #checking: Promise<boolean> | null = null;
 
-  constructor(link: VmLink, check: () => Promise<boolean>) {
+  constructor(link: WatchedLink, check: () => Promise<boolean>) {
     this.#link = link;
     this.#check = check;
   }
@@ -81,6 +114,12 @@ class LinkSilence {
     if (this.#hasQemuRun) {
       this.#silentTicks += 1;
       this.#idleTicks = this.#link.sendsInBackground ? this.#idleTicks + 1 : 0;
+    }
+    const { successor } = this.#link;
+    // A pause of the guest waits for all nodes, so a successor that hangs silences the replica, too.
+    if (this.#silentTicks > mostSilentTicks && successor?.isConnected === true) {
+      void successor.cut();
+      this.#silentTicks -= sparedTicks;
     }
     if (this.#silentTicks > mostSilentTicks) return `it has not answered for ${mostSilentTicks} s`;
     if (this.#idleTicks > hangMs / tickMs) return `it has taken nothing for ${hangMs / 1_000} s`;

@@ -2,7 +2,7 @@
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { isFree } from "../../../machine/decisions/migrations/migration.ts";
-import { getVm, replicaOf } from "../../../machine/state/query.ts";
+import { getVm, replicaOf, successorOf } from "../../../machine/state/query.ts";
 import { succeeds } from "../../../system/expected-errors.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -127,7 +127,8 @@ export class VolumeTransfers {
     const { name, uuid, move, first, forSecondCopy } = request;
     const { self, machine } = this.#options;
     const vm = getVm(machine(), name);
-    const isCompared = vm?.uuid === uuid && vm.owner === self && replicaOf(machine(), uuid)?.sinceIndex === move;
+    const isFilled = [replicaOf(machine(), uuid), successorOf(machine(), uuid)].some((it) => it?.sinceIndex === move);
+    const isCompared = vm?.uuid === uuid && vm.owner === self && isFilled;
     const isReadable = isRunning || (vm && isVolumeAtRest(vm));
     if (forSecondCopy && isCompared && isReadable) return yield* this.#read(uuid, request);
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);

@@ -22,7 +22,8 @@ import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { volumeName, volumePath } from "../../run-directory.ts";
 import { keyName } from "./link-key.ts";
-import { volumeFileNode, volumeNode } from "../qemu-arguments.ts";
+import { usesDirectIo } from "../disks/block-nodes.ts";
+import { directIo, volumeFileNode, volumeNode } from "../qemu-arguments.ts";
 import type { Qmp, QmpArguments } from "../qmp-commands.ts";
 import { whileAllowed } from "../network/user-network.ts";
 import { grant } from "../../confinement/confined-directory.ts";
@@ -36,7 +37,30 @@ export const nodes = {
   none: "none",
   alone: "alone",
   source: "source",
+  next: "next",
+  nextSource: "next-source",
 } as const;
+
+/** QEMU's end of a connection to a copy. */
+interface ClientEnd {
+  readonly node: string;
+  /** The id of its TLS key in QEMU. */
+  readonly key: string;
+  /** The directory with that key, below the run directory. */
+  readonly directory: string;
+  /** Timeout for the NBD handshake. QEMU and its guest are blocked until it ends, and `cut` works only after it. */
+  readonly greetingSeconds: number;
+}
+
+const replicaEnd: ClientEnd = { node: nodes.copy, key: "link-key", directory: linkDirectoryName, greetingSeconds: 10 };
+/** Its handshake must end before the replica, which cannot answer meanwhile, counts as hung. */
+export const successorEnd: ClientEnd = {
+  node: nodes.next,
+  key: "next-key",
+  directory: join(linkDirectoryName, "next"),
+  greetingSeconds: 4,
+};
+
 /**
  * Returns the options that open the volume file again. They omit `directIo`: `mine` takes no file lock, so nothing
  * would show that a direct write of a killed QEMU is still in flight.
@@ -63,10 +87,6 @@ export const quorumTrial = {
   children: [{ driver: "null-co" }],
   "vote-threshold": 1,
 } as const;
-
-const keyObject = "link-key";
-/** Timeout for the NBD handshake. QEMU and its guest are blocked until it ends, and `cut` works only after it. */
-const greetingSeconds = 10;
 
 export interface QemuCommands {
   readonly pid: number;
@@ -107,28 +127,40 @@ export class LinkNodes {
     await this.run("blockdev-del", { "node-name": nodes.both });
   }
 
-  /** Connects to the server of the copy, with the key in the directory of the link. */
-  async connect({ link, host, port }: CopyTarget): Promise<void> {
+  /** Connects to the server of a copy. */
+  async connect({ link, host, port }: CopyTarget, end = replicaEnd): Promise<void> {
+    const { node, key: keyObject, directory, greetingSeconds } = end;
     const key = { "qom-type": "tls-creds-psk", id: keyObject, endpoint: "client", username: keyName };
-    await grant(this.#dir, join(this.#dir.path, linkDirectoryName), "enter");
-    await grant(this.#dir, join(this.#dir.path, linkDirectoryName, "keys.psk"), "read");
-    await this.run("object-add", { ...key, dir: linkDirectoryName });
+    await grant(this.#dir, join(this.#dir.path, directory), "enter");
+    await grant(this.#dir, join(this.#dir.path, directory, "keys.psk"), "read");
+    await this.run("object-add", { ...key, dir: directory });
     const { address } = await lookup(host);
     const server = { type: "inet", host: address, port: String(port) };
     const copy = { driver: "nbd", server, export: link, "tls-creds": keyObject, "open-timeout": greetingSeconds };
-    await whileAllowed(this.#qemu.pid, address, port, () => this.add(nodes.copy, { ...copy, discard: "unmap" }));
+    await whileAllowed(this.#qemu.pid, address, port, () => this.add(node, { ...copy, discard: "unmap" }));
   }
 
   /** Removes all nodes that the guest does not use. */
   async disconnect(): Promise<void> {
     for (const node of [nodes.both, nodes.none, nodes.mine, nodes.source, nodes.copy]) await this.remove(node);
-    await this.attempt("object-del", { id: keyObject });
+    await this.attempt("object-del", { id: replicaEnd.key });
   }
 
   /** Cuts the connection with a command that, unlike most, does not wait for a hung replica. */
-  async cut(): Promise<void> {
-    const instances = [{ type: "block-node", "node-name": nodes.copy }];
+  async cut(node: string = nodes.copy): Promise<void> {
+    const instances = [{ type: "block-node", "node-name": node }];
     await this.#qemu.qmp.ask("yank", { instances }, true); // refused if there is no connection
+  }
+
+  /** QMP has no command that reads from a node. This one returns also after an error. */
+  async probe(node: string): Promise<void> {
+    await this.run("human-monitor-command", { "command-line": `qemu-io ${node} "read -q 0 512"` });
+  }
+
+  /** Opens the file again, for a job that reads it without making the guest wait. */
+  async addSource(node: string): Promise<void> {
+    const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
+    await this.add(node, { ...fileOptions(this.#dir), ...access, "read-only": true, locking: "off" });
   }
 
   /** Activates all nodes. From QEMU 10 on, they stay inactive after an incoming migration until the guest resumes. */
@@ -166,9 +198,9 @@ export class LinkNodes {
     return below;
   }
 
-  /** Returns the end of the highest write that the copy has answered. Writes of zeros count, too. */
-  async highestWriteToCopy(): Promise<number> {
-    return (await this.#statisticsOf(nodes.copy))?.stats.wr_highest_offset ?? 0;
+  /** Returns the end of the highest write that a copy has answered. Writes of zeros count, too. */
+  async highestWriteTo(node: string): Promise<number> {
+    return (await this.#statisticsOf(node))?.stats.wr_highest_offset ?? 0;
   }
 
   async #statisticsOf(node: string): Promise<Statistics | undefined> {

@@ -13,10 +13,8 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 
 import { assert } from "../../../base/assert.ts";
-import { nextBackoffMs } from "../../../base/backoff.ts";
 import { UserError } from "../../../base/errors.ts";
 import { ignore, logUnexpected } from "../../../system/expected-errors.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
@@ -24,28 +22,25 @@ import { briefMs } from "../../../base/time-limits.ts";
 import type { CopyTarget, OnProgress, PatchReceiver, RunDir, VmLink, VolumeGrowth } from "../../driver.ts";
 import type { VmCommand } from "../../mechanism.ts";
 import { readJson, writeJson, volumePath } from "../../run-directory.ts";
-import type { Job } from "../disks/disk-mirror.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { type GuestPause, hasMarker, pauseMarkers, removeMarker, writeMarker } from "../guest-pause.ts";
 import { hasCopyFailed, hasLostWrites, linkedMarker } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
-import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
+import { FillJob, lastRound } from "./fill-job.ts";
+import { failure, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
 import { PacedJobs } from "./paced-jobs.ts";
-import { directIo, rangePrefix } from "../qemu-arguments.ts";
+import { QemuSuccessor } from "./qemu-successor.ts";
+import { rangePrefix } from "../qemu-arguments.ts";
 import type { QmpEvent } from "../qmp-client.ts";
 import { type Qmp, type QmpArguments, QmpError } from "../qmp-commands.ts";
 import { isExiting } from "../recorded-state.ts";
-import { blockNodes, rangesIn, usesDirectIo } from "../disks/block-nodes.ts";
+import { blockNodes, rangesIn } from "../disks/block-nodes.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
-import { forTemporary, removeTree } from "../../permits/destructive-calls.ts";
+import { forTemporary, removeTemporary, removeTree } from "../../permits/destructive-calls.ts";
 
 /** The mtime of this file is the time of the last comparison. The file outlives links and daemons. */
 const comparedFile = "copy-compared";
-const job = "fill";
-const jobPoll = { firstMs: 2, lastMs: 200, factor: 1.3 };
 const bitmap = "unsent";
-/** The last round, which pauses the guest, begins when only `bytes` are left, or after `after` rounds. */
-const lastRound = { bytes: 1024 * 1024, after: 8 };
 
 /** A QEMU that is killed breaks its link a moment before its process is gone. */
 const endingMs = 2_000;
@@ -88,6 +83,8 @@ export class QemuLink implements VmLink {
   readonly #own: RunDir;
   readonly #nodes: LinkNodes;
   readonly #changes: ChangedBlocks;
+  readonly #job: FillJob;
+  readonly successor: QemuSuccessor;
   readonly #queue = new SerialQueue();
   #isFilling = false;
   /** Earlier events are not about the present link. */
@@ -107,6 +104,8 @@ export class QemuLink implements VmLink {
     this.#pause = pause;
     this.#nodes = new LinkNodes(dir, qemu);
     this.#changes = new ChangedBlocks(qemu.qmp);
+    this.#job = new FillJob(this.#nodes, "fill", nodes.copy);
+    this.successor = new QemuSuccessor(dir, qemu, this.#nodes);
     this.#own = linkDirectory(dir);
   }
 
@@ -179,6 +178,7 @@ export class QemuLink implements VmLink {
   /** NBD cannot change the size of a connection, so the link gets another one while the guest stands still. */
   #relink(target: CopyTarget, work: () => Promise<void>): Promise<void> {
     const relink = async (): Promise<void> => {
+      await this.successor.endIfAny();
       await writeJson(this.#dir, pauseMarkers["awaits-link"], { since: target.since });
       this.#pause.add("awaits-link");
       await this.#nodes.leaveFlushed();
@@ -264,6 +264,46 @@ export class QemuLink implements VmLink {
     });
   }
 
+  holdAfter<T>(since: number, work: () => Promise<T>): Promise<T> {
+    return this.whilePaused(async () => {
+      if (this.#pause.has("awaits-link") || (await this.#nodes.belowTop()) !== nodes.both)
+        throw failure("the link to its second copy was interrupted");
+      const result = await work();
+      await this.#requireEqual();
+      // While `link.json` exists, the next daemon takes this for an interrupted link, and excludes the replica.
+      await writeJson(this.#dir, pauseMarkers["awaits-link"], { since, isSwapped: true });
+      this.#pause.add("awaits-link");
+      return result;
+    });
+  }
+
+  async leaveFor(since: number): Promise<void> {
+    const held = await readJson(this.#dir, pauseMarkers["awaits-link"]);
+    if (held?.["since"] !== since || this.#pause.has("lost-writes")) throw failure("the guest waits for its own disk");
+    await this.cut();
+    await this.#whileStopped(async () => {
+      await this.#nodes.leaveQuorum();
+      await this.#changes.forget();
+      await this.#nodes.disconnect();
+      this.#pause.end("swap");
+      this.hasFailed = false;
+      this.#beganMs = Infinity;
+      for (const name of ["linked.json", "link.json"]) await removeTemporary(join(this.#own.path, name));
+    });
+  }
+
+  async keep(): Promise<void> {
+    await this.successor.endIfAny();
+    const isHeld = (await readJson(this.#dir, pauseMarkers["awaits-link"]))?.["isSwapped"] === true;
+    if (!isHeld || (await this.storedName()) === null) return;
+    // This does not use `stop`, which would flush a replica that nobody watches.
+    await this.#queue.run(async () => {
+      await this.#pause.endMarked("link");
+      this.stops += 1;
+      await this.#pause.resumeIfFree((command) => this.#qemu.qmp.withLimit(Infinity).must(command));
+    });
+  }
+
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
     await this.#connect(target);
     await this.#filling(() =>
@@ -330,7 +370,7 @@ export class QemuLink implements VmLink {
   #jobsOf({ pace }: CopyTarget): PacedJobs {
     const run = (command: string, args: QmpArguments): Promise<unknown> => this.#nodes.run(command, args);
     if (this.#paced === undefined || this.#paced.pace !== pace)
-      this.#paced = { pace, jobs: new PacedJobs(job, run, pace) };
+      this.#paced = { pace, jobs: new PacedJobs(this.#job.id, run, pace) };
     return this.#paced.jobs;
   }
 
@@ -364,7 +404,7 @@ export class QemuLink implements VmLink {
   }
 
   #sendUnsent(file: string, paced: QmpArguments, onProgress?: OnProgress): Promise<void> {
-    return this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap, ...paced }, onProgress);
+    return this.#job.send("blockdev-backup", { device: file, sync: "incremental", bitmap, ...paced }, onProgress);
   }
 
   /** Links the stopped guest with a copy that is equal to its volume. */
@@ -405,6 +445,7 @@ export class QemuLink implements VmLink {
       if (this.#pause.isPausedByLink || this.hasFailed) throw failure("the guest waits for its disk");
       if (linkedSince !== undefined && (await this.name())?.startsWith(`${linkedSince}-`) !== true)
         throw failure("the link to its second copy was interrupted");
+      await this.successor.endIfAny();
       begin();
     });
   }
@@ -423,7 +464,7 @@ export class QemuLink implements VmLink {
   /** Sends what the copy lacks, then in rounds what the guest has written meanwhile. */
   async #fillAndLink(target: CopyTarget, onProgress: OnProgress): Promise<void> {
     const { link, base, pace } = target;
-    const jobs = new PacedJobs(job, (command, args) => this.#nodes.run(command, args), pace);
+    const jobs = new PacedJobs(this.#job.id, (command, args) => this.#nodes.run(command, args), pace);
     const file = await this.#nodes.belowTop();
     await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
     if (base === "") await jobs.mirror((paced) => this.#sendAll(paced, onProgress));
@@ -442,11 +483,14 @@ export class QemuLink implements VmLink {
     });
   }
 
-  #linkEqual({ link, since }: CopyTarget): Promise<void> {
+  #linkEqual(target: CopyTarget): Promise<void> {
     return this.#whileStopped(async () => {
-      if ((await this.#status()) !== "prelaunch") throw failure("the guest has run without it");
-      await this.#enterEqual(link);
-      await writeJson(this.#own, "linked.json", { since }).catch(ignore("disk-full")); // for `endLink`
+      const isSwapped = (await readJson(this.#dir, pauseMarkers["awaits-link"]))?.["isSwapped"] === true;
+      if ((await this.#status()) !== (isSwapped ? "paused" : "prelaunch"))
+        throw failure("the guest has run without it");
+      const marker = await linkedMarker(this.#dir, { ...target, forgetsFormerLinks: isSwapped });
+      await this.#enterEqual(target.link);
+      await writeJson(this.#own, "linked.json", marker).catch(ignore("disk-full")); // for `endLink`
     });
   }
 
@@ -463,40 +507,14 @@ export class QemuLink implements VmLink {
    * guest does not wait for it.
    */
   async #sendAll(paced: QmpArguments, onProgress: OnProgress): Promise<void> {
-    const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
-    await this.#nodes.add(nodes.source, { ...fileOptions(this.#dir), ...access, "read-only": true, locking: "off" });
+    await this.#nodes.addSource(nodes.source);
     this.sendsInBackground = true;
     try {
-      await this.#send("blockdev-mirror", { device: nodes.source, sync: "full", ...paced }, onProgress);
+      await this.#job.send("blockdev-mirror", { device: nodes.source, sync: "full", ...paced }, onProgress);
     } finally {
       this.sendsInBackground = false;
     }
     await this.#nodes.remove(nodes.source);
-  }
-
-  async #send(command: string, what: QmpArguments, onProgress?: OnProgress): Promise<void> {
-    await this.#run(command, { "job-id": job, target: nodes.copy, "auto-dismiss": false, ...what });
-    const ended = await this.#endOfJob(onProgress);
-    if (ended === undefined) throw failure("the job that fills the second copy is gone");
-    if (ended.error !== undefined) throw failure(ended.error);
-  }
-
-  /** Waits until the job, if there is one, has ended, and returns it. `detach` may have dismissed it meanwhile. */
-  async #endOfJob(onProgress?: OnProgress): Promise<Job | undefined> {
-    for (let pauseMs = jobPoll.firstMs; ; await delay(pauseMs), pauseMs = nextBackoffMs(jobPoll, pauseMs)) {
-      const found = await this.#job();
-      if (found === undefined) return undefined;
-      onProgress?.({ bytes: found["current-progress"], total: found["total-progress"] });
-      // This completes a mirror job that has sent everything.
-      if (found.status === "ready") await this.#nodes.attempt("block-job-cancel", { device: job });
-      if (found.status !== "concluded") continue;
-      await this.#run("job-dismiss", { id: job });
-      return found;
-    }
-  }
-
-  async #job(): Promise<Job | undefined> {
-    return ((await this.#run("query-jobs")) as readonly Job[]).find(({ id }) => id === job);
   }
 
   async #unsent(file: string): Promise<number> {
@@ -505,16 +523,13 @@ export class QemuLink implements VmLink {
   }
 
   async progress(): Promise<number> {
-    // A job counts no progress while it zeroes the copy.
-    if (this.#isFilling)
-      return ((await this.#job())?.["current-progress"] ?? 0) + (await this.#nodes.highestWriteToCopy());
+    if (this.#isFilling) return this.#job.progress();
     const devices = (await this.#run("query-blockstats")) as readonly Statistics[];
     return devices.reduce((sum, { stats }) => sum + stats.wr_operations, 0);
   }
 
-  /** QMP has no command that reads from a node. This one returns also after an error. */
-  async probe(): Promise<void> {
-    await this.#run("human-monitor-command", { "command-line": `qemu-io ${nodes.copy} "read -q 0 512"` });
+  probe(): Promise<void> {
+    return this.#nodes.probe(nodes.copy);
   }
 
   async ping(): Promise<void> {
@@ -537,8 +552,8 @@ export class QemuLink implements VmLink {
     await this.#qemu.requireConnection?.();
     await this.cut();
     if (this.#pause.has("lost-writes")) return;
-    await this.#nodes.attempt("job-cancel", { id: job });
-    await this.#endOfJob();
+    await this.successor.endIfAny();
+    await this.#job.cancel();
     await this.#whileStopped(async () => {
       if ((await this.#nodes.belowTop()) === nodes.both) await this.#nodes.leaveQuorum();
       await this.#nodes.attempt("block-dirty-bitmap-remove", { node: await this.#nodes.belowTop(), name: bitmap });

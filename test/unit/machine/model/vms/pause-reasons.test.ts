@@ -5,6 +5,7 @@ import { type PauseReason, PauseReasons, type PauseStep } from "../../../../../s
 const ends: Record<PauseStep, readonly PauseReason[]> = {
   resume: ["user", "leaving", "disk-error"],
   "cancel-move": ["leaving"],
+  swap: ["copy-failed"],
   "abort-move": ["copy-failed"],
   arrive: ["arriving"],
   link: ["awaits-link"],
