@@ -2,19 +2,22 @@
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
 import { WritingVm } from "../chaos/writing-vm.ts";
-import { type Cluster, shortLeases } from "./cluster.ts";
+import { formerBuild, level9Commit } from "../upgrade/former-build.ts";
+import { readyLeader } from "./cluster-level.ts";
+import { type Cluster, shortLeases, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { endProcessesIn, killIfThere, processesIn } from "./own-processes.ts";
 import { succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { story } from "./story.ts";
-import type { TestNode } from "./test-node.ts";
+import type { LaunchOptions, TestNode } from "./test-node.ts";
 
 const run = useRun();
+const { directory: former = "", missing } = await formerBuild(level9Commit);
 const waitMs = 180_000;
 const problems: string[] = [];
 let cluster: Cluster;
@@ -73,16 +76,25 @@ async function forget(node: TestNode): Promise<void> {
   await eventually(async () => !(await says("volume", "list")).includes(node.name), waitMs, "the copy is deleted");
 }
 
+async function formCluster(launchOptions: LaunchOptions): Promise<void> {
+  await run.stopClusters();
+  cluster = await run.cluster(3, launchOptions);
+  await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
+  await cluster.any.json(["vm", "create", "db", "--disk", "64", "--replicas", "2", "--wait", "--timeout", "300s"]);
+}
+
+async function startWriter(): Promise<void> {
+  const context = { address: () => cluster.live[0]?.address, report: (text: string) => void problems.push(text) };
+  writer = new WritingVm("db", (await cluster.vm("db")).uuid, "qemu", context);
+  writer.start();
+}
+
 describe.skipIf(missingForQemu("qemu-nbd") !== null)("a replica whose worker is drained", () => {
   beforeAll(async () => {
-    cluster = await run.cluster(3, { flags: [...shortLeases().flags, "--transfer-bandwidth", "16Mbit"] });
-    await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
-    await cluster.any.json(["vm", "create", "db", "--disk", "64", "--replicas", "2", "--wait", "--timeout", "300s"]);
+    await formCluster({ flags: [...shortLeases().flags, "--transfer-bandwidth", "16Mbit"] });
     // With this data, a fill takes some seconds.
     await says("vm", "exec", "db", "--", "sh", "-c", "yes | dd of=/dev/vda bs=4k seek=10240 count=4096; sync");
-    const context = { address: () => cluster.live[0]?.address, report: (text: string) => void problems.push(text) };
-    writer = new WritingVm("db", (await cluster.vm("db")).uuid, "qemu", context);
-    writer.start();
+    await startWriter();
     return () => writer.stop();
   });
 
@@ -163,5 +175,26 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a replica whose worker is 
     await inSyncOn(next);
     expect([(await cluster.vm("db")).ownerName, problems]).toEqual([old.name, []]);
     await owner.start();
+  });
+});
+
+describe.skipIf((missing ?? missingForQemu("qemu-nbd")) !== null)("with the history of Git", () => {
+  test("the replica of a guest that 0.6.0 has started moves in the same way", async () => {
+    await formCluster({ ...steadyLeader, program: former });
+    const { pid } = await cluster.vmWithPid("db");
+    for (const node of cluster.nodes) {
+      node.launchOptions = steadyLeader;
+      await node.restart();
+    }
+    await (await readyLeader(cluster)).json(["cluster", "upgrade", "--finish"]);
+    await startWriter();
+    onTestFinished(() => writer.stop());
+    const { old, next } = await workers();
+    await expectAllOn(old);
+    const before = await exclusions();
+    await endDrain(old);
+    await inSyncOn(next);
+    await expectAllOn(next);
+    expect([await exclusions(), (await cluster.vmWithPid("db")).pid]).toEqual([before, pid]);
   });
 });

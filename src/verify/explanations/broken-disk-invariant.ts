@@ -57,6 +57,12 @@ function lostByChange({ index, op, since, before, after }: TracedDiskChange): Br
   if (op === "vm-hand-over" && !isKept && after.copies.some(({ state }) => state === "in-sync"))
     return { law: "InSyncHasFlushed", facts: `entry ${index} keeps a copy in sync that was excluded during the move` };
   const included = after.copies.find(({ state }) => state === "in-sync");
+  const isOutdated = included?.since !== since || !isKept;
+  if (op === "volume-swap" && isOutdated)
+    return {
+      law: "InSyncHasFlushed",
+      facts: `entry ${index} puts a successor in sync without which the guest has gone on`,
+    };
   if (op !== "volume-in-sync" || included === undefined || included.since === since) return undefined;
   return { law: "InSyncHasFlushed", facts: `entry ${index} accepts a report from before the exclusion of the copy` };
 }

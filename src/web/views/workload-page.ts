@@ -153,10 +153,10 @@ function placementOf(
 
 function replicaOf({ details: { secondCopy } }: Workload): State | null {
   if (secondCopy === undefined) return null;
-  const { worker, state, lacks, reason = "" } = secondCopy;
+  const { worker, state, lacks, movesTo, reason = "" } = secondCopy;
   if (state === "none") return { word: "no replica", tone: "wait", reason };
   return {
-    word: `replica on ${worker} is ${state.replace("-", " ")}`,
+    word: `replica on ${worker} is ${state.replace("-", " ")}${movesTo === undefined ? "" : `, and moves to ${movesTo}`}`,
     tone: state === "in-sync" && lacks === undefined ? "good" : "wait",
     reason: lacks === undefined ? "" : `it cannot take over: ${worker} ${lacks}`,
   };

@@ -29,6 +29,7 @@ export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
     readonly state: string;
     readonly reason?: string;
     readonly lacks?: string;
+    readonly movesTo?: string;
   };
 }
 

@@ -130,6 +130,18 @@ test("the successor becomes the replica at once if the drained worker dies", asy
   await expectValidResult(result);
 });
 
+test("a drain of the successor's worker gives up the successor, and the replica stays in sync", async () => {
+  const result = play(function* (ops) {
+    const before = copyInSync(ops.machine!, { uuid });
+    const { next } = yield* beginDrain(ops);
+    admin(ops, next, "draining");
+    while (ops.machine!.workers.get(next.id)?.admin !== "drained") yield 20;
+    yield 1_000;
+    expect(listCopies(ops.machine!, uuid)).toEqual([before]);
+  });
+  await expectValidResult(result);
+});
+
 test("an undrain gives up the successor, and leaves the replica as it is", async () => {
   const result = play(function* (ops) {
     const before = copyInSync(ops.machine!, { uuid });

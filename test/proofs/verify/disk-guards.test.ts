@@ -1,6 +1,6 @@
 /**
- * Each guard of `Volumes.tla` and `Replicas.tla` that a trace can show has a run here that breaks it. The verdict must
- * name the law. The guards that no line shows are the assumptions of `MCDisks.tla`.
+ * Each guard of `Volumes.tla`, `Replicas.tla` and `ReplicaSwaps.tla` that a trace can show has a run here that breaks
+ * it. The verdict must name the law. The guards that no line shows are the assumptions of `MCDisks.tla`.
  */
 
 import { expect, test } from "vitest";
@@ -48,6 +48,20 @@ function* copies(operator: CopyOperator): Steps {
   lost.start();
 }
 
+/** The replica of `db` moves. The first successor is given up. */
+function* swaps(operator: CopyOperator): Steps {
+  yield* operator.createWithCopy();
+  const { id: node } = operator.keeper!;
+  for (const [admin, ms] of [
+    ["draining", 30],
+    ["active", 2_000],
+    ["draining", 6_000],
+  ] as const) {
+    operator.give({ kind: "worker-admin", node, admin });
+    yield ms;
+  }
+}
+
 function played(story: (operator: CopyOperator, parts: SimulationParts) => Steps) {
   let isOver = false;
   function* whole(operator: CopyOperator, parts: SimulationParts): Steps {
@@ -70,7 +84,7 @@ function played(story: (operator: CopyOperator, parts: SimulationParts) => Steps
   });
 }
 
-const runs = { Volumes: played(moves), Replicas: played(copies) };
+const runs = { Volumes: played(moves), Replicas: played(copies), ReplicaSwaps: played(swaps) };
 
 type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> };
 type Change = Mutable<TracedDiskChange>;
@@ -235,6 +249,45 @@ const replicas: Readonly<Record<string, readonly [law: string, lie: Lie]>> = {
   ],
 };
 
+const lastSync = (files: Files): Location => {
+  const [{ since }] = changesOf(files, "volume-swap") as [Change];
+  return find(files, (line) => line.event === "SyncCopy" && line["since"] === since);
+};
+const asks = (request: string): NewLine => ({ event: "AskDriver", vm: db, uuid: dbId, request });
+const replicaIn = (disk: Change["before"]) => disk.copies.find(({ state }) => state === "in-sync")!;
+
+const replicaSwaps: typeof volumes = {
+  "PlaceNext: the replica stays in sync": [
+    "InSyncHasFlushed",
+    entry("volume-place", (s) => (replicaIn(s.after).state = "kept")),
+  ],
+  "Withdraw: only the home withdraws": [
+    "InSyncHasFlushed",
+    entry("volume-withdraw", (s) => (s.node = replicaIn(s.before).node)),
+  ],
+  "Swap: the report is about this successor": ["InSyncHasFlushed", entry("volume-swap", (s) => (s.since -= 1))],
+  "Swap: the former replica is excluded": [
+    "InSyncHasFlushed",
+    entry("volume-swap", (s) => (s.after.copies.find(({ state }) => state === "kept")!.state = "in-sync")),
+  ],
+  "Complete: the successor was filled": [
+    "InSyncHasFlushed",
+    (files) => {
+      const { lines, at } = lastSync(files);
+      lines.splice(at, 1);
+    },
+  ],
+  "Relink: the swap is applied": ["InSyncHasFlushed", (files) => append(files, lastSync(files), [asks("swap-link")])],
+  "Release: no report is under way": [
+    "InSyncHasFlushed",
+    (files) => append(files, lastSync(files), [asks("keep-link")]),
+  ],
+  "Release: the swap has not happened": [
+    "InSyncHasFlushed",
+    (files) => void (find(files, (line) => line["request"] === "swap-link").line["request"] = "keep-link"),
+  ],
+};
+
 function destroyOwnFile(step: string, ground: string) {
   return (files: Files): void =>
     append(files, first(files, "SyncCopy"), [{ event: "DestroyData", vm: db, uuid: dbId, step, ground }]);
@@ -248,6 +301,7 @@ test.each(Object.entries(runs))("the run for %s is accepted as it is", async (_m
 test.each([
   ...Object.entries(volumes).map(([guard, sample]) => ["Volumes", guard, ...sample] as const),
   ...Object.entries(replicas).map(([guard, sample]) => ["Replicas", guard, ...sample] as const),
+  ...Object.entries(replicaSwaps).map(([guard, sample]) => ["ReplicaSwaps", guard, ...sample] as const),
 ])("%s, %s: %s", async (model, _guard, invariant, lie) => {
   const files = filesOf(runs[model]);
   lie(files);

@@ -25,6 +25,14 @@ test("a copy that hangs is cut off after 5 s", async () => {
   expect([await after(5_500), await after(1_000)]).toEqual([null, "it has not answered for 5 s"]);
 });
 
+test("a successor that may have silenced the replica is cut off first, and the replica gets 3 s more", async () => {
+  const successor = { isConnected: true, cut: async () => void (successor.isConnected = false) };
+  const after = watch({ progress: never, successor: successor as VmLink["successor"] });
+  expect([await after(5_500), successor.isConnected]).toEqual([null, true]);
+  expect([await after(3_000), successor.isConnected]).toEqual([null, false]);
+  expect(await after(1_000)).toBe("it has not answered for 5 s");
+});
+
 test("a copy is not blamed while QEMU itself does not run", async () => {
   expect(await watch({ progress: never, ping: never })(2 * hangMs)).toBeNull();
 });
