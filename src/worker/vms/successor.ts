@@ -47,10 +47,9 @@ function settledVm({ machine, options, processes, mayRun }: Worker, uuid: string
   if (vm?.owner !== options.self || vm.migration !== undefined) return undefined;
   const running = processes.get(uuid);
   if (running === undefined) return mayRun && isVolumeAtRest(vm) ? vm : undefined;
-  const isUp = vm.observedGeneration === running.generation || vm.observedGeneration === vm.generation;
   // No other copy can be filled from a disk that fails.
   const isSound = !running.isSuspended && running.diskFault === null;
-  return isUp && isSound && (vm.observed === "running" || vm.observed === "paused") ? vm : undefined;
+  return isSound && (vm.observed === "running" || vm.observed === "paused") ? vm : undefined;
 }
 
 /** `isOverdue`: the successor could not be filled for a long time. */
@@ -87,7 +86,6 @@ function* keepSuccessor(worker: Worker, uuid: string): Steps {
       else if (kind === "fill") yield* fill(worker, vm, isOver);
       else if (kind === "wait") yield* sleep(worker, pause.lastMs, isOver);
       else yield* withdraw(worker, vm, kind === "release");
-      if (kind === "renew") continue;
       pauseMs = pause.firstMs;
       failsSinceMs = Infinity;
     } catch (error) {
@@ -96,8 +94,7 @@ function* keepSuccessor(worker: Worker, uuid: string): Steps {
         failsSinceMs = Math.min(failsSinceMs, worker.nowMs);
         log(worker, "warn", "the replica of a disk has not moved yet", { vm: vm.spec.name, error: error.message });
       }
-      yield* sleep(worker, pause.firstMs);
-      yield* sleep(worker, pauseMs - pause.firstMs, isOver);
+      yield* isOver() ? sleep(worker, pause.firstMs) : sleep(worker, pauseMs, isOver);
       pauseMs = nextBackoffMs(pause, pauseMs);
     }
   }

@@ -14,6 +14,7 @@
 import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { asOlderCopy, type CopyRecord, copyKey } from "../../model/disks/volume-record.ts";
+import { isEmptied } from "../../model/placement/drain-record.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { copyInSync, isAlive, successorOf, workerName } from "../../state/query.ts";
@@ -32,7 +33,7 @@ export function swappableSuccessor(state: MachineState, vm: VmRecord): CopyRecor
 
 /** Returns whether a replica on the worker of the successor would stay there. */
 export function isFitSuccessor(state: MachineState, vm: VmRecord, { node }: CopyRecord): boolean {
-  const isOpen = isAlive(state, node) && state.workers.get(node)?.admin === "active";
+  const isOpen = isAlive(state, node) && !isEmptied(state.workers.get(node));
   if (!isOpen || lastingLack(state, vm, node) === null) return isOpen;
   const other = placeReplica(state, vm);
   return typeof other !== "string" || lastingLack(state, vm, other) !== null;
