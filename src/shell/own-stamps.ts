@@ -35,7 +35,7 @@ import {
 import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/disks/stamp-note.ts";
 import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/disks/stamp-note.ts";
 import { exceedsCrash, type LastWrite, lastWriteOf, suspectOf } from "../machine/model/disks/stamp-note.ts";
-import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/disks/stamp-record.ts";
+import { hasLatestRun, isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/disks/stamp-record.ts";
 import type { PlacedStamp, Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
 import { type CopyRecord, hasVolume, containsData } from "../machine/model/disks/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, replicaOf } from "../machine/state/query.ts";
@@ -386,8 +386,8 @@ export class OwnStamps {
     const ports = this.#ports;
     const copy = replicaOf(ports.machine(), uuid);
     if (copy === undefined || levelOf(ports.machine()) < stampLevel) return undefined;
-    if (recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self) === undefined)
-      yield* this.renew(uuid, "exclusion");
+    // A replica that has missed a stamp may have become the volume. Its stamp would make the copy look older.
+    if (!hasLatestRun(getVmByUuid(ports.machine(), uuid), ports.self)) yield* this.renew(uuid, "exclusion");
     const ticked = isRound ? yield* this.#locks.run(uuid, this.#writeTick(copy, true)) : undefined;
     let note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
     if (this.#isBehindAtSameRest(uuid, note)) {

@@ -17,16 +17,20 @@ import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { lastingLack } from "../../machine/decisions/failover/takeover.ts";
 import { isLeaving } from "../../machine/decisions/migrations/copy-drain.ts";
 import { placeReplica } from "../../machine/decisions/placement/placement.ts";
+import { hasLatestRun } from "../../machine/model/disks/stamp-record.ts";
 import { type CopyRecord, isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
 import { levelOf, successorLevel } from "../../machine/model/level.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
+import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid, replicaOf, successorOf } from "../../machine/state/query.ts";
+import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import { mustMove, pause, place, replaceAfterMs } from "./replica.ts";
 import { reportSuccessor, withdraw } from "./replica-swap.ts";
 import { renewStamp } from "./stamps.ts";
 import { fillStopped } from "./stopped-copy.ts";
 import { log, request, RequestFailed, sleep, wakeAt, watchOnce } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
+
+const sealAttempts = 3;
 
 interface Duty {
   /** `renew`: the replica was excluded since the successor got its `sinceIndex`. `wait`: its worker has failed. */
@@ -116,11 +120,27 @@ function* fill(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps {
 
 /** A start withdraws the successor, so no swap can follow a write of the next guest. */
 function* fillAtRest(worker: Worker, vm: VmRecord, next: CopyRecord, isOver: () => boolean): Steps {
+  // The successor gets the stamp of the volume, which must not be earlier than its own.
+  yield* sealUntil(worker, vm, worker.options.self);
   const filled = yield* fillStopped(worker, next, isOver);
   if (filled === null || isOver()) return;
   yield* reportSuccessor(worker, vm, next, filled);
-  const isUsed = (): boolean => worker.processes.has(vm.uuid) || settledVm(worker, vm.uuid) === undefined;
-  if (!isUsed()) yield* renewStamp(worker, vm.uuid, "filled", isUsed);
+  yield* seal(worker, vm);
+  yield* sealUntil(worker, vm, next.node);
+}
+
+/** Gives the volume of a stopped VM, and its replica, the next stamp. */
+function* seal(worker: Worker, { uuid }: VmRecord): Steps {
+  const isUsed = (): boolean => worker.processes.has(uuid) || settledVm(worker, uuid) === undefined;
+  if (!isUsed()) yield* renewStamp(worker, uuid, "filled", isUsed);
+}
+
+/** Repeats that a few times until `node` has the stamp. A new replica takes none before it has applied the swap. */
+function* sealUntil(worker: Worker, vm: VmRecord, node: NodeId): Steps {
+  for (let left = sealAttempts; left > 0 && !hasLatestRun(latestOf(worker.machine, vm), node); left--) {
+    if (node !== worker.options.self) yield* sleep(worker, pause.firstMs);
+    yield* seal(worker, vm);
+  }
 }
 
 /** Sends all but the last changes, and waits while the watch of the link does the rest (`replica-swap.ts`). */

@@ -62,6 +62,11 @@ export function recordedStamp(vm: Stamped | undefined, node: NodeId): StampRecor
   return vm?.stamps?.find((record) => record.node === node);
 }
 
+/** Returns whether the file of `node` has a recorded stamp, and no other file has reached a later run. */
+export function hasLatestRun(vm: Stamped | undefined, node: NodeId): boolean {
+  return recordedStamp(vm, node)?.run === latestRun(vm);
+}
+
 /** Returns 0 if no stamp is recorded. */
 export function latestRun(vm: Stamped | undefined): number {
   return Math.max(0, ...(vm?.stamps ?? []).map(({ run }) => run));
