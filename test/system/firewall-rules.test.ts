@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { allowIn } from "../../src/vm/network/firewall-listing.ts";
+import { filterHandle } from "../../src/vm/network/firewall-scripts.ts";
 import { TapFirewall } from "../../src/vm/network/tap-firewall.ts";
 import { runTool } from "../../src/vm/network/tools.ts";
 import { missingProgram } from "../optional-programs.ts";
@@ -37,7 +38,7 @@ const readBack = async () => allowIn((await firewall.read([tap])).get(tap)!);
 /** Builds frames from 10.7.0.1 or fd07::1 to the guest. Checksums of the transport layer do not matter to a filter. */
 const frames = String.raw`
 import json, socket, struct, sys
-link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)); link.bind(("eth0", 0))
+link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)); link.bind((sys.argv[2] if sys.argv[2:] else "eth0", 0))
 def frame(kind, body): return b"\x02\0\0\0\0\x02\x02\0\0\0\0\x01" + struct.pack("!H", kind) + body
 def v4(proto, body, source="10.7.0.1", target="10.7.0.2", fragment=0):
     body += label
@@ -77,7 +78,10 @@ const sender = String.raw`
 import os
 os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
 for index, source in enumerate(json.loads(sys.argv[1])):
-    label = b"<<%d>>" % index; link.send(eval(source))
+    label = b"<<%d>>" % index
+    try: link.send(eval(source))
+    except OSError as error: # a filter of the sending device has dropped it
+        if error.errno != 105: raise
 `;
 const end = `label = b"<<end>>"; link.send(arp())`;
 
@@ -206,6 +210,53 @@ print(count)
     await allow("tcp:443");
     expect(await arriving(["v4(6, tcp(80))"])).toEqual([]);
     expect(await firewall.read([tap])).toMatchObject(new Map([[tap, { hasMarkFilter: true }]]));
+  });
+
+  test.each([
+    ["a chain", `add chain ${table} own-1 { type filter hook forward priority 0; policy drop; }`],
+    ["an element", `flush map ${table} to_guest; add element ${table} to_guest { "${tap}" : drop }`],
+  ])("%s that an admin has added to the table is deleted, whether the tap has rules or not", async (_, addition) => {
+    for (const rules of [["tcp:443"], []]) {
+      await allow("tcp:443");
+      sh(host, `nft '${addition}'`);
+      await allow(...rules);
+      expect(await arriving(["v4(6, tcp(443))"])).toHaveLength(1);
+    }
+    expect(sh(host, "nft list ruleset")).toBe("");
+  });
+
+  test("the rules of a saved ruleset are deleted, also those of a tap that is gone", async () => {
+    await allow("none");
+    const saved = sh(host, "nft list ruleset");
+    await allow();
+    await inHost(["nft", "-f", "-"], saved + saved.replaceAll(tap, "gone").replaceAll(/^\t\t\S+ vmap .*/gm, ""));
+    expect(await readBack()).toEqual(["none"]);
+    const isGone = (name: string): boolean => name === "gone";
+    expect(await firewall.keep(() => new Map([[tap, null]]), isGone)).toEqual(new Map());
+    expect(sh(host, "nft list ruleset")).toBe("");
+  });
+
+  test("what a bridge sends past nftables passes, and nothing else that lacks the mark", async () => {
+    await allow("none");
+    const behindOptions = (next: number, body: string) => `v6(0, bytes([${next}, 0, 5, 2, 0, 0, 1, 0]) + ${body})`;
+    const passing = ["arp()", "v6(58, icmp(136))", "v4(2, icmp(17))", behindOptions(58, "icmp(130)")];
+    const dropped = ["v4(6, tcp(80))", "v6(6, tcp(80))", "v6(58, icmp(128))", behindOptions(58, "icmp(128)")].concat([
+      behindOptions(17, "udp(53, 130 << 8)"),
+      "v6(17, udp(53, 136 << 8))",
+    ]);
+    const sources = [...passing, ...dropped];
+    const seen = await watch();
+    python(host, sender + end, JSON.stringify(sources), tap);
+    expect((await seen()).map((index) => sources[Number(index)])).toEqual(passing);
+  });
+
+  test.each([[["tcp:443"]], [[]]])("the filter of 0.6.0 is replaced or deleted for the rules %j", async (rules) => {
+    await allow("tcp:443");
+    const former = "4,32 0 0 4294963220,21 0 1 1644167169,6 0 0 0,6 0 0 2";
+    sh(host, `tc filter replace dev ${tap} egress pref 1 handle ${filterHandle(tap)} bpf da bytecode "${former}"`);
+    await allow(...rules);
+    expect(sh(host, `tc filter show dev ${tap} egress`)).not.toContain(former);
+    expect(await arriving(["v4(6, tcp(80))", "v4(6, tcp(443))"])).toHaveLength(2 - rules.length);
   });
 
   test("if nft refuses the rules, the tap is closed, and the cause is named", async () => {

@@ -5,6 +5,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect } from "vitest";
@@ -209,6 +210,16 @@ describe.skipIf(reason !== null)("firewall rules", () => {
       waitMs,
       "all is back",
     );
+  });
+
+  step("rules that return with a saved ruleset are deleted", async () => {
+    const saved = join(run.directory, "nftables.conf");
+    n1.do(`(echo flush ruleset; nft list ruleset) >${saved}`);
+    await n2.json("vm", "set", "web", "--unset", "allow");
+    await expectPorts(world, webAddress, [80, 81]);
+    expect(n1.do(`nft -f ${saved}; cat ${saved}`)).toContain("blixard_firewall");
+    await eventually(() => expectPorts(world, webAddress, [81]).then(() => true), waitMs, "the port is open again");
+    await n2.json("vm", "set", "web", ...allowing(rules));
   });
 
   step("a worker that fails to change the rules says so, in `vm set` and in `cluster health`", async () => {

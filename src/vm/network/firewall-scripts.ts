@@ -9,6 +9,7 @@
  *
  * A reload of the host's firewall deletes all tables of nftables, but no filter of `tc`. So the rules only mark what
  * they accept, and the tap drops every frame without that mark. Whatever is deleted from the table, no port opens.
+ * Some frames that the bridge itself sends pass no hook of nftables, so the tap accepts their kinds without a mark.
  */
 
 import { createHash } from "node:crypto";
@@ -99,6 +100,24 @@ export function tapDeletion(tap: string): string {
   );
 }
 
+/** Parts of the table that no daemon has added. */
+export interface Strays {
+  readonly chains: readonly string[];
+  readonly elements: readonly { readonly map: string; readonly key: string }[];
+}
+
+/** Returns the script that makes these parts harmless. `strayDeletion` follows when no rule refers to them any more. */
+export function strayFlush({ chains, elements }: Strays): readonly string[] {
+  return [
+    ...elements.map(({ map, key }) => lines(`delete element ${firewallTable} ${map} { "${key}" }`)),
+    ...chains.map((name) => lines(`flush chain ${firewallTable} ${name}`)),
+  ];
+}
+
+export function strayDeletion({ chains }: Strays): readonly string[] {
+  return chains.map((name) => lines(`delete chain ${firewallTable} ${name}`));
+}
+
 /** The kernel refuses this script while a tap has rules, because they refer to the chain. */
 export const unusedTableDeletion = lines(`delete chain ${firewallTable} pass`, `delete table ${firewallTable}`);
 
@@ -146,8 +165,37 @@ function lines(...commands: readonly string[]): string {
   return `${commands.join("\n")}\n`;
 }
 
-/** Classic BPF: load the mark of the frame; if it is `passedMark`, return TC_ACT_OK, else TC_ACT_SHOT. */
-export const markProgram = `4,32 0 0 4294963220,21 0 1 ${passedMark},6 0 0 0,6 0 0 2`;
+/** Instructions of classic BPF, and the verdicts TC_ACT_OK and TC_ACT_SHOT. */
+const bpf = { word: 32, half: 40, byte: 48, jumpIfEqual: 21, accept: "6 0 0 0", drop: "6 0 0 2" } as const;
+
+/** Says that the frame has `value` at `offset`. */
+type FrameTest = readonly [load: number, offset: number, value: number];
+
+const etherType = (type: number): FrameTest => [bpf.half, 12, type];
+
+/** A tap accepts a frame that passes all tests of one row. `basicRules` pass these kinds, too, and none has a port. */
+const acceptedFrames: readonly (readonly FrameTest[])[] = [
+  // This offset stands for the mark.
+  [[bpf.word, 0xffff_f014, passedMark]],
+  // A bridge with `neigh_suppress` answers ARP and neighbour solicitations for its other ports.
+  [etherType(0x0806)],
+  [etherType(0x86dd), [bpf.byte, 20, 58], [bpf.byte, 54, 136]],
+  // A bridge with `mcast_querier` sends IGMP, and MLD queries behind a hop-by-hop header of 8 bytes.
+  [etherType(0x0800), [bpf.byte, 23, 2]],
+  [etherType(0x86dd), [bpf.byte, 20, 0], [bpf.half, 54, 58 << 8], [bpf.byte, 62, 130]],
+];
+
+/** A test that fails jumps to the next row. */
+function instructionsFor(tests: readonly FrameTest[]): readonly string[] {
+  const checks = tests.flatMap(([load, offset, value], index) => [
+    `${load} 0 0 ${offset}`,
+    `${bpf.jumpIfEqual} 0 ${2 * (tests.length - index) - 1} ${value}`,
+  ]);
+  return [...checks, bpf.accept];
+}
+
+const instructions = [...acceptedFrames.flatMap(instructionsFor), bpf.drop];
+export const markProgram = [instructions.length, ...instructions].join();
 
 /** The listing of a filter does not name its device, so each tap gets a handle of its own. */
 export function filterHandle(tap: string): string {

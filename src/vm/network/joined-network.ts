@@ -93,7 +93,10 @@ export class JoinedNetwork {
     const wanted = new Map(
       guests.map(({ tap, allow }) => [tap, allow === undefined ? null : { allow, daemonAddress }]),
     );
-    this.#firewallProblems = await this.firewall.keep(() => wanted, true);
+    this.#firewallProblems = await this.firewall.keep(
+      () => wanted,
+      () => true,
+    );
     return this.#firewallProblems;
   }
 

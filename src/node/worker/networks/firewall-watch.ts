@@ -3,8 +3,9 @@
  * sets the rules itself, and `JoinedNetwork` those of private networks.
  *
  * A round follows each change of the state. Every few seconds, it also compares the kernel and QEMU with the rules, so
- * that they return after a reload of the host's firewall. Until this daemon has caught up with the leader, it enforces
- * the rules in the run directory (`firewall-record.ts`), because an older state could open a port again.
+ * that they return after a reload of the host's firewall. That reload may also bring back rules from a saved ruleset, so
+ * the guests without rules are compared, too. Until this daemon has caught up with the leader, it enforces the rules in
+ * the run directory (`firewall-record.ts`), because an older state could open a port again.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -15,7 +16,7 @@ import { getVmByUuid } from "../../../machine/state/query.ts";
 import { fallBack, logUnexpected } from "../../../system/expected-errors.ts";
 import type { RunDir, VmHandle } from "../../../vm/driver.ts";
 import { devicesOfMachine } from "../../../vm/network/joined-network.ts";
-import { machineFirewall, type WantedRules } from "../../../vm/network/tap-firewall.ts";
+import { machineFirewall, unreadable, type WantedRules } from "../../../vm/network/tap-firewall.ts";
 import { type FirewallRecord, readFirewallRecord } from "../../../vm/qemu/network/firewall-record.ts";
 import { writeFirewallRecord } from "../../../vm/qemu/network/firewall-record.ts";
 import { tapsOf } from "../../../vm/qemu/network/tap.ts";
@@ -44,7 +45,8 @@ interface Guest {
 }
 
 function mayBeClosed({ record, problems }: Guest): boolean {
-  return record !== null && (isFiltered(record.allow) || problems.taps !== null || problems.ports !== null);
+  if (record === null) return typeof problems.taps === "string";
+  return isFiltered(record.allow) || problems.taps !== null || problems.ports !== null;
 }
 
 export class FirewallWatch {
@@ -120,11 +122,16 @@ export class FirewallWatch {
     for (const handle of [...this.#handles.values()].filter(({ forwards }) => forwards !== undefined)) {
       const guest = this.#guests.get(handle) ?? (await this.#add(handle));
       await this.#follow(guest).catch(logUnexpected);
-      if (!mayBeClosed(guest)) continue;
-      if (checksAll || guest.problems.taps === undefined) due.push(guest);
-      if (checksAll || guest.problems.ports === undefined) this.#keepPorts(guest);
+      if (this.#hasKnownRules(guest) && (checksAll || guest.problems.taps === undefined)) due.push(guest);
+      if (mayBeClosed(guest) && (checksAll || guest.problems.ports === undefined)) this.#keepPorts(guest);
     }
     await this.#keepTaps(due);
+  }
+
+  /** A guest without a record is opened only if the state, too, gives it no rules. Its record may have been lost. */
+  #hasKnownRules({ handle, record }: Guest): boolean {
+    const spec = getVmByUuid(this.#options.machine(), handle.identity.uuid)?.spec;
+    return record !== null || (spec !== undefined && !isFiltered(spec.allow));
   }
 
   async #add(handle: VmHandle): Promise<Guest> {
@@ -174,9 +181,12 @@ export class FirewallWatch {
       return new Map(entries);
     };
     const hasTaps = withTaps.some(({ taps }) => taps.length > 0);
-    const problems = hasTaps ? await machineFirewall.keep(wanted) : undefined;
-    for (const { guest, taps } of withTaps)
-      this.#note(guest, "taps", taps.map((tap) => problems?.get(tap)).find((one) => one !== undefined) ?? null);
+    const problems = hasTaps ? await machineFirewall.keep(wanted, (tap) => !devicesOfMachine().has(tap)) : undefined;
+    for (const { guest, taps } of withTaps) {
+      const problem = taps.map((tap) => problems?.get(tap)).find((one) => one !== undefined) ?? null;
+      // A guest that has never had rules needs neither program.
+      this.#note(guest, "taps", problem === unreadable && guest.record === null ? null : problem);
+    }
   }
 
   #keepPorts(guest: Guest): void {
