@@ -8,6 +8,7 @@ import { shareableText } from "../machine/model/access/shareable-text.ts";
 import { clusterHealth } from "../cli/work/cluster/cluster-health.ts";
 import { surveyCluster } from "../client/cluster/cluster-wait.ts";
 import { type ReachedNode, surveyNodes } from "../client/cluster/node-survey.ts";
+import { troubledWorkloads } from "../client/monitoring/trouble-warnings.ts";
 import { healthWarnings } from "../client/monitoring/health-warnings.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { attempt } from "../client/validation/validation-run.ts";
@@ -80,7 +81,7 @@ function jsonOf(value: unknown): string {
 
 async function healthOf(daemon: DaemonSession): Promise<unknown> {
   const survey = await daemon.read((client, options) => surveyCluster(client, options, { withCopies: true }));
-  const warnings = await healthWarnings(daemon, survey, null);
+  const warnings = await healthWarnings(daemon, survey, null, await troubledWorkloads(daemon));
   // Hide the warnings of these topics: they can quote the output of a command, or the answer of another server.
   const quoting = ["maintenance", "notifications"];
   const texts = warnings.map(({ topic, text }) => (quoting.includes(topic) ? `${topic}: ${hidden}` : text));

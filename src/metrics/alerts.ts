@@ -4,7 +4,7 @@
  */
 
 import { nodeTroubleTable } from "../machine/model/troubles/node-troubles.ts";
-import { vmTroubleTable } from "../machine/model/troubles/vm-troubles.ts";
+import { notRunningAlert, vmTroubleTable } from "../machine/model/troubles/vm-troubles.ts";
 import type { MetricName } from "./table.ts";
 
 export interface Alert {
@@ -20,9 +20,9 @@ export interface Alert {
 /** Merges the equal values of all nodes. Only `instance` is dropped, because `job` identifies the cluster. */
 const ofCluster = (name: MetricName, selector = ""): string => `max without (instance) (${name}${selector})`;
 
-/** Selects the troubles that have no alert of their own. */
-function withoutOwnAlert(table: Readonly<Record<string, { readonly hasOwnAlert?: true }>>): string {
-  const kinds = Object.keys(table).filter((kind) => table[kind]?.hasOwnAlert === true);
+/** Selects the troubles whose rows name no other alert. */
+function withGeneralAlert(table: Readonly<Record<string, { readonly alert?: string }>>): string {
+  const kinds = Object.keys(table).filter((kind) => table[kind]?.alert !== undefined);
   return `{trouble!~"${kinds.join("|")}"}`;
 }
 
@@ -89,7 +89,7 @@ export const alerts: readonly Alert[] = [
     next: "Compare its disk and processor with those of the other members.",
   },
   {
-    name: "BlixardVmNotRunning",
+    name: notRunningAlert,
     severity: "critical",
     expression: `${ofCluster("blixard_cluster_vm_wait_seconds")} > 300`,
     summary: "A {{ $labels.kind }} that should run has not run for {{ $value | humanizeDuration }}.",
@@ -98,7 +98,7 @@ export const alerts: readonly Alert[] = [
   {
     name: "BlixardVmTrouble",
     severity: "warning",
-    expression: `${ofCluster("blixard_vm_troubles", withoutOwnAlert(vmTroubleTable))} > 0`,
+    expression: `${ofCluster("blixard_vm_troubles", withGeneralAlert(vmTroubleTable))} > 0`,
     for: "5m",
     summary: "{{ $value }} VMs or services have the trouble {{ $labels.trouble }}.",
     next: "Run `blixard cluster health`: it names them, and says why.",
@@ -106,7 +106,7 @@ export const alerts: readonly Alert[] = [
   {
     name: "BlixardNodeTrouble",
     severity: "warning",
-    expression: `${ofCluster("blixard_node_troubles", withoutOwnAlert(nodeTroubleTable))} > 0`,
+    expression: `${ofCluster("blixard_node_troubles", withGeneralAlert(nodeTroubleTable))} > 0`,
     for: "5m",
     summary: "{{ $value }} members have the trouble {{ $labels.trouble }}.",
     next: "Run `blixard cluster health`: it names them, and says why.",

@@ -300,7 +300,7 @@ export const sections = {
       type: "gauge",
       from: "cluster",
       labels: {},
-      help: "VMs that should run with a replica of their disk, and have none that is in sync and whose worker could start them.",
+      help: "VMs with the trouble no-replica: they should have a replica of their disk, and have none that could take over.",
     },
   },
   disk: {

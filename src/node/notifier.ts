@@ -1,6 +1,6 @@
 /**
- * The leader keeps the incidents up to date, and sends their changes to the targets. Each worker reports the guests
- * that their disk pauses, and each voter says when it has no leader.
+ * The leader keeps the incidents up to date, and sends their changes to the targets. Each voter says when it has no
+ * leader.
  */
 
 import { ownCommitMs } from "../base/time-limits.ts";
@@ -8,7 +8,6 @@ import type { NotifyCommand, TargetRecord } from "../machine/model/cluster/incid
 import { parseName } from "../machine/model/names.ts";
 import { type IncidentChange, changesAfter } from "../machine/state/incidents.ts";
 import { messageOf } from "../notify/message.ts";
-import { DiskPauseWatch, type GuestObservation } from "../worker/duties/disk-pause-watch.ts";
 import { type CertificateEnd, IncidentWatch } from "../worker/duties/incident-watch.ts";
 import { deliverBy } from "./host/notify-process.ts";
 import { LeaderAlarm, type LeaderAlarmParts } from "./leader-alarm.ts";
@@ -20,15 +19,12 @@ import type { TroubleSurvey } from "../worker/duties/trouble-problems.ts";
 
 export interface NotifierParts extends SurveyParts, LeaderAlarmParts {
   readonly requests: Requests;
-  readonly executor: { handles(): GuestObservation["guests"] };
   /** Is called only on the leader. */
   readonly surveyTroubles: () => TroubleSurvey;
 }
 
 const lookEveryMs = 1_000;
 const surveyEveryMs = 600_000;
-/** A general incident opens only after a minute. */
-const troublesEveryMs = 5_000;
 
 /** What a leader knows in one term. */
 class Term {
@@ -37,8 +33,6 @@ class Term {
   readonly progress = new Map<number, TargetProgress>();
   certificates: readonly CertificateEnd[] | null = null;
   surveyAtMs = 0;
-  troubles: TroubleSurvey | undefined;
-  troublesAtMs = 0;
   readonly number: number;
 
   constructor(number: number) {
@@ -51,7 +45,6 @@ export class Notifier {
   /** The work in progress: a report, a survey, or the message for a target. */
   readonly #busy = new Set<string>();
   readonly #alarm: LeaderAlarm;
-  readonly #pauses = new DiskPauseWatch();
   #term = new Term(0);
   #lookAtMs = 0;
 
@@ -62,13 +55,11 @@ export class Notifier {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { groupMember, executor, clock } = this.#parts;
+    const { groupMember, clock } = this.#parts;
     const { machine, raft } = groupMember;
     const nowMs = clock();
     this.#alarm.maintain();
     if (machine.targets.size === 0 || nowMs < this.#lookAtMs) return;
-    const pauses = this.#pauses.report({ machine, self: raft.self, nowMs, guests: executor.handles() });
-    if (pauses !== null) this.#run("/pauses", () => this.#submit(pauses));
     if (raft.role === "Leader") this.#lead(nowMs);
     // Scale the pause, so that this check takes at most 1% of the time, even with thousands of VMs.
     this.#lookAtMs = nowMs + Math.max(lookEveryMs, 100 * Math.min(100, clock() - nowMs));
@@ -80,11 +71,8 @@ export class Notifier {
     if (this.#term.number !== raft.currentTerm) this.#term = new Term(raft.currentTerm);
     const term = this.#term;
     if (nowMs >= term.surveyAtMs) this.#run("/survey", () => this.#survey(term));
-    if (nowMs >= term.troublesAtMs) {
-      term.troubles = this.#parts.surveyTroubles();
-      term.troublesAtMs = nowMs + troublesEveryMs;
-    }
-    const { certificates, troubles } = term;
+    const { certificates } = term;
+    const troubles = this.#parts.surveyTroubles();
     const report = term.watch.report({ machine, nowMs, dateMs: wallClock(), certificates, troubles });
     if (report !== null) this.#run("/report", () => this.#submit(report));
     const changes = changesAfter(machine, 0);

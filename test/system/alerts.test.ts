@@ -46,7 +46,7 @@ test("a crash is reported although the VM restarts at once", async (context) => 
   process.kill((await cluster.vmWithPid("db")).pid, "SIGKILL");
   await told("firing: db has crashed, or cannot start (it ended by itself");
   await cluster.any.json(["vm", "stop", "db"]);
-  await told("resolved: db runs again, or is stopped");
+  await told("resolved: VM db is stopped");
 });
 
 test("the last voter reports the lost quorum, and its end also after a restart", async (context) => {

@@ -191,7 +191,7 @@ step("status, lists and `apply` do not place the disk on a worker", async () => 
   expect(status).toMatch(/stored in +Ceph pool big/);
   expect(status).not.toMatch(/\breplica\b|has the disk|never/);
   expect((await give("volume list")).volumes).toMatchObject([{ vm: "db", nodeName: "", sharedPool: "big" }]);
-  expect(await said("cluster health")).not.toMatch(/\bdb\b|pool big/);
+  expect(await said("cluster health --members")).not.toMatch(/\bdb\b|pool big/);
   writeFileSync(at("cluster.yaml"), succeeded(await cli("export")).stdout);
   expect(await said(`apply ${at("cluster.yaml")} --dry-run`)).not.toMatch(/storage|failover/);
   expectRefusal(await cli("pool remove big"), 6, "WRONG_STATE", /in use by VM db/);
@@ -289,7 +289,7 @@ step("no key is on a command line, or in an answer, a log, a trace or an export"
   const keys = [{ entity: "former", key: ceph.key }, ...users];
   const secrets = Object.fromEntries(keys.map(({ entity, key }) => [entity, Buffer.from(key, "base64").subarray(12)]));
   mkdirSync(at("exports"));
-  const lines = ["pool list", "vm inspect db", "events", "cluster health", "notify list"].map((it) => `${it} --json`);
+  const lines = ["pool list", "vm inspect db", "events", "cluster health --members", "notify list"].map((it) => `${it} --json`);
   for (const line of [...lines, "export --all", `trace export --audit ${at("exports/audit.jsonl")}`]) {
     const { status, stderr } = await cli(line);
     expect(status, stderr).toBe(0);

@@ -54,7 +54,7 @@ const give = (line: string, ...more: string[]) => cluster.any.cli([...line.split
 const must = (line: string, ...more: string[]) => cluster.any.json([...line.split(" "), ...more]);
 const until = (holds: () => Promise<boolean>, what: string) => eventually(holds, 180_000, what);
 const isNamed = async (): Promise<boolean> =>
-  (await give("cluster health")).stderr.includes("a disk of VM db was found damaged");
+  (await give("cluster health --members")).stderr.includes("a disk of VM db was found damaged");
 
 /** The command may be refused. */
 async function act({ action, state, damage }: Cell, holder: string): Promise<void> {

@@ -27,7 +27,7 @@ const give = (line: string, ...more: string[]) => cluster.any.cli([...line.split
 const must = (line: string, ...more: string[]) => cluster.any.json([...line.split(" "), ...more]);
 const until = (holds: () => Promise<boolean>, what: string) => eventually(holds, 180_000, what);
 const on = (node: string, uuid: string): string => diskOf(cluster.node(node), uuid);
-const health = async (): Promise<string> => (await give("cluster health")).stderr;
+const health = async (): Promise<string> => (await give("cluster health --members")).stderr;
 const inSync = () => until(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", "the copy is in sync");
 const snapshots = async (): Promise<string[]> =>
   (await must("snapshot list db")).snapshots.map(({ snapshot }: { snapshot: string }) => snapshot);

@@ -74,7 +74,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("the files of a VM", () => 
 
     await must("vm start db", ...waits);
     await inSync();
-    expect((await give("cluster health")).stderr).not.toContain("damaged");
+    expect((await give("cluster health --members")).stderr).not.toContain("damaged");
     expect(readdirSync(dirname(copy))).not.toContain("snapshots");
   });
 

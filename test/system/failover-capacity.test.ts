@@ -17,7 +17,7 @@ test("the health names the VMs that could not fail over, and the dry run says wh
   await one!.json([...create("db2", "128"), "--node", other!.id]);
   const { name } = (await one!.json(["worker", "list"])).workers.find(({ nodeId }: never) => nodeId === one!.id);
 
-  const health = succeeded(await one!.cli(["cluster", "health"]));
+  const health = succeeded(await one!.cli(["cluster", "health", "--members"]));
   expect(health.stderr).toContain(`warning: if ${name} fails, no other worker can take over VM db1; `);
   expect(health.stderr).toContain("can take over VM db2; ");
 

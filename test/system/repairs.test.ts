@@ -147,7 +147,7 @@ describe.skipIf(lacksQemu)("one machine", () => {
     await follow(stderr, "vm resize");
     await must("vm start db", ...waits);
     expect(await hasItsFirstDisk()).toBe(true);
-    for (const text of [(await give("vm status db")).stdout, (await give("cluster health")).stderr]) {
+    for (const text of [(await give("vm status db")).stdout, (await give("cluster health --members")).stderr]) {
       expect(text).toContain("the VM has the new space now");
       expect(text).not.toMatch(/vm resize|damage/);
     }

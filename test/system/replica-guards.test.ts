@@ -82,7 +82,7 @@ step("with an unmounted pool, snapshot list names the pool", async () => {
 step("a read-only pool is unavailable, gets no new VM, and its VM starts from the replica", async () => {
   await disk?.remount("ro");
   await poolIs("unavailable");
-  const { warnings } = (await ask("cluster health --json")).json;
+  const { warnings } = (await ask("cluster health --members --json")).json;
   expect(warnings).toContainEqual(expect.stringMatching(/pool fast of worker n1 is read-only/));
   const created = await give("vm create new --driver process --disk 4 --storage fast --wait");
   expect(created.vm.ownerName).toBe("n2");

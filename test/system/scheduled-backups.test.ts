@@ -109,7 +109,7 @@ test(
         .join();
     const without = "a missing,b missing,c done,d done,null done";
     await eventually(async () => (await summary()) === without, waitMs, "the others have finished the run");
-    expect((await other.cli(["cluster", "health"])).stderr).toContain(
+    expect((await other.cli(["cluster", "health", "--members"])).stderr).toContain(
       `warning: the backup of VM a by schedule nightly is missing: worker ${leader.name} has the disk and does not answer`,
     );
     expect(await (await fetch(`http://${other.address}/metrics`)).text()).toContain(
@@ -126,7 +126,7 @@ test(
     // The command gets the key from the cluster.
     const { files } = await other.json(["backup", "list", "--files"]);
     expect(files.map(({ vm }: Json) => vm)).toEqual([null, "a", "b", "c", "d"]);
-    expect((await other.json(["cluster", "health"])).warnings).toEqual([]);
+    expect((await other.json(["cluster", "health", "--members"])).warnings).toEqual([]);
 
     const secrets = { access: Buffer.from(s3Key.accessKey), secret: Buffer.from(s3Key.secretKey) };
     const shown = await Promise.all(
@@ -222,7 +222,7 @@ test(
     const { status, stderr } = await node.cli(["backup", "run", "nightly", "--wait"]);
     expect([status, stderr]).toEqual([1, expect.stringContaining("its share is not mounted")]);
     expect([fs.readdirSync(mount), fs.readdirSync(join(share.served, "nightly")).length]).toEqual([[], 2]);
-    expect((await node.json(["cluster", "health"])).warnings).toEqual([expect.stringContaining("has failed")]);
+    expect((await node.json(["cluster", "health", "--members"])).warnings).toEqual([expect.stringContaining("has failed")]);
     expect(await (await fetch(`http://${node.address}/metrics`)).text()).toContain(
       'blixard_cluster_backups{state="failed"} 1',
     );
@@ -265,7 +265,7 @@ test(
     for (const name of fs.readdirSync(folder)) fs.rmSync(join(folder, name));
     expect(await night()).toMatchObject({ status: 1, stderr: expect.stringContaining("earlier ones have vanished") });
     expect(fs.readdirSync(folder)).toEqual([basename((await backupsAt(node))[0].lastGood.file)]);
-    expect((await node.json(["cluster", "health"])).warnings).toContainEqual(expect.stringContaining("have vanished"));
+    expect((await node.json(["cluster", "health", "--members"])).warnings).toContainEqual(expect.stringContaining("have vanished"));
     const incident = await eventually(async () => (await incidents())[0], waitMs, "an incident begins");
     expect(JSON.stringify(incident)).toMatch(/backup-failed.*have vanished/);
     succeeded(await night());

@@ -69,7 +69,7 @@ async function expectNamed(worker: string, kind: string, text: RegExp): Promise<
   expect((await vm()).damages[0]).toMatchObject({ worker, kind, detail: expect.stringMatching(text) });
   expect((await give("vm status db")).stdout).toMatch(text);
   const finding = kind === "unverified" ? "could not be verified" : "was found damaged";
-  expect((await give("cluster health")).stderr).toContain(`a disk of VM db ${finding}`);
+  expect((await give("cluster health --members")).stderr).toContain(`a disk of VM db ${finding}`);
   const isIncident = ({ kind: found, text: said }: Json): boolean => found === "disk-damaged" && text.test(said);
   await until(async () => (await must("notify list")).incidents.some(isIncident), "the incident has begun");
 }

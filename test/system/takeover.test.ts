@@ -96,7 +96,7 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
   test("the only copy of an image in use is a warning, until the worker of a replica has fetched it", async () => {
     const n1 = cluster.node("n1");
     const warnings = async () =>
-      (await n1.json(["cluster", "health"])).warnings.filter((it: string) => /image/.test(it));
+      (await n1.json(["cluster", "health", "--members"])).warnings.filter((it: string) => /image/.test(it));
     await importImage("setup.iso", bootIso("from the CD "), "setup");
     await n1.json(["vm", "create", "box", "--image", "setup", "--disk", "1", "--node", "n1", "--no-start"]);
     expect(await warnings()).toEqual([expect.stringContaining("only n1 holds image setup, which VM box uses")]);

@@ -231,10 +231,10 @@ describe.skipIf(missingForQemu() !== null)("teams", () => {
     await admin(`image import ${site.path("mute.raw")} --name mute --memory 32 --ready never-said`);
     await admin("vm create stuck --project sick --image mute --boot-deadline 1s");
     await eventually(async () => (await admin("vm status stuck")).observed === "failed", site.waitMs, "the VM fails");
-    expect((await site.json("of-sick", "cluster health")).warnings).toContainEqual(
+    expect((await site.json("of-sick", "cluster health --members")).warnings).toContainEqual(
       expect.stringContaining("VM stuck has failed"),
     );
-    expect((await site.json("of-well", "cluster health")).warnings).toEqual([]);
+    expect((await site.json("of-well", "cluster health --members")).warnings).toEqual([]);
     await admin("vm delete stuck --wait");
   });
 

@@ -91,7 +91,7 @@ test.skipIf(!canFakeTime)(
     await n2.start();
     const offset = "its wall clock is 3 h ahead of the other members";
     const isNamed = async () =>
-      succeeded(await n1.cli(["cluster", "health"])).stderr.includes(`n2 has a wrong clock: ${offset}`);
+      succeeded(await n1.cli(["cluster", "health", "--members"])).stderr.includes(`n2 has a wrong clock: ${offset}`);
     await eventually(isNamed, 90_000, "health names the offset");
     const { checks } = (await n1.cli(["cluster", "validate", "--json"])).json;
     const ofN2 = { check: "clock", nodes: ["n2"], outcome: "warning", text: expect.stringContaining(offset) };

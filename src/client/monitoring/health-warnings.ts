@@ -20,7 +20,7 @@ import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
 import type { Phrase, Text } from "../../machine/texts/phrase.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { retentionWarnings } from "../traces/retention-warnings.ts";
-import { nodeWarnings, workloadWarnings } from "./trouble-warnings.ts";
+import { nodeWarnings, type Troubled, workloadWarnings } from "./trouble-warnings.ts";
 
 export type WarningTopic =
   | "vms"
@@ -44,19 +44,17 @@ export interface HealthWarning {
   readonly phrase?: Phrase;
 }
 
-/** `survey` must be one `withCopies`. A caller that has the lists of VMs needs no warnings about single ones. */
+/** `survey` must be one `withCopies`. Without `troubled`, the general warnings about single VMs are left out. */
 export async function healthWarnings(
   daemon: DaemonSession,
   survey: ClusterSurvey,
   own: OwnCertificate | null,
-  { withVms = true } = {},
+  troubled?: Troubled,
 ): Promise<readonly HealthWarning[]> {
   const isTeam = survey.nodes.some(({ status }) => (status?.caller?.projects.length ?? 0) > 0);
-  const [ofVms, others] = await Promise.all([
-    withVms ? workloadWarnings(daemon) : [],
-    (isTeam ? teamWarnings : clusterWarnings)(daemon, survey, own),
-  ]);
-  const texts = { vms: withVms ? [...survey.nodes.flatMap(waitingGuests), ...ofVms] : [], ...others };
+  const others = await (isTeam ? teamWarnings : clusterWarnings)(daemon, survey, own);
+  const vms = troubled === undefined ? [] : [...survey.nodes.flatMap(waitingGuests), ...workloadWarnings(troubled)];
+  const texts = { vms, ...others };
   return Object.entries(texts).flatMap(([topic, all]) =>
     all.map((said) => ({
       topic: topic as WarningTopic,

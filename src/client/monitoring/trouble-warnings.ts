@@ -1,4 +1,4 @@
-/** The warnings of `cluster health` about the troubles of VMs and nodes that have no warning of their own. */
+/** Presents the troubles of VMs and nodes in `cluster health`. */
 
 import { groupBy } from "../../base/lists.ts";
 import { titleIn } from "../../base/workload-name.ts";
@@ -15,18 +15,29 @@ import { listWorkloads } from "../vms/workload-list.ts";
 /** For each kind of trouble. A dead machine affects all its VMs. */
 const mostNames = 10;
 
-export async function workloadWarnings(daemon: DaemonSession): Promise<readonly string[]> {
-  const warningsAbout = async (kind: "vm" | "service"): Promise<readonly string[]> => {
-    const listed = await nullIfUnavailable(listWorkloads(daemon, kind, false, { onlyTroubled: true }));
-    return vmWarnings(kind, listed?.vms ?? []);
-  };
-  return (await Promise.all([warningsAbout("vm"), warningsAbout("service")])).flat();
+/** Other sections of `cluster health` say more about these kinds: each damage, schedule, pool or member. */
+const withSection = {
+  vm: ["disk-wait", "no-replica", "damaged-disk", "no-backup"],
+  node: ["silent", "no-leader", "pool-unavailable", "pool-filling"],
+};
+
+/** The VMs and services that have a trouble. */
+export type Troubled = Readonly<Record<"vm" | "service", readonly VmView[]>>;
+
+export async function troubledWorkloads(daemon: DaemonSession): Promise<Troubled> {
+  const list = (kind: "vm" | "service") => nullIfUnavailable(listWorkloads(daemon, kind, false, { onlyTroubled: true }));
+  const [vms, services] = await Promise.all([list("vm"), list("service")]);
+  return { vm: vms?.vms ?? [], service: services?.vms ?? [] };
+}
+
+export function workloadWarnings(troubled: Troubled): readonly string[] {
+  return [...vmWarnings("vm", troubled.vm), ...vmWarnings("service", troubled.service)];
 }
 
 /** Names each VM once, with the most urgent of these troubles. */
 function vmWarnings(kind: "vm" | "service", vms: readonly VmView[]): readonly string[] {
   const troubled = vms.flatMap((vm) => {
-    const trouble = troublesOf(vm).find((one) => vmTroubleTable[one.kind]?.hasOwnWarning !== true);
+    const trouble = troublesOf(vm).find((one) => !withSection.vm.includes(one.kind));
     return trouble === undefined ? [] : [{ vm, trouble }];
   });
   return [...groupBy(troubled, ({ trouble }) => trouble.kind).values()].flatMap((all) => {
@@ -46,7 +57,7 @@ function vmWarnings(kind: "vm" | "service", vms: readonly VmView[]): readonly st
 export function nodeWarnings(nodes: readonly Pick<ReachedNode, "name" | "status">[]): readonly string[] {
   return nodes.flatMap(({ name, status }) =>
     (status?.troubles ?? [])
-      .filter(({ kind }) => nodeTroubleTable[kind]?.hasOwnWarning !== true)
+      .filter(({ kind }) => !withSection.node.includes(kind))
       .map((trouble) => `${name} ${predicateIn(nodeTroubleTable, trouble)}${trouble.reason && `: ${trouble.reason}`}`),
   );
 }

@@ -1,7 +1,7 @@
 /** How a VM or a service is, for all front ends (`machine/model/troubles/trouble.ts`). */
 
-import { predicateIn, type Trouble } from "../../machine/model/troubles/trouble.ts";
-import { type VmFacts, vmTroubles, vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
+import { findingsBy, predicateIn, type Trouble, troublesFrom } from "../../machine/model/troubles/trouble.ts";
+import { type VmFacts, vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import { detailsIn } from "./vm-details.ts";
 import { waitingWords } from "./vm-words.ts";
@@ -9,7 +9,9 @@ import { waitingWords } from "./vm-words.ts";
 /** A daemon of a former release sends no troubles, so the same function finds those that its details show. */
 export function troublesOf(vm: VmView, details = detailsIn<Partial<VmFacts>>(vm)): readonly Trouble[] {
   const { troubles = [], observed, desired, failure, failurePhrase } = vm;
-  return troubles.length > 0 ? troubles : vmTroubles({ ...details, observed, desired, failure, failurePhrase });
+  if (troubles.length > 0) return troubles;
+  const facts = { ...details, observed, desired, failure, failurePhrase };
+  return troublesFrom(vmTroubleTable, findingsBy(vmTroubleTable, facts));
 }
 
 export function reasonOf({ reason, reasonPhrase = "" }: Trouble): string {

@@ -12,6 +12,7 @@ export function reportTroubles({ vms, nodes }: TroubleSurvey, report: Report): v
 
 function countsOf(table: object, all: TroubleSurvey["vms"]): ReadonlyMap<string, number> {
   const counts = new Map(Object.keys(table).map((kind) => [kind, 0]));
-  for (const { troubles } of all) for (const { kind } of troubles) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  for (const { findings } of all)
+    for (const kind of new Set(findings.map((one) => one.kind))) counts.set(kind, (counts.get(kind) ?? 0) + 1);
   return counts;
 }

@@ -7,7 +7,7 @@ import { workerWait } from "../../machine/decisions/failover/lease.ts";
 import { unwantedPin } from "../../machine/decisions/failover/pin-choice.ts";
 import { mayRunUnseen } from "../../machine/decisions/failover/pinning.ts";
 import { hasNoProcess } from "../../machine/decisions/vms/vm-patch.ts";
-import { volumeWait } from "../../machine/decisions/disks/local-volume.ts";
+import { mayHaveData, volumeWait } from "../../machine/decisions/disks/local-volume.ts";
 import { serviceState } from "../../machine/model/vms/service-state.ts";
 import { taskState } from "../../machine/model/vms/task-state.ts";
 import { listWorkers, type WorkerView as Worker } from "../../machine/state/query.ts";
@@ -47,8 +47,8 @@ import { poolWait, cephPoolOutage } from "./disks/pool-view.ts";
 import { phraseField } from "../../base/phrase.ts";
 import type { Text } from "../../machine/texts/phrase.ts";
 import { backupKey } from "../../machine/model/disks/schedule-record.ts";
-import type { Trouble } from "../../machine/model/troubles/trouble.ts";
-import { type GuestFacts, type VmFacts, vmTroubles } from "../../machine/model/troubles/vm-troubles.ts";
+import { type Finding, findingsBy, troublesFrom } from "../../machine/model/troubles/trouble.ts";
+import { type GuestFacts, type VmFacts, vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -166,21 +166,21 @@ function shownState(machine: MachineState, vm: VmRecord, ownerName: string, here
   };
 }
 
-/** Says how a VM is. */
-export function troublesOfVm(machine: MachineState, vm: VmRecord, ownerName: string, here: Process) {
-  return troublesIn(machine, vm, shownState(machine, vm, ownerName, here), here, replicaView(machine, vm));
+/** Says how a VM is. It is well if the list is empty. */
+export function findingsOfVm(machine: MachineState, vm: VmRecord, ownerName: string, here: Process) {
+  return findingsIn(machine, vm, shownState(machine, vm, ownerName, here), here, replicaView(machine, vm));
 }
 
-function troublesIn(
+function findingsIn(
   machine: MachineState,
   vm: VmRecord,
   { observed, obstacle, poolLack }: ShownState,
   { diskStall, cutOff, firewallProblem }: GuestFacts,
   secondCopy: VmFacts["secondCopy"],
-): readonly Trouble[] {
+): readonly Finding[] {
   if (kindOf(vm.spec.name) === "task") return [];
   const level = levelOf(machine);
-  return vmTroubles({
+  return findingsBy(vmTroubleTable, {
     observed,
     desired: vm.desired,
     failure: standardText(vm.failure ?? "", level),
@@ -191,6 +191,7 @@ function troublesIn(
     cutOff,
     firewallProblem,
     poolProblem: poolLack ?? undefined,
+    hasData: mayHaveData(vm),
     secondCopy,
     unwantedPin: unwantedPin(machine, vm),
     damages: vm.damages && damageViews(machine, vm),
@@ -260,7 +261,7 @@ export function vmView(
     ownerName,
     desired,
     observed: shown.observed,
-    troubles: troublesIn(machine, record, shown, here, secondCopy),
+    troubles: troublesFrom(vmTroubleTable, findingsIn(machine, record, shown, here, secondCopy)),
     generation,
     failure: textOf(failure ?? "", level),
     failurePhrase: phraseField(record.failure),

@@ -22,7 +22,7 @@ export class HealthMirror {
         daemon.cluster.clusterStatus({ withCopies: true }, options),
       );
       const survey = { ...status, nodes: reachedNodes(state) };
-      this.warnings = await healthWarnings(link.session, survey, null, { withVms: false });
+      this.warnings = await healthWarnings(link.session, survey, null);
       const blocked = status.blockedFailovers;
       this.hasFailoverCapacity = blocked?.isPending === false && blocked.first.length === 0;
       changed();

@@ -1,54 +1,58 @@
 /** Compares the incidents with the state of the cluster, for the leader. */
 
-import { mayHaveData } from "../../machine/decisions/disks/local-volume.ts";
-import { isProtected } from "../../machine/decisions/failover/takeover.ts";
-import {
-  failureOf,
-  hasRecovered,
-  mayBePausedOn,
-  mayBeUnhealthy,
-  sicknessOf,
-} from "../../machine/decisions/vms/vm-incidents.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import { absenceKind } from "../../machine/decisions/cluster/incident-outcome.ts";
+import { hasRecovered, mayBePausedOn, mayBeUnhealthy } from "../../machine/decisions/vms/vm-incidents.ts";
 import {
   duplicateShownMs,
   incidentKey,
   incidentLevels,
   reducedLockShownMs,
   reportOf,
+  shortDetail,
 } from "../../machine/model/cluster/incident-record.ts";
 import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/cluster/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import { wantsReplica } from "../../machine/model/disks/volume-record.ts";
+import { vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
 import { isAcknowledged } from "../../machine/state/acknowledgements.ts";
 import { listIncidents } from "../../machine/state/incidents.ts";
-import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { FailoverWatch } from "./failover-watch.ts";
-import { cephProblems, cutOffWorkers } from "./ceph-problems.ts";
-import { poolProblems } from "./pool-problems.ts";
+import { isStillFilling, poolProblems } from "./pool-problems.ts";
 import { belongsToValidation } from "../../machine/state/validation.ts";
-import { troubleLasts, troubleProblems, type TroubleSurvey } from "./trouble-problems.ts";
+import { isUnreported, type TimedProblem, troubleProblems, type TroubleSurvey } from "./trouble-problems.ts";
 
-/** Holds back problems until they have lasted for some time. */
+/** Holds back problems until they have lasted for some time, and bridges their short interruptions. */
 class LastingProblems {
-  readonly #graceMs: number;
-  #sinceMs = new Map<string, number>();
+  readonly #seen = new Map<string, { readonly firstMs: number; readonly calmMs: number; readonly lastMs: number }>();
+  #firstLookMs: number | undefined;
 
-  constructor(graceMs: number) {
-    this.#graceMs = graceMs;
+  /** Must get all present problems at each call. Returns those that have lasted long enough. */
+  among(timed: readonly TimedProblem[], nowMs: number): readonly Problem[] {
+    this.#firstLookMs ??= nowMs;
+    const lasting = timed.filter(({ problem, afterMs, calmMs = 0 }) => {
+      const { firstMs = nowMs } = this.#seen.get(incidentKey(problem)) ?? {};
+      this.#seen.set(incidentKey(problem), { firstMs, calmMs, lastMs: nowMs });
+      return nowMs - firstMs >= afterMs;
+    });
+    const present = new Set(timed.map(({ problem }) => incidentKey(problem)));
+    for (const [key, { calmMs, lastMs }] of this.#seen)
+      if (!present.has(key) && nowMs - lastMs >= calmMs) this.#seen.delete(key);
+    return lasting.map(({ problem }) => problem);
   }
 
-  /** Must get all present problems at each call. Returns those that were present during the whole time of grace. */
-  among(problems: readonly Problem[], nowMs: number): readonly Problem[] {
-    this.#sinceMs = new Map(problems.map(incidentKey).map((key) => [key, this.#sinceMs.get(key) ?? nowMs]));
-    return problems.filter((problem) => nowMs - (this.#sinceMs.get(incidentKey(problem)) ?? nowMs) >= this.#graceMs);
+  /** Whether the problem is present, or only interrupted. */
+  has(key: string): boolean {
+    return this.#seen.has(key);
+  }
+
+  watchedMs(nowMs: number): number {
+    return nowMs - (this.#firstLookMs ?? nowMs);
   }
 }
 
-/** Shorter problems open no incident: a new or restarted VM briefly lacks its replica, and may be unhealthy. */
-const graceMs = 60_000;
 /** Nodes normally renew their certificates long before this warning. */
 const expiryWarningMs = 14 * 86_400_000;
 
@@ -66,32 +70,20 @@ export interface Observation {
   readonly dateMs: number;
   /** Null until the members have been asked. */
   readonly certificates: readonly CertificateEnd[] | null;
-  /** Absent until they have been surveyed. */
-  readonly troubles?: TroubleSurvey | undefined;
+  readonly troubles: TroubleSurvey;
 }
 
 export class IncidentWatch {
-  readonly #lasting = new LastingProblems(graceMs);
+  readonly #lasting = new LastingProblems();
   readonly #failovers = new FailoverWatch();
 
   /** Returns null if the incidents are up to date. */
   report(seen: Observation): NotifyCommand | null {
-    const { machine, nowMs } = seen;
-    const vms = listVms(machine);
-    const mayPass = [
-      ...missingCopies(machine, vms),
-      ...vms.flatMap((vm) => sicknessOf(vm) ?? []),
-      ...cutOffWorkers(machine),
-      ...(seen.troubles === undefined ? [] : troubleProblems(seen.troubles)),
-    ];
+    const { machine, nowMs, troubles } = seen;
+    const timed = [...troubleProblems(machine, troubles), ...poolProblems(machine, troubles.nodes)];
     const problems: readonly Problem[] = [
-      ...failedWorkers(machine),
+      ...this.#lasting.among(timed, nowMs),
       ...this.#failovers.problems(machine, nowMs),
-      ...vms.flatMap((vm) => failureOf(machine, vm) ?? []),
-      ...this.#lasting.among(mayPass, nowMs),
-      ...damagedDisks(machine, vms),
-      ...poolProblems(machine),
-      ...cephProblems(machine),
       ...failedBackups(machine),
       ...expiringCertificates(seen),
     ];
@@ -104,90 +96,64 @@ export class IncidentWatch {
     );
     const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
     const over = open.flatMap(([key, incident]) =>
-      present.has(key) || lasts(incident, seen, this.#failovers) ? [] : incident.id,
+      present.has(key) || this.#lasting.has(key) || this.#lasts(incident, seen) ? [] : incident.id,
     );
     return reportOf(begun, over);
   }
-}
 
-function missingCopies(machine: MachineState, vms: readonly VmRecord[]): readonly Problem[] {
-  const lacking = vms.filter((vm) => lacksCopy(machine, vm));
-  return lacking.map(({ uuid, spec }) => ({ kind: "copy-missing", about: uuid, subject: spec.name, detail: "" }));
-}
-
-function lacksCopy(machine: MachineState, vm: VmRecord): boolean {
-  return wantsReplica(vm.spec) && vm.desired === "running" && mayHaveData(vm) && !isProtected(machine, vm);
-}
-
-/** Returns whether an incident goes on although its problem is not among those that would open one. */
-function lasts(
-  { kind, about, begun }: IncidentRecord,
-  { machine, certificates, dateMs, troubles }: Observation,
-  failovers: FailoverWatch,
-): boolean {
-  const vm = getVmByUuid(machine, about);
-  switch (kind) {
-    case "failover":
-      return vm?.desired === "running" && vm.observed !== "running";
-    case "failover-blocked":
-      return failovers.lasts(machine, about);
-    case "vm-failed":
-      return vm !== undefined && !hasRecovered(vm);
-    case "vm-unhealthy":
-      return vm !== undefined && mayBeUnhealthy(vm);
-    case "vm-paused-by-disk": {
-      const [uuid = "", node = ""] = about.split("/");
-      const paused = getVmByUuid(machine, uuid);
-      return paused !== undefined && mayBePausedOn(paused, node);
+  /** Returns whether an incident goes on although its problem is absent. */
+  #lasts({ kind, about, begun }: IncidentRecord, seen: Observation): boolean {
+    const { machine, certificates, dateMs, nowMs, troubles } = seen;
+    const [id = "", part = ""] = about.split("/");
+    const vm = getVmByUuid(machine, id);
+    switch (kind) {
+      case "worker-failed":
+        return machine.workers.has(id) && isExpired(machine, id);
+      case "worker-maintained":
+        return machine.workers.has(id) && isExpired(machine, id) && absenceKind(machine, id) === kind;
+      case "failover":
+        return vm?.desired === "running" && vm.observed !== "running";
+      case "failover-blocked":
+        return this.#failovers.lasts(machine, about);
+      case "vm-failed":
+        return vm !== undefined && !hasRecovered(vm);
+      case "vm-unhealthy":
+        return vm !== undefined && mayBeUnhealthy(vm);
+      case "vm-paused-by-disk": {
+        // A new leader has not seen the latest pause.
+        const isNew = this.#lasting.watchedMs(nowMs) < (vmTroubleTable["disk-wait"]?.incident?.calmMs ?? 0);
+        return vm !== undefined && mayBePausedOn(vm, part) && (isNew || isUnreported(id, troubles.vms));
+      }
+      case "pool-filling":
+        return isStillFilling(machine, id, part);
+      case "violation":
+        return !isAcknowledged(machine, { node: id, seq: Number(part), law: "" });
+      case "certificate-expires":
+        return certificates === null || certificates.some(({ of, expiresMs }) => of === about && expiresMs === null);
+      case "node-duplicated":
+        return dateMs - begun.timeMs < duplicateShownMs;
+      case "backup-lock-reduced":
+        return dateMs - begun.timeMs < reducedLockShownMs;
+      case "vm-trouble":
+        return isUnreported(id, troubles.vms);
+      case "node-trouble":
+        return isUnreported(id, troubles.nodes);
+      case "copy-missing":
+      case "disk-damaged":
+      case "pool-unavailable":
+      case "backup-failed":
+        return false;
     }
-    case "copy-missing":
-      return vm !== undefined && lacksCopy(machine, vm);
-    case "violation": {
-      const [node = "", seq] = about.split("/");
-      return !isAcknowledged(machine, { node, seq: Number(seq), law: "" });
-    }
-    case "certificate-expires":
-      return certificates === null || certificates.some(({ of, expiresMs }) => of === about && expiresMs === null);
-    case "node-duplicated":
-      return dateMs - begun.timeMs < duplicateShownMs;
-    case "backup-lock-reduced":
-      return dateMs - begun.timeMs < reducedLockShownMs;
-    case "vm-trouble":
-      return troubles === undefined || troubleLasts(about, troubles.vms);
-    case "node-trouble":
-      return troubles === undefined || troubleLasts(about, troubles.nodes);
-    case "worker-failed":
-    case "disk-damaged":
-    case "pool-filling":
-    case "pool-unavailable":
-    case "backup-failed":
-      return false;
   }
 }
 
-function failedWorkers({ workers, leases }: MachineState): readonly Problem[] {
-  return workers.keys().flatMap((node) => {
-    const subject = workers.get(node)?.name ?? node;
-    return leases.get(node)?.held === false ? [{ kind: "worker-failed", about: node, subject, detail: "" }] : [];
-  });
-}
-
-function damagedDisks(machine: MachineState, vms: readonly VmRecord[]): readonly Problem[] {
-  return vms.flatMap(({ uuid, spec, damages: [first] = [] }) => {
-    if (first === undefined) return [];
-    const detail = `on ${workerName(machine, first.node)}, ${first.detail}`;
-    return [{ kind: "disk-damaged", about: uuid, subject: spec.name, detail }];
-  });
-}
-
+/** The state has the problem of each backup. Its subject may also be the cluster, or a VM that does not exist. */
 function failedBackups(machine: MachineState): readonly Problem[] {
   return machine.backups.keys().flatMap((key) => {
     const { schedule = "", vm = "", uuid = "", problem } = machine.backups.peek(key) ?? {};
     if (problem === undefined) return [];
     const subject = getVmByUuid(machine, uuid)?.spec.name ?? (vm || "the cluster");
-    const why = Array.from(textOf(problem.text, levelOf(machine)))
-      .slice(0, 300)
-      .join("");
+    const why = shortDetail(textOf(problem.text, levelOf(machine)));
     return [{ kind: "backup-failed", about: key, subject, detail: `schedule ${schedule}: ${why}` }];
   });
 }

@@ -15,6 +15,7 @@ import { Notifier, type NotifierParts } from "../../../src/node/notifier.ts";
 import { type Delivery, deliver } from "../../../src/notify/delivery.ts";
 import type { Json } from "../../system/program.ts";
 import { MachineLog, name, worker } from "../machine/machine-log.ts";
+import { troublesIn } from "../worker/duties/trouble-survey.ts";
 
 // `test/system/notifications.test.ts` has the process around it.
 vi.mock("../../../src/node/host/notify-process.ts", () => ({
@@ -71,13 +72,12 @@ async function openSite() {
       },
     },
     config: { dataDir, name: "n1" },
-    executor: { handles: () => new Map() },
     identity: { clusterId: "c", epoch: 1 },
     requests: { execute: async ({ command }: Envelope) => log.accept(command) },
     log: { ...console, warn: () => undefined },
     clock: () => nowMs,
     wallClock: () => 0,
-    surveyTroubles: () => ({ vms: [], nodes: [] }),
+    surveyTroubles: () => troublesIn(log.state),
     dialNode: () => ({ cluster: { nodeStatus: async () => ({ certificates: [] }) }, close: () => undefined }),
   } as unknown as NotifierParts);
   return {

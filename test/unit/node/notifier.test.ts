@@ -15,6 +15,7 @@ import { Notifier, type NotifierParts } from "../../../src/node/notifier.ts";
 import { type Delivery, deliver } from "../../../src/notify/delivery.ts";
 import type { Message } from "../../../src/notify/message.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine/machine-log.ts";
+import { troublesIn } from "../worker/duties/trouble-survey.ts";
 
 // `test/system/notifications.test.ts` has the process around it.
 vi.mock("../../../src/node/host/notify-process.ts", () => ({
@@ -35,8 +36,8 @@ class Site {
     currentTerm: 1,
     configurations: [{ configuration: { voters: [{ id: "n1", name: "n1" }], learners: [] } }],
   };
-  /** The processes of n1. */
-  readonly guests = new Map<string, { blocked?: string | null; diskStall?: string | null }>();
+  /** What the workers report about each guest. */
+  guest: { blocked?: string; diskStall?: string } = {};
   /** What the webhook answers. */
   status = 200;
   rowWrites = 0;
@@ -120,14 +121,13 @@ class Site {
         },
       },
       config: { dataDir: this.dataDir, name: "n1" },
-      executor: { handles: () => this.guests },
       loop: { writeRowsNow: () => (this.rowWrites += 1) },
       identity: { clusterId: "c", epoch: 1 },
       requests: { execute },
       log: { ...console, warn: () => undefined },
       clock: () => this.#nowMs,
       wallClock: () => 0,
-      surveyTroubles: () => ({ vms: [], nodes: [] }),
+      surveyTroubles: () => troublesIn(machine(), this.guest),
       dialNode: () => ({ cluster: { nodeStatus }, close: () => undefined }),
     } as unknown as NotifierParts);
   }
@@ -197,12 +197,12 @@ const vmIncidents: Readonly<Record<string, [Change, Change]>> = {
   ],
   "db is unhealthy (no answer)": [(site) => (run(site), check(site, "unhealthy")), (site) => check(site, "healthy")],
   "VM db waits for its disk (on n1, its requests hang)": [
-    (site) => (run(site), site.guests.set(db.uuid, { diskStall: "its requests hang" })),
-    (site) => site.guests.set(db.uuid, { diskStall: null }),
+    (site) => (run(site), (site.guest = { diskStall: "its requests hang" })),
+    (site) => (site.guest = {}),
   ],
   "VM db waits for its disk (on n1, it is full)": [
-    (site) => (run(site), site.guests.set(db.uuid, { blocked: "it is full" })),
-    (site) => site.guests.set(db.uuid, { blocked: null }),
+    (site) => (run(site), (site.guest = { blocked: "it is full" })),
+    (site) => (site.guest = {}),
   ],
 };
 

@@ -93,7 +93,7 @@ describe.each(Object.keys(services) as Format[])("%s", (format) => {
     const detail = "<!channel> @everyone [a](http://a.test) *b* ``` &amp; \\ ä";
     expect(await shown(messageWith(["", detail], (at) => at === 0))).toEqual([
       "blixard: the backup of v1 has failed, and 1 more",
-      "resolved: the backup of v0 no longer fails",
+      "resolved: this no longer applies: the backup of v0 has failed",
       `firing: the backup of v1 has failed (${detail}); see \`blixard backup list\``,
       "Cluster faf55f60-9725-4dbb-9d4c-7ae44b430b09",
     ]);

@@ -54,7 +54,7 @@ test.each([
 test("the overview names a replica that is behind", () => {
   const vms = [vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } })];
   const { needs } = overviewPage(stateOf(vms));
-  expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a replica in sync"]);
+  expect(needs.map(({ text }) => plainText(text))).toEqual(["db has no replica that could take over"]);
 });
 
 test("the overview names the VMs that could not fail over, although the sums of the workers would suffice", () => {
@@ -375,7 +375,7 @@ test("the overview has each warning of `cluster health`, and its first line name
   const { headline, needs } = overviewPage(stateOf([vmOf("a"), db], { warnings }));
   expect(headline).toBe("Both VMs run, but a backup needs attention");
   expect(needs.map(({ tone, text, advice }) => [tone, plainText(text), advice])).toEqual([
-    ["wait", "db runs without a replica in sync", "Its replica on n2 is behind."],
+    ["wait", "db has no replica that could take over", "Its replica on n2 is behind."],
     ["bad", "The backup of VM a by schedule nightly has failed: the target is full", ""],
     ["wait", "The certificate of n2 expires in 3 days", "See its log."],
   ]);

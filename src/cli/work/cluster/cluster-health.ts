@@ -23,6 +23,7 @@ import {
 } from "../../../client/cluster/shard-health.ts";
 import { busyAdvice } from "../../views/kv/shard-view.ts";
 import { bestReport, contactProblem, reportsOf } from "../../../client/cluster/member-contact.ts";
+import { type TroubleCount, troubleLine } from "../../../client/monitoring/trouble-count.ts";
 import type { ReachedNode } from "../../../client/cluster/node-survey.ts";
 import { type Cell, renderTable } from "../../views/table.ts";
 
@@ -42,10 +43,14 @@ interface GroupHealth {
   readonly peers: readonly PeerState[];
 }
 
-/** Each member reports its own state. The least healthy group determines the health of the cluster. */
+/**
+ * Each member reports its own state. The least healthy group determines the health of the members. Without `troubles`,
+ * the answer is only about them.
+ */
 export function clusterHealth(
   survey: ClusterSurvey,
   warnings: readonly string[] = [],
+  troubles?: TroubleCount,
 ): { readonly answer: Answer; readonly exit: number } {
   const { nodes, sharding } = survey;
   const asked =
@@ -64,13 +69,15 @@ export function clusterHealth(
   const health = [...groups, ...shards]
     .map((one) => one.health)
     .reduce((worst, one) => (order.indexOf(one) > order.indexOf(worst) ? one : worst), ofTraces);
+  const all = [...warnings, ...duplicateWarnings(nodes)];
   return {
-    answer: healthAnswer(
-      { health, groups, shards, nodes, peers, checks, warnings: [...warnings, ...duplicateWarnings(nodes)] },
-      asked,
-    ),
-    exit: exits[health],
+    answer: healthAnswer({ health, groups, shards, nodes, peers, checks, warnings: all, troubles }, asked),
+    exit: health === "healthy" && hasFailure(troubles) ? exitStatus.failed : exits[health],
   };
+}
+
+function hasFailure(troubles: TroubleCount | undefined): boolean {
+  return troubles !== undefined && troubles.down + troubles.failedBackups > 0;
 }
 
 function duplicateWarnings(nodes: readonly ReachedNode[]): readonly string[] {
@@ -118,12 +125,12 @@ interface ClusterState {
   readonly nodes: readonly ReachedNode[];
   readonly peers: readonly PeerState[];
   readonly checks: readonly MemberCheck[];
-  /** They do not change the exit status. */
   readonly warnings: readonly string[];
+  readonly troubles: TroubleCount | undefined;
 }
 
 function healthAnswer(
-  { health, groups, shards, nodes, peers, checks, warnings }: ClusterState,
+  { health, groups, shards, nodes, peers, checks, warnings, troubles }: ClusterState,
   { program, nextLevel }: NodeStatusResponse,
 ): Answer {
   const level = program?.level ?? 1;
@@ -145,15 +152,17 @@ function healthAnswer(
       peers,
       checks,
       warnings,
+      troubles,
     },
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
       // The health of the cluster includes that of its traces.
-      ...groups.map((one) => groupSentence(hasShards ? one : { ...one, health }, hasShards)),
+      ...groups.map((one) => groupSentence(hasShards ? one : { ...one, health }, hasShards, hasFailure(troubles))),
       ...shards.flatMap((one) => [shardSentence(one, nodes), shardAdvice(one, nodes) ?? []].flat()),
       ...[busyAdvice(nodes) ?? []].flat(),
       ...checks.map(memberCheckText),
       `the cluster is at level ${level}${nextLevel === "" ? "" : `; \`blixard cluster upgrade\` says what level ${level + 1} waits for`}`,
+      ...(troubles === undefined ? [] : [troubleLine(troubles)]),
     ],
     text: (paint) =>
       renderTable<PeerState>(
@@ -171,8 +180,11 @@ function healthAnswer(
   };
 }
 
-function groupSentence({ group, health, answering, voters }: GroupHealth, hasShards: boolean): string {
-  const verdict = `${groupTitle(group.group, hasShards)} ${verbFor(health)} ${health}`;
+function groupSentence({ group, health, answering, voters }: GroupHealth, hasShards: boolean, isFailing: boolean): string {
+  const isOnlyOfMembers = isFailing && !hasShards && health === "healthy";
+  const verdict = isOnlyOfMembers
+    ? "the members are ready"
+    : `${groupTitle(group.group, hasShards)} ${verbFor(health)} ${health}`;
   return `${verdict}: ${answering} of ${voters} voters answer, leader ${leaderText(group)}`;
 }
 

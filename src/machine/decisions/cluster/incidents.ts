@@ -3,7 +3,7 @@
 import { shortName, kindOf } from "../../../base/workload-name.ts";
 import type { Command, WorkerAnswered } from "../../model/commands.ts";
 import { accept, type Decision, refuse, type Write } from "../../model/decision.ts";
-import { incidentKey, incidentLevels, mostTargets } from "../../model/cluster/incident-record.ts";
+import { incidentKey, incidentLevels, mostTargets, outcomeLevel } from "../../model/cluster/incident-record.ts";
 import type { IncidentRecord, NotifyCommand, Problem, TargetRecord } from "../../model/cluster/incident-record.ts";
 import { levelOf } from "../../model/level.ts";
 import type { Moment } from "../../model/moment.ts";
@@ -12,6 +12,7 @@ import { listIncidents } from "../../state/incidents.ts";
 import type { MachineState } from "../../state/state.ts";
 import { reducedLockOf } from "../backups/lock-incident.ts";
 import { failureOf } from "../vms/vm-incidents.ts";
+import { absenceKind, outcomeOf } from "./incident-outcome.ts";
 import { belongsToValidation } from "../../state/validation.ts";
 
 /** No incident opens while this many are stored. */
@@ -66,10 +67,11 @@ const deleted = (key: string): Write => ({ table: "incident", key, record: null 
 function decideReport(state: MachineState, { begun = [], over = [] }: Of<"notify-report">, moment: Moment): Decision {
   const all = listIncidents(state);
   const ending = all.filter(([, record]) => record.over === undefined && over.includes(record.id));
-  const ended = ending.flatMap(([key, record]): readonly Write[] => [
-    deleted(key),
-    { table: "incident", key: `${key}/${moment.index}`, record: { ...record, over: stampOf(moment) } },
-  ]);
+  const ended = ending.flatMap(([key, incident]): readonly Write[] => {
+    const outcome = levelOf(state) < outcomeLevel ? undefined : outcomeOf(state, incident);
+    const record = { ...incident, over: stampOf(moment), ...(outcome && { outcome }) };
+    return [deleted(key), { table: "incident", key: `${key}/${moment.index}`, record }];
+  });
   const former = all.filter(([, record]) => record.over !== undefined);
   const surplus = former.slice(0, Math.max(0, former.length + ending.length - mostEnded));
   return written([...ended, ...surplus.map(([key]) => deleted(key)), ...opened(state, begun, moment)]);
@@ -99,7 +101,7 @@ export function withIncident(state: MachineState, command: Command, decision: De
 function problemOf(state: MachineState, command: Command, writes: readonly Write[], { index }: Moment): Problem | null {
   const nameOf = (node: string): string => state.workers.get(node)?.name ?? node;
   if (command.kind === "lease-expire")
-    return { kind: "worker-failed", about: command.node, subject: nameOf(command.node), detail: "" };
+    return { kind: absenceKind(state, command.node), about: command.node, subject: nameOf(command.node), detail: "" };
   if (command.kind === "trace-violation") {
     const { node, seq, law } = command;
     return { kind: "violation", about: `${node}/${seq}`, subject: nameOf(node), detail: `${law}, in line ${seq}` };

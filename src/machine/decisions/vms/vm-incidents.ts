@@ -2,7 +2,7 @@
 
 import { kindOf, shortName } from "../../../base/workload-name.ts";
 import { healthOf } from "../../model/vms/health.ts";
-import type { Problem } from "../../model/cluster/incident-record.ts";
+import { type Problem, shortDetail } from "../../model/cluster/incident-record.ts";
 import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { steadyAfterMs } from "../../model/vms/restart-policy.ts";
@@ -10,21 +10,15 @@ import type { MachineState } from "../../state/state.ts";
 import { textOf } from "../../texts/wording.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";
 
-const longestDetail = 300;
-
-function shouldBeUp({ spec, desired }: VmRecord): boolean {
+export function shouldBeUp({ spec, desired }: VmRecord): boolean {
   return (desired === "running" || desired === "paused") && kindOf(spec.name) !== "task";
-}
-
-function problemOf(kind: Problem["kind"], { uuid, spec }: VmRecord, detail: string): Problem {
-  const shortened = Array.from(detail).slice(0, longestDetail).join("");
-  return { kind, about: uuid, subject: shortName(spec.name), detail: shortened };
 }
 
 /** Returns the problem of a VM that has crashed, could not start, or was stopped for its health; otherwise null. */
 export function failureOf(state: MachineState, vm: VmRecord): Problem | null {
   if (!shouldBeUp(vm) || vm.observed !== "failed" || vm.observedGeneration !== vm.generation) return null;
-  return problemOf("vm-failed", vm, textOf(vm.failure ?? "", levelOf(state)));
+  const detail = shortDetail(textOf(vm.failure ?? "", levelOf(state)));
+  return { kind: "vm-failed", about: vm.uuid, subject: shortName(vm.spec.name), detail };
 }
 
 /** A VM that its policy restarts has recovered only when it runs steadily, so a crash loop is one incident. */
@@ -34,20 +28,10 @@ export function hasRecovered(vm: VmRecord): boolean {
   return isSettled && steadyAfterMs(vm) === null;
 }
 
-/** Returns the problem of a VM whose health check fails; otherwise null. */
-export function sicknessOf(vm: VmRecord): Problem | null {
-  return shouldBeUp(vm) && healthOf(vm) === "unhealthy" ? problemOf("vm-unhealthy", vm, vm.health?.detail ?? "") : null;
-}
-
 /** A restarted VM counts as unhealthy until its health check succeeds. */
 export function mayBeUnhealthy(vm: VmRecord): boolean {
   const hasEnded = vm.observed === "stopped" && vm.observedGeneration === vm.generation;
   return vm.desired === "running" && !hasEnded && (healthOf(vm) ?? "healthy") !== "healthy";
-}
-
-/** The incident belongs to the worker, so that it ends when the VM gets another one. */
-export function diskPauseOf(vm: VmRecord, worker: string, reason: string): Problem {
-  return { ...problemOf("vm-paused-by-disk", vm, `on ${worker}, ${reason}`), about: `${vm.uuid}/${vm.owner}` };
 }
 
 /** Returns whether a VM of a user has a process on this worker. Only that worker knows whether its disk pauses it. */

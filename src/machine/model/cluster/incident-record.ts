@@ -58,6 +58,7 @@ export const incidentLevels = {
   "node-duplicated": 7,
   "vm-trouble": 9,
   "node-trouble": 9,
+  "worker-maintained": 10,
 } as const;
 export type IncidentKind = keyof typeof incidentLevels;
 
@@ -70,6 +71,19 @@ export interface Problem {
   readonly detail: string;
 }
 
+export function shortDetail(text: string): string {
+  return Array.from(text).slice(0, 300).join("");
+}
+
+/**
+ * Why an incident is over. `mended`: the subject works again. `unwanted`: the setting that it has failed is gone, such
+ * as a health check or a schedule. `failed`: its worker has failed, which is another incident.
+ */
+export type IncidentOutcome = "mended" | "stopped" | "deleted" | "removed" | "moved" | "unwanted" | "failed";
+
+/** From this level on, an incident that is over has an outcome. */
+export const outcomeLevel = 10;
+
 export interface Stamp {
   readonly index: number;
   readonly timeMs: number;
@@ -79,6 +93,7 @@ export interface IncidentRecord extends Problem {
   readonly id: string;
   readonly begun: Stamp;
   readonly over?: Stamp;
+  readonly outcome?: IncidentOutcome;
 }
 
 /** Returns the key of an open incident. The key of a closed one has the index of its end as a suffix. */

@@ -2,12 +2,13 @@
 
 import { isFilling, type WorkerPool } from "../disks/pool-record.ts";
 import { clockProblem } from "./clock-offset.ts";
-import { type Trouble, troublesBy, type TroubleTable } from "./trouble.ts";
+import { type TroubleTable } from "./trouble.ts";
 
 /** A fact is absent if whoever asks cannot know it. */
 export interface NodeFacts {
   /** The health of its worker, as the leader sees it. */
   readonly health?: string | undefined;
+  readonly isLeaseExpired?: boolean | undefined;
   /** For how long the node has known no leader. */
   readonly leaderlessMs?: number | undefined;
   /** Whether it is the leader, and gives up no lease because of an outage. */
@@ -21,18 +22,17 @@ const leaderlessAfterMs = 5_000;
 
 export const suspendedFailovers = "failover-suspended";
 
-const clauses = (texts: readonly string[]): string | undefined => texts.join("; ") || undefined;
-
 export const nodeTroubleTable: TroubleTable<NodeFacts> = {
   silent: {
     label: "silent",
     severity: "down",
     predicate: ["does not answer", "do not answer"],
-    find: ({ health }) =>
-      health === "degraded" || health === "failed" ? "its worker does not renew its lease" : undefined,
-    hasOwnWarning: true,
-    hasOwnAlert: true,
-    incident: "worker-failed",
+    find: ({ health, isLeaseExpired = false }) =>
+      health === "degraded" || health === "failed"
+        ? { reason: "its worker does not renew its lease", detail: "", isTentative: !isLeaseExpired }
+        : undefined,
+    alert: "BlixardMemberSilent",
+    incident: { kind: "worker-failed", afterMs: 0 },
   },
   "no-leader": {
     label: "no leader",
@@ -40,9 +40,7 @@ export const nodeTroubleTable: TroubleTable<NodeFacts> = {
     predicate: ["has no leader", "have no leader"],
     find: ({ leaderlessMs = 0 }) =>
       leaderlessMs >= leaderlessAfterMs ? "it is cut off from the others, or the cluster has no quorum" : undefined,
-    hasOwnWarning: true,
-    hasOwnAlert: true,
-    incident: "worker-failed",
+    alert: "BlixardNoLeader",
   },
   [suspendedFailovers]: {
     label: "failover suspended",
@@ -58,22 +56,24 @@ export const nodeTroubleTable: TroubleTable<NodeFacts> = {
     severity: "warning",
     predicate: ["cannot use a pool", "cannot use a pool"],
     find: ({ pools = [] }) =>
-      clauses(pools.flatMap(({ name, problem }) => (problem === undefined ? [] : `pool ${name} ${problem}`))),
-    hasOwnWarning: true,
-    incident: "pool-unavailable",
+      pools.flatMap(({ name, problem }) =>
+        problem === undefined ? [] : { part: name, reason: `pool ${name} ${problem}`, detail: `it ${problem}` },
+      ),
+    incident: { kind: "pool-unavailable", afterMs: 0 },
   },
   "pool-filling": {
     label: "pool fills up",
     severity: "warning",
     predicate: ["has a pool that fills up", "have a pool that fills up"],
     find: ({ pools = [] }) =>
-      clauses(
-        pools
-          .filter((pool) => pool.problem === undefined && isFilling(pool))
-          .map(({ name, freeMib, totalMib }) => `pool ${name} has only ${freeMib} of ${totalMib} MiB free`),
-      ),
-    hasOwnWarning: true,
-    incident: "pool-filling",
+      pools
+        .filter((pool) => pool.problem === undefined && isFilling(pool))
+        .map(({ name, freeMib, totalMib }) => ({
+          part: name,
+          reason: `pool ${name} has only ${freeMib} of ${totalMib} MiB free`,
+          detail: `${freeMib} of ${totalMib} MiB are free`,
+        })),
+    incident: { kind: "pool-filling", afterMs: 0 },
   },
   "wrong-clock": {
     label: "wrong clock",
@@ -85,8 +85,3 @@ export const nodeTroubleTable: TroubleTable<NodeFacts> = {
     },
   },
 };
-
-/** Says how a node is. It is well if the list is empty. */
-export function nodeTroubles(facts: NodeFacts): readonly Trouble[] {
-  return troublesBy(nodeTroubleTable, facts);
-}

@@ -1,6 +1,6 @@
 /** How a VM or a service is (`trouble.ts`). A task has no troubles: it may wait, and its failure is its result. */
 
-import { type Reason, type Trouble, troublesBy, type TroubleTable } from "./trouble.ts";
+import type { Occurrence, TroubleTable } from "./trouble.ts";
 
 /** What only the worker of a guest knows. */
 export interface GuestFacts {
@@ -29,16 +29,18 @@ export interface VmFacts extends Omit<GuestFacts, "blocked" | "isFrozen"> {
   readonly healthDetail?: string | undefined;
   /** Why its worker cannot reach its disks. */
   readonly poolProblem?: string | undefined;
+  /** Whether its disks may have data although it has no process. */
+  readonly hasData?: boolean | undefined;
   readonly secondCopy?: { readonly worker: string; readonly state: string; readonly lacks?: string } | undefined;
   /** `ending`: the pin ends with the present process. `unchosen`: it stays, and no user is known to want it. */
   readonly unwantedPin?: "ending" | "unchosen" | undefined;
-  readonly damages?: readonly { readonly detail: string }[] | undefined;
+  readonly damages?: readonly { readonly worker: string; readonly detail: string }[] | undefined;
   readonly backupProblem?: "failed" | "missing" | undefined;
 }
 
-const hasProcess = ({ observed }: VmFacts): boolean => observed === "running" || observed === "paused";
+const hasProcess = ({ observed }: Pick<VmFacts, "observed">): boolean => observed === "running" || observed === "paused";
 
-const whyWaiting = ({ waiting = "", waitingPhrase }: VmFacts): Reason => ({
+const whyWaiting = ({ waiting = "", waitingPhrase }: VmFacts): Occurrence => ({
   reason: waiting,
   reasonPhrase: waitingPhrase,
 });
@@ -46,7 +48,7 @@ const whyWaiting = ({ waiting = "", waitingPhrase }: VmFacts): Reason => ({
 /** The label of such a row is the state. */
 const inState =
   (state: string) =>
-  (facts: VmFacts): Reason | undefined =>
+  (facts: VmFacts): Occurrence | undefined =>
     facts.observed === state && facts.desired !== "deleted" ? whyWaiting(facts) : undefined;
 
 const pinReasons = {
@@ -54,6 +56,9 @@ const pinReasons = {
   unchosen:
     "it is pinned to its worker; `blixard vm set` lifts the pin with `--failover lease`, or confirms it with `never`",
 } as const;
+const workerAbsences = ["worker-failed", "worker-maintained"] as const;
+
+export const notRunningAlert = "BlixardVmNotRunning";
 
 export const vmTroubleTable: TroubleTable<VmFacts> = {
   unreachable: {
@@ -61,15 +66,15 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     severity: "down",
     predicate: ["is unreachable", "are unreachable"],
     find: inState("unreachable"),
-    hasOwnAlert: true,
-    incident: "worker-failed",
+    alert: notRunningAlert,
+    incident: { causes: workerAbsences },
   },
   unknown: {
     label: "unknown",
     severity: "down",
     predicate: ["may be down", "may be down"],
     find: inState("unknown"),
-    incident: "worker-failed",
+    incident: { causes: workerAbsences },
   },
   frozen: {
     label: "frozen",
@@ -82,8 +87,8 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     severity: "down",
     predicate: ["cannot start", "cannot start"],
     find: inState("waiting"),
-    hasOwnAlert: true,
-    incident: "failover",
+    alert: notRunningAlert,
+    incident: { causes: [...workerAbsences, "failover", "pool-unavailable", "disk-damaged"] },
   },
   failed: {
     label: "failed",
@@ -93,16 +98,16 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
       observed === "failed" && (desired === "running" || desired === "paused")
         ? { reason: failure, reasonPhrase: failurePhrase }
         : undefined,
-    hasOwnAlert: true,
-    incident: "vm-failed",
+    alert: notRunningAlert,
+    incident: { kind: "vm-failed", afterMs: 0 },
   },
   "disk-wait": {
     label: "waits for disk",
     severity: "down",
     predicate: ["waits for its disk", "wait for their disks"],
     find: diskWait,
-    hasOwnWarning: true,
-    incident: "vm-paused-by-disk",
+    // The exclusion of a failed replica also pauses a guest briefly, and a paused guest is resumed to retry its disk.
+    incident: { kind: "vm-paused-by-disk", afterMs: 5_000, calmMs: 30_000 },
   },
   unhealthy: {
     label: "unhealthy",
@@ -110,14 +115,14 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     predicate: ["is unhealthy", "are unhealthy"],
     find: ({ observed, health, healthDetail = "" }) =>
       observed === "running" && health === "unhealthy" ? healthDetail : undefined,
-    incident: "vm-unhealthy",
+    incident: { kind: "vm-unhealthy" },
   },
   "pool-unavailable": {
     label: "pool unavailable",
     severity: "warning",
     predicate: ["lacks its pool", "lack their pools"],
     find: ({ poolProblem }) => poolProblem,
-    incident: "pool-unavailable",
+    incident: { causes: ["pool-unavailable", ...workerAbsences] },
   },
   "cut-off": {
     label: "cut off",
@@ -134,11 +139,10 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
   "no-replica": {
     label: "no replica",
     severity: "warning",
-    predicate: ["runs without a replica in sync", "run without a replica in sync"],
+    predicate: ["has no replica that could take over", "have no replica that could take over"],
     find: replicaLack,
-    hasOwnWarning: true,
-    hasOwnAlert: true,
-    incident: "copy-missing",
+    alert: "BlixardCopyNotInSync",
+    incident: { kind: "copy-missing", causes: ["worker-maintained"] },
   },
   "no-failover": {
     label: "no failover",
@@ -150,9 +154,9 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     label: "check disk",
     severity: "warning",
     predicate: ["has a disk that must be checked", "have disks that must be checked"],
-    find: ({ damages }) => damages?.at(-1)?.detail,
-    hasOwnWarning: true,
-    incident: "disk-damaged",
+    find: ({ damages = [] }) =>
+      damages.slice(-1).map(({ worker, detail }) => ({ reason: detail, detail: `on ${worker}, ${detail}` })),
+    incident: { kind: "disk-damaged", afterMs: 0 },
   },
   "no-backup": {
     label: "no recent backup",
@@ -160,26 +164,21 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     predicate: ["has no recent backup", "have no recent backup"],
     find: ({ backupProblem }) =>
       backupProblem && `its scheduled backup ${backupProblem === "failed" ? "has failed" : "is missing"}`,
-    hasOwnWarning: true,
-    hasOwnAlert: true,
-    incident: "backup-failed",
+    alert: "BlixardBackupFailed",
+    incident: { causes: ["backup-failed"] },
   },
 };
 
-/** Says how a VM is. It is well if the list is empty. */
-export function vmTroubles(facts: VmFacts): readonly Trouble[] {
-  return troublesBy(vmTroubleTable, facts);
-}
-
-function diskWait(facts: VmFacts): Reason | string | undefined {
+function diskWait(facts: VmFacts): Occurrence | string | undefined {
   const { observed, desired, waiting, diskStall } = facts;
   if (observed === "paused" && desired === "running" && waiting !== undefined) return whyWaiting(facts);
   return hasProcess(facts) || observed === "starting" ? diskStall : undefined;
 }
 
-/** A replica is resynced only while its VM runs. */
-function replicaLack(facts: VmFacts): string | undefined {
-  if (facts.secondCopy === undefined || !hasProcess(facts)) return undefined;
+/** Returns why a VM that should have a replica would lose its data with its machine. */
+export function replicaLack(facts: Pick<VmFacts, "observed" | "desired" | "hasData" | "secondCopy">) {
+  if (facts.secondCopy === undefined || facts.desired === "deleted") return undefined;
+  if (!hasProcess(facts) && facts.hasData !== true) return undefined;
   const { worker, state, lacks } = facts.secondCopy;
   if (state === "none") return "no worker has a replica of its disk";
   if (state !== "in-sync") return `its replica on ${worker} is ${state}`;

@@ -14,7 +14,7 @@ import type { DiskWait } from "../../../transport/messages.generated.ts";
 import type { PeerTransport } from "../../../transport/peers/transport.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Probe } from "../../../vm/driver.ts";
-import { diskWaitOf, type GuestObservation } from "../../../worker/duties/disk-pause-watch.ts";
+import type { WatchedGuest } from "../troubles/member-reports.ts";
 import { build } from "../../host/build.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { OwnIdentity } from "../../host/own-identity.ts";
@@ -47,7 +47,7 @@ export interface StatusParts {
   readonly storage: Storage;
   readonly loop: Pick<Loop, "diskLatencyMs">;
   readonly probes: ReadonlyMap<DriverName, Probe>;
-  readonly executor: { handles(): GuestObservation["guests"] };
+  readonly executor: { handles(): ReadonlyMap<string, WatchedGuest> };
   readonly reports: Pick<MemberReports, "ownOffsetMs">;
   readonly checkDuty: Pick<CheckDuty, "status">;
   readonly notices: Pick<TraceNotices, "status">;
@@ -118,9 +118,9 @@ export function replicasOf(machine: MachineState, self: NodeId): readonly Init<S
   });
 }
 
-function diskWaitsOf(machine: MachineState, guests: GuestObservation["guests"]): readonly Init<DiskWait>[] {
+function diskWaitsOf(machine: MachineState, guests: ReadonlyMap<string, WatchedGuest>): readonly Init<DiskWait>[] {
   return [...guests].flatMap(([uuid, guest]) => {
-    const reason = diskWaitOf(guest);
+    const reason = guest.blocked ?? guest.diskStall ?? null;
     const vm = reason === null ? undefined : getVmByUuid(machine, uuid);
     return reason === null || vm === undefined ? [] : [{ vm: vm.spec.name, reason }];
   });

@@ -1,6 +1,6 @@
 /** What users see of the replicas of volumes. */
 
-import { isProtected, lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
+import { lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
 import { copiesOn, type StoredCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
 import { nextReplicaNode } from "../../../machine/decisions/disks/successor.ts";
@@ -10,6 +10,7 @@ import type { VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
 import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { type CopyRecord, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, isAlive, listVms, replicaOf, successorOf, workerName } from "../../../machine/state/query.ts";
+import { replicaLack } from "../../../machine/model/troubles/vm-troubles.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, worded } from "../../../machine/texts/wording.ts";
 import type { MissingCopies, WorkerView } from "../../../transport/messages.generated.ts";
@@ -68,12 +69,16 @@ export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: Cop
   return vm === undefined ? diskMib : usedMib(vm.spec);
 }
 
-/** Finds the VMs that could not fail over although they should have a replica. */
+/** Returns whether the VM has the trouble `no-replica`. */
+export function lacksReplica(machine: MachineState, vm: VmRecord): boolean {
+  const { observed, desired } = vm;
+  const secondCopy = replicaView(machine, vm);
+  return replicaLack({ observed, desired, hasData: mayHaveData(vm), secondCopy }) !== undefined;
+}
+
 export async function missingCopies(machine: MachineState): Promise<Init<MissingCopies>> {
-  const isMissing = (vm: VmRecord): boolean =>
-    wantsReplica(vm.spec) && vm.desired !== "deleted" && mayHaveData(vm) && !isProtected(machine, vm);
   const missing: VmRecord[] = [];
-  for await (const vms of slicesOf(listVms(machine), 1_000)) missing.push(...vms.filter(isMissing));
+  for await (const vms of slicesOf(listVms(machine), 1_000)) missing.push(...vms.filter((vm) => lacksReplica(machine, vm)));
   const first = missing
     .slice(0, namedLimit)
     .map((vm) => ({ vm: vm.spec.name, ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) }));

@@ -24,10 +24,9 @@ import type { CheckDuty } from "../../membership/check-duty.ts";
 import type { Groups } from "../../shards/groups.ts";
 import { shardingOf } from "../kv/shard-service.ts";
 import type { WaitingVms } from "../vms/waiting-vms.ts";
-import { wantsReplica } from "../../../machine/model/disks/volume-record.ts";
+import { lacksReplica } from "../disks/replica-view.ts";
 import { stateInWords, treeSizeOf } from "../views.ts";
 import { lagOf } from "../../requests/freshness.ts";
-import { isProtected } from "../../../machine/decisions/failover/takeover.ts";
 import { methodLabel } from "../../metrics/method-label.ts";
 import type { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { reportTroubles } from "../../metrics/trouble-report.ts";
@@ -145,10 +144,7 @@ function reportCluster(machine: MachineState, waiting: WaitingVms, report: Repor
   for (const [kind, seconds] of waiting.longest(states)) report("blixard_cluster_vm_wait_seconds", { kind }, seconds);
   for (const [state, count] of Object.entries(copyStates(machine, vms)))
     report("blixard_cluster_volume_copies", { state }, count);
-  const unprotected = vms.filter(
-    (vm) => wantsReplica(vm.spec) && vm.desired === "running" && !isProtected(machine, vm),
-  );
-  report("blixard_cluster_vms_without_copy", {}, unprotected.length);
+  report("blixard_cluster_vms_without_copy", {}, vms.filter((vm) => lacksReplica(machine, vm)).length);
   reportBackups(machine, report);
   reportCapacity(listWorkers(machine), report);
 }

@@ -3,14 +3,15 @@
 import { kindOf } from "../../../base/workload-name.ts";
 import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
-import { type NodeFacts, nodeTroubles } from "../../../machine/model/troubles/node-troubles.ts";
-import type { Trouble } from "../../../machine/model/troubles/trouble.ts";
+import { type NodeFacts, nodeTroubleTable } from "../../../machine/model/troubles/node-troubles.ts";
+import { type Finding, findingsBy, type Trouble, troublesFrom } from "../../../machine/model/troubles/trouble.ts";
+import type { GuestFacts } from "../../../machine/model/troubles/vm-troubles.ts";
 import { listVms, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { members } from "../../../raft/configuration.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
 import type { TroubleSurvey } from "../../../worker/duties/trouble-problems.ts";
-import { troublesOfVm } from "../views.ts";
+import { findingsOfVm, type Silence } from "../views.ts";
 import { type HealthParts, silenceBy } from "../workers/worker-health.ts";
 import type { MemberReports } from "./member-reports.ts";
 
@@ -19,10 +20,44 @@ export interface TroubleParts extends Pick<HealthParts, "groupMember" | "health"
 }
 
 /** `known`: what the caller knows beyond the replicated state. */
-export function troublesOfNode(machine: MachineState, node: NodeId, known: NodeFacts): readonly Trouble[] {
+function findingsOfNode(machine: MachineState, node: NodeId, known: NodeFacts): readonly Finding[] {
+  const worker = machine.workers.get(node);
+  const isLeaseExpired = worker !== undefined && isExpired(machine, node);
   // The last report of a failed worker says nothing about the present.
-  const pools = isExpired(machine, node) ? [] : machine.workers.get(node)?.pools;
-  return nodeTroubles({ pools, ...known });
+  const pools = isLeaseExpired ? [] : worker?.pools;
+  return findingsBy(nodeTroubleTable, { pools, isLeaseExpired, ...known });
+}
+
+export function troublesOfNode(machine: MachineState, node: NodeId, known: NodeFacts): readonly Trouble[] {
+  return troublesFrom(nodeTroubleTable, findingsOfNode(machine, node, known));
+}
+
+/** What the leader knows beyond the replicated state. */
+export interface Knowledge {
+  readonly members: readonly { readonly id: NodeId; readonly name: string }[];
+  readonly hasReport: (node: NodeId) => boolean;
+  readonly ofGuest: (vm: VmRecord) => GuestFacts & Silence;
+  readonly ofNode: (node: NodeId) => NodeFacts;
+}
+
+export function surveyBy(machine: MachineState, { members, hasReport, ofGuest, ofNode }: Knowledge): TroubleSurvey {
+  const ofVm = (vm: VmRecord) => ({
+    id: vm.uuid,
+    name: vm.spec.name,
+    isKnown: vm.desired === "stopped" || hasReport(vm.owner),
+    findings: findingsOfVm(machine, vm, workerName(machine, vm.owner), ofGuest(vm)),
+  });
+  return {
+    vms: listVms(machine)
+      .filter(({ spec }) => kindOf(spec.name) !== "task")
+      .map(ofVm),
+    nodes: members.map(({ id, name }) => ({
+      id,
+      name,
+      isKnown: hasReport(id),
+      findings: findingsOfNode(machine, id, ofNode(id)),
+    })),
+  };
 }
 
 /** Returns the troubles of all VMs, services and members. Valid only on the leader. */
@@ -31,28 +66,14 @@ export function surveyTroubles({ groupMember, health, reports }: TroubleParts): 
   const guestOf = reports.knownGuests();
   const offsets = reports.knownOffsets();
   const silenceOf = silenceBy(groupMember, health);
-  const ofVm = (vm: VmRecord) => ({
-    id: vm.uuid,
-    name: vm.spec.name,
-    isKnown: vm.desired === "stopped" || reports.hasReport(vm.owner),
-    troubles: troublesOfVm(machine, vm, workerName(machine, vm.owner), {
-      ...guestOf(vm.owner, vm.uuid),
-      ...silenceOf(vm.owner),
+  return surveyBy(machine, {
+    members: members(committedConfiguration(raft).configuration),
+    hasReport: (node) => reports.hasReport(node),
+    ofGuest: ({ owner, uuid }) => ({ ...guestOf(owner, uuid), ...silenceOf(owner) }),
+    ofNode: (node) => ({
+      health: machine.workers.has(node) ? health(node).health : undefined,
+      suspendsFailovers: health(node).suspendsFailovers,
+      clockOffsetMs: offsets.get(node),
     }),
   });
-  return {
-    vms: listVms(machine)
-      .filter(({ spec }) => kindOf(spec.name) !== "task")
-      .map(ofVm),
-    nodes: members(committedConfiguration(raft).configuration).map(({ id, name }) => ({
-      id,
-      name,
-      isKnown: reports.hasReport(id),
-      troubles: troublesOfNode(machine, id, {
-        health: machine.workers.has(id) ? health(id).health : undefined,
-        suspendsFailovers: health(id).suspendsFailovers,
-        clockOffsetMs: offsets.get(id),
-      }),
-    })),
-  };
 }

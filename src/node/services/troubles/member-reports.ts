@@ -11,7 +11,6 @@ import type { NodeId } from "../../../machine/model/records.ts";
 import { clockOffsets } from "../../../machine/model/troubles/clock-offset.ts";
 import type { GuestFacts } from "../../../machine/model/troubles/vm-troubles.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
-import type { DiskWaits } from "../../../worker/duties/disk-pause-watch.ts";
 import type { Ports } from "../../host/daemon-ports.ts";
 
 /** By uuid. It has only the guests with a trouble. */
@@ -34,7 +33,10 @@ export interface ReportAnswer {
   readonly offsetsMs?: Readonly<Record<NodeId, number | undefined>>;
 }
 
-interface WatchedGuest extends DiskWaits {
+/** See `VmHandle`. */
+export interface WatchedGuest {
+  readonly blocked?: string | null | undefined;
+  readonly diskStall?: string | null | undefined;
   readonly freezer?: { readonly isFrozen: boolean } | undefined;
 }
 

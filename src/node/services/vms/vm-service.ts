@@ -49,7 +49,7 @@ import { executeAsked, memberTimeOf, readAs, requireCluster, requireLevel, timeo
 import type { Asked } from "../service-parts.ts";
 import { slicesOf } from "../slices.ts";
 import type { VmHere } from "../../peers.ts";
-import { type Silence, troublesOfVm, vmView, workerNames } from "../views.ts";
+import { type Silence, findingsOfVm, vmView, workerNames } from "../views.ts";
 import { inspectVm } from "./vm-inspect.ts";
 import { screenOf } from "../consoles/vm-screen.ts";
 import { sshOf } from "../consoles/vm-ssh.ts";
@@ -120,7 +120,7 @@ export async function* listKind(
     for (const vm of slice.filter(isAsked)) {
       const worker = names.get(vm.owner) ?? "";
       const here = processOf(vm);
-      if (onlyTroubled && troublesOfVm(machine, vm, worker, here).length === 0) continue;
+      if (onlyTroubled && findingsOfVm(machine, vm, worker, here).length === 0) continue;
       const view = vmView(machine, vm, worker, here, typed);
       textBytes += typed ? vmViewBytes(view) : textBytesOf(view);
       const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;

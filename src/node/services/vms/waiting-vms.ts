@@ -4,6 +4,7 @@
  */
 
 import type { VmRecord } from "../../../machine/model/records.ts";
+import { notRunningAlert, vmTroubleTable } from "../../../machine/model/troubles/vm-troubles.ts";
 import type { WorkloadKind } from "../../../base/workload-name.ts";
 import type { Clock } from "../../../shell/ports.ts";
 
@@ -14,7 +15,11 @@ interface SeenVm {
 }
 
 /** `stopped` does not count as waiting, because the guest may have shut itself down. */
-const waitingStates: ReadonlySet<string> = new Set(["waiting", "unreachable", "pending", "starting", "failed"]);
+const waitingStates: ReadonlySet<string> = new Set([
+  "pending",
+  "starting",
+  ...Object.keys(vmTroubleTable).filter((kind) => vmTroubleTable[kind]?.alert === notRunningAlert),
+]);
 
 export class WaitingVms {
   readonly #clock: Clock;

@@ -8,10 +8,11 @@ import { vmList } from "../../../../src/cli/views/vms/vm-list.ts";
 import { vmStatus } from "../../../../src/cli/views/vms/vm-view.ts";
 import { nodeWarnings, workloadWarnings } from "../../../../src/client/monitoring/trouble-warnings.ts";
 import { networkNotes } from "../../../../src/client/networks/network-text.ts";
-import type { DaemonSession } from "../../../../src/client/session/daemon-session.ts";
+import { countTroubles, troubleLine } from "../../../../src/client/monitoring/trouble-count.ts";
 import { nodeTroubleTable } from "../../../../src/machine/model/troubles/node-troubles.ts";
 import { vmTroubleTable } from "../../../../src/machine/model/troubles/vm-troubles.ts";
-import type { VmResponse, VmView } from "../../../../src/transport/messages.generated.ts";
+import { alerts } from "../../../../src/metrics/alerts.ts";
+import type { BackupView, VmResponse, VmView } from "../../../../src/transport/messages.generated.ts";
 import { plainText } from "../../../../src/web/sentence.ts";
 import { listPage } from "../../../../src/web/views/lists.ts";
 import { overviewPage } from "../../../../src/web/views/overview.ts";
@@ -21,20 +22,20 @@ const marking: Paint = (tone, text) => `<${tone}>${text}`;
 const answerOf = (vm: VmView) => ({ vm, freshness: null }) as VmResponse;
 const listOf = (vms: readonly VmView[]) => ({ vms: [...vms], freshness: null, truncated: false });
 
-function warningsAbout(vms: readonly VmView[]): Promise<readonly string[]> {
-  const client = { vm: { list: async () => listOf(vms) }, service: { list: async () => listOf([]) } };
-  return workloadWarnings({ read: (call: (asked: object) => unknown) => call(client) } as unknown as DaemonSession);
-}
+const warningsAbout = (vms: readonly VmView[]) => workloadWarnings({ vm: vms, service: [] });
 
-function casesOf(table: Readonly<Record<string, { label: string; severity: string; hasOwnWarning?: true }>>) {
+/** Other sections of `cluster health` present these. */
+const withSection = ["disk-wait", "no-replica", "damaged-disk", "no-backup"];
+
+function casesOf(table: Readonly<Record<string, { label: string; severity: string }>>) {
   const rows = [...Object.entries(table), ["newer", { label: "newer", severity: "down" }] as const];
   return rows.map(([kind, row]) => {
     const trouble = { kind, label: row.label, severity: row.severity, reason: "the cause", reasonPhrase: "" };
-    return { kind, trouble, hasOwnWarning: "hasOwnWarning" in row };
+    return { kind, trouble };
   });
 }
 
-test.each(casesOf(vmTroubleTable))("no front end calls a VM well: $kind", async ({ kind, trouble, hasOwnWarning }) => {
+test.each(casesOf(vmTroubleTable))("no front end calls a VM well: $kind", ({ kind, trouble }) => {
   const isState = ["unreachable", "unknown", "waiting", "failed"].includes(kind);
   const vm = vmOf("db", { observed: isState ? kind : "running", troubles: [trouble] });
   for (const answer of [vmList(listOf([vm])), vmStatus(answerOf(vm))]) {
@@ -42,20 +43,29 @@ test.each(casesOf(vmTroubleTable))("no front end calls a VM well: $kind", async 
     expect(answer.text(marking)).not.toContain("<good>");
     expect(JSON.stringify(answer.json)).toContain(`"troubles":[{"kind":"${kind}"`);
   }
-  expect(await warningsAbout([vm])).toEqual(hasOwnWarning ? [] : [expect.stringMatching(/^VM db .*the cause/)]);
+  expect(warningsAbout([vm])).toEqual(withSection.includes(kind) ? [] : [expect.stringMatching(/^VM db .*the cause/)]);
+  const failed = kind === "no-backup" ? [{} as BackupView] : [];
+  const count = countTroubles({ vm: [vm], service: [] }, failed, []);
+  expect([troubleLine(count).split(":")[0], count.down]).toEqual(["1 trouble", Number(trouble.severity === "down")]);
   const state = stateOf([vm]);
   expect(listPage(state.workloads.vm, new URLSearchParams()).rows[0]?.state.tone).toMatch(/^(wait|bad)$/);
   expect(overviewPage(state).headline).not.toBe("db runs");
 });
 
-test.each(casesOf(nodeTroubleTable))("no front end calls a node well: $kind", ({ trouble, hasOwnWarning }) => {
+test.each(casesOf(nodeTroubleTable))("no front end calls a node well: $kind", ({ kind, trouble }) => {
   const sample = stateOf([]);
   const workers = sample.workers.map((worker) => ({ ...worker, troubles: [trouble] }));
   const listed = workerList({ workers, freshness: null }).text(marking);
   expect([listed?.includes(trouble.label), listed?.includes("healthy")]).toEqual([true, false]);
   expect(overviewPage({ ...sample, workers }).workers[0]?.state.tone).toMatch(/^(wait|bad)$/);
   const warnings = nodeWarnings([{ name: "n1", status: { ...sample.own, troubles: [trouble] } }]);
-  expect(warnings).toEqual(hasOwnWarning ? [] : [expect.stringMatching(/^n1 .*the cause/)]);
+  const hasSection = ["silent", "no-leader", "pool-unavailable", "pool-filling"].includes(kind);
+  expect(warnings).toEqual(hasSection ? [] : [expect.stringMatching(/^n1 .*the cause/)]);
+});
+
+test("each alert that a row names exists", () => {
+  const named = [...Object.values(vmTroubleTable), ...Object.values(nodeTroubleTable)].flatMap((row) => row.alert ?? []);
+  expect(alerts.map(({ name }) => name)).toEqual(expect.arrayContaining(named));
 });
 
 test("the manual lists every kind with its severity", () => {
@@ -65,9 +75,9 @@ test("the manual lists every kind with its severity", () => {
   expect(listed).toEqual(rows.map(([kind, { severity }]) => `${kind} ${severity}`));
 });
 
-test("health names ten unhealthy VMs and counts the rest, also for a daemon that sends no troubles", async () => {
+test("health names ten unhealthy VMs and counts the rest, also for a daemon that sends no troubles", () => {
   const vms = Array.from({ length: 25 }, (_, at) => vmOf(`v${at}`, {}, { health: "unhealthy", healthDetail: "why" }));
-  const warnings = await warningsAbout([vmOf("fine"), ...vms]);
+  const warnings = warningsAbout([vmOf("fine"), ...vms]);
   expect(warnings).toHaveLength(11);
   expect(warnings[0]).toBe("VM v0 is unhealthy: why; see `blixard vm status v0`");
   expect(warnings[10]).toBe("15 more of the VMs are unhealthy; see `blixard vm list`");

@@ -5,6 +5,7 @@ import { storageLevel } from "../../../../src/machine/model/level.ts";
 import type { WorkerPool } from "../../../../src/machine/model/disks/pool-record.ts";
 import { listIncidents } from "../../../../src/machine/state/incidents.ts";
 import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "./trouble-survey.ts";
 import { MachineLog, name, worker } from "../../machine/machine-log.ts";
 
 const down = { problem: "gets no answer" };
@@ -25,7 +26,7 @@ function cluster() {
   }
   const watch = new IncidentWatch();
   const openAt = (nowMs: number) => {
-    const command = watch.report({ machine: log.state, nowMs, dateMs: 0, certificates: [] });
+    const command = watch.report(observationOf(log.state, nowMs));
     if (command !== null) log.accept(command);
     const open = listIncidents(log.state).filter(
       ([, { kind, over }]) => kind.startsWith("pool-") && over === undefined,

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { changesAfter } from "../../../../src/machine/state/incidents.ts";
 import { messageOf } from "../../../../src/notify/message.ts";
 import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "./trouble-survey.ts";
 import { FailoverCluster, replicated } from "../../machine/decisions/failover-cluster.ts";
 import { name } from "../../machine/machine-log.ts";
 
@@ -18,7 +19,7 @@ function tooFull(level = 7) {
   const changes = () => changesAfter(log.state, 0).filter(({ incident }) => incident.kind === "failover-blocked");
   const lookAt = (...seconds: number[]): readonly string[] => {
     for (const second of seconds) {
-      const command = watch.report({ machine: log.state, nowMs: second * 1_000, dateMs: 0, certificates: [] });
+      const command = watch.report(observationOf(log.state, second * 1_000));
       if (command !== null) log.accept(command);
     }
     return changes().map(({ incident, isOver }) => `${isOver ? "-" : "+"}${incident.subject}`);

@@ -7,6 +7,7 @@ import { changesAfter } from "../../../../src/machine/state/incidents.ts";
 import { getVm, replicaOf } from "../../../../src/machine/state/query.ts";
 import { mailText, messageOf } from "../../../../src/notify/message.ts";
 import { IncidentWatch, type Observation } from "../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "./trouble-survey.ts";
 import { MessagePace } from "../../../../src/worker/duties/message-pace.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine/machine-log.ts";
 
@@ -19,7 +20,7 @@ function cluster(targets = ["ops"]) {
   for (const target of targets) log.accept({ kind: "notify-set", name: name(target), settings });
   let watch = new IncidentWatch();
   const look = (seen: Partial<Observation> = {}) => {
-    const command = watch.report({ machine: log.state, nowMs: 0, dateMs: 0, certificates: [], ...seen });
+    const command = watch.report({ ...observationOf(log.state), ...seen });
     if (command !== null) log.accept(command);
   };
   /** Returns what the target lacks, and confirms it. */

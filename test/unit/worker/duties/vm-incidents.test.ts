@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { changesAfter } from "../../../../src/machine/state/incidents.ts";
-import { DiskPauseWatch } from "../../../../src/worker/duties/disk-pause-watch.ts";
 import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "./trouble-survey.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine/machine-log.ts";
 
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
@@ -18,17 +18,14 @@ function cluster(spec: Partial<VmSpec> = {}) {
   log.accept(create("db", { node: "n1", ...spec }));
   log.accept(report("db", "running", 1));
   const leader = new IncidentWatch();
-  const owner = new DiskPauseWatch();
   let nowMs = 0;
   let sentIndex = 0;
   /** Returns the incidents that have begun or ended since the last call. */
   const pass = (seconds: number, blocked: string | null = null): readonly string[] => {
     for (let second = 0; second < seconds; second++) {
       nowMs += 1_000;
-      const seen = { machine: log.state, nowMs, dateMs: 0, certificates: [] };
-      const guests = new Map([[db.uuid, { blocked }]]);
-      for (const command of [owner.report({ ...seen, self: "n1", guests }), leader.report(seen)])
-        if (command !== null) log.accept(command);
+      const command = leader.report(observationOf(log.state, nowMs, { blocked: blocked ?? undefined }));
+      if (command !== null) log.accept(command);
     }
     const changes = changesAfter(log.state, sentIndex);
     sentIndex = log.index;

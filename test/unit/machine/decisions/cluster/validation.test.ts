@@ -9,6 +9,7 @@ import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { listVms } from "../../../../../src/machine/state/query.ts";
 import { validationOf } from "../../../../../src/machine/state/validation.ts";
 import { IncidentWatch } from "../../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "../../../worker/duties/trouble-survey.ts";
 import { ValidationDuty } from "../../../../../src/worker/duties/validation-duty.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
@@ -126,7 +127,7 @@ test("test guests and the drill open no incident, but other failures do, and so 
     log.accept({ kind: "lease-acquire", node, epoch: 0, leaseMs: 1_000, killBudgetMs: 100 });
     log.accept({ kind: "lease-expire", node, epoch: log.index });
   }
-  const look = () => new IncidentWatch().report({ machine: log.state, nowMs: 0, dateMs: 0, certificates: [] });
+  const look = () => new IncidentWatch().report(observationOf(log.state));
   expect(log.state.incidents.keys().map((key) => log.state.incidents.get(key)?.subject)).toEqual(["n2"]);
   expect(look()).toBeNull();
   log.accept(end);

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { isGivenUp } from "../../../../../src/machine/decisions/disks/damage.ts";
 import { passedOverAt } from "../../../../../src/machine/decisions/disks/data-loss.ts";
 import { IncidentWatch } from "../../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "../../../worker/duties/trouble-survey.ts";
 import { CopyStory, db, uuid } from "../copy-story.ts";
 
 const found = (detail: string, more = {}) =>
@@ -12,7 +13,7 @@ const found = (detail: string, more = {}) =>
 test("damage is recorded once, outlasts a failover, and is an incident until it is acknowledged", () => {
   const story = new CopyStory(7);
   const { log } = story;
-  const notice = () => new IncidentWatch().report({ machine: log.state, nowMs: 0, dateMs: 0, certificates: [] });
+  const notice = () => new IncidentWatch().report(observationOf(log.state));
   log.accept({ kind: "notify-set", name: db, settings: { webhook: "http://localhost/", everyMs: 1_000 } });
   expect([log.accept(found("it is cut")), log.accept(found("it is cut"))]).toMatchObject([
     { changed: true },

@@ -8,7 +8,8 @@ import { storageLevel } from "../../../../../src/machine/model/level.ts";
 import type { WorkerPool } from "../../../../../src/machine/model/disks/pool-record.ts";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
 import { getVm, listCopies, replicaOf } from "../../../../../src/machine/state/query.ts";
-import { poolProblems } from "../../../../../src/worker/duties/pool-problems.ts";
+import { IncidentWatch } from "../../../../../src/worker/duties/incident-watch.ts";
+import { observationOf } from "../../../worker/duties/trouble-survey.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
 const db = name("db");
@@ -99,7 +100,8 @@ test("an unavailable pool gets no VM, and its copy stays but protects nothing", 
   expect(isProtected(log.state, vmOf(log))).toBe(false);
   expect(replicaOf(log.state, uuid)).toMatchObject({ node: "n2", state: "in-sync" });
   expect(log.refuse(create("web", { node: "n2", driver: "qemu", diskMib: 1, storage: fast }))).toMatch(/not mounted/);
-  expect(poolProblems(log.state)).toMatchObject([{ kind: "pool-unavailable", subject: "fast of worker n2" }]);
+  const reported = new IncidentWatch().report(observationOf(log.state));
+  expect(reported).toMatchObject({ begun: [{ kind: "pool-unavailable", subject: "fast of worker n2" }] });
 });
 
 test("after a change of the pool, both have the room until the worker has moved the files", () => {
@@ -160,13 +162,13 @@ test("a pool that fills up is a problem from a tenth of free space on, until it 
   const log = cluster();
   const settings = { webhook: "https://example.org/", everyMs: 1_000 };
   log.accept({ kind: "notify-set", name: name("ops"), settings });
-  const problemsWith = (freeMib: number) => {
+  const reportWith = (freeMib: number) => {
     log.accept(pools("n1", pool("fast", { freeMib })));
-    return poolProblems(log.state);
+    return new IncidentWatch().report(observationOf(log.state));
   };
-  expect(problemsWith(100)).toEqual([]);
-  const begun = problemsWith(99);
-  expect(begun).toMatchObject([{ kind: "pool-filling", detail: "99 of 1000 MiB are free" }]);
-  log.accept({ kind: "notify-report", begun });
-  expect([120, 150].map((freeMib) => problemsWith(freeMib).length)).toEqual([1, 0]);
+  expect(reportWith(100)).toBeNull();
+  const begun = reportWith(99);
+  expect(begun).toMatchObject({ begun: [{ kind: "pool-filling", detail: "99 of 1000 MiB are free" }] });
+  log.accept(begun!);
+  expect([120, 150].map(reportWith)).toMatchObject([null, { over: [expect.any(String)] }]);
 });
