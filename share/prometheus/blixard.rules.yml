@@ -66,7 +66,7 @@ groups:
           summary: A {{ $labels.kind }} that should run has not run for {{ $value | humanizeDuration }}.
           next: Run `blixard vm list` or `blixard service list`; `blixard vm status` says why.
       - alert: BlixardVmTrouble
-        expr: max without (instance) (blixard_vm_troubles{trouble!~"unreachable|waiting|failed|no-replica|no-backup"}) > 0
+        expr: max without (instance) (blixard_vm_troubles{trouble!~"unreachable|waiting|failed|not-up|no-replica|no-backup"}) > 0
         for: 5m
         labels:
           severity: warning

@@ -125,7 +125,8 @@ function changeOf(item: Wanted, plan: PlannedCreate): Change {
     differences.push({ setting: "start", is: !item.start, wanted: item.start });
   const action = differences.length === 0 ? "none" : "change";
   const unknown = item.start === undefined ? [] : [`this daemon is too old to compare \`start\` of ${titleIn(item)}`];
-  return { ...item, action, differences, nextStart: change?.nextStart ?? [], notes: change?.notes ?? unknown };
+  const { nextStart = [], notInForce = [], notes = unknown } = change ?? {};
+  return { ...item, action, differences, nextStart, notInForce, notes };
 }
 
 /** A paused VM was started, and stays paused. */
@@ -172,13 +173,21 @@ export async function makeChange(daemon: DaemonSession, change: Change): Promise
       )
     : null;
   const fields = setFieldsOf(change);
-  const set = fields && (await sendSettings(daemon, { ...fields, name }));
+  // Such a change is stored, so the others go on. The command fails at its end.
+  const sent = fields && (await sendSettings(daemon, { ...fields, name }).catch(ifNotInForce));
+  const set = sent instanceof UserError ? null : sent;
   if (differs("start"))
     await daemon.write((client, id, options) => client.vm[start ? "start" : "stop"]({ request: id, name }, options));
   // Add the rename's warnings about backup schedules, which the plan cannot predict.
   const warnings = (renamed?.warnings ?? []).map((text) => `warning: ${text}`);
   const made = { ...change, notes: [...new Set([...change.notes, ...warnings, ...(set?.notes ?? [])])] };
-  return set === null ? made : { ...made, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };
+  if (sent instanceof UserError) return { ...made, failure: sent };
+  return set === null ? made : { ...made, nextStart: waitingIn(set), notInForce: set.notInForce };
+}
+
+function ifNotInForce(error: unknown): UserError {
+  if (error instanceof UserError && error.code === "NOT_IN_FORCE") return error;
+  throw error;
 }
 
 /** Returns the `vm set` request for the differences, or null. It uses fields that older daemons know if possible. */

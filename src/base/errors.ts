@@ -48,6 +48,7 @@ const codes = {
   NOT_INITIALIZED: { exit: exitStatus.noLeader, retrySafe: true },
   NO_QUORUM: { exit: exitStatus.outcomeUnknown, retrySafe: true },
   OUTCOME_UNKNOWN: { exit: exitStatus.outcomeUnknown, retrySafe: true },
+  NOT_IN_FORCE: { exit: exitStatus.outcomeUnknown, retrySafe: false },
   TIMEOUT: { exit: exitStatus.outcomeUnknown, retrySafe: true },
   OVERLOADED: { exit: exitStatus.failed, retrySafe: true },
   CONFLICT: { exit: exitStatus.conflict, retrySafe: false },

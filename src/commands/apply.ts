@@ -10,6 +10,7 @@ import { readClusterFile, type WantedItem } from "../apply/cluster-file.ts";
 import { serviceFlags, serviceSpecOf, type ServiceFlags } from "./service/start.ts";
 import VmCreate, { specOf, type VmFlags } from "./vm/create.ts";
 import { parseName } from "../client/values/name.ts";
+import { requireInForce } from "../apply/planned-change.ts";
 import { changesMade } from "../cli/views/apply-view.ts";
 import type { VmCreateRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
@@ -42,11 +43,16 @@ export default class Apply extends DaemonCommand {
     const plan = await planCluster(daemon, items, requestOf, notify);
     const changes = changesIn(plan);
     const isOpen = changes.some(({ action }) => action !== "none");
-    if (flags["dry-run"] || !isOpen) return this.print(flags, changesMade(changes, false));
+    if (flags["dry-run"] || !isOpen) {
+      await this.print(flags, changesMade(changes, false));
+      return flags["dry-run"] ? undefined : requireInForce(changes);
+    }
     requireRole(plan);
     const shown = changesMade(changes, false).text(plain);
     await confirmAtTerminal(flags, "apply", `these changes are made:\n${shown}\n`);
-    await this.print(flags, changesMade(await applyPlan(daemon, plan, notify), true));
+    const made = await applyPlan(daemon, plan, notify);
+    await this.print(flags, changesMade(made, true));
+    requireInForce(made);
   }
 }
 

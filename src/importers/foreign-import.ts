@@ -33,6 +33,8 @@ export interface ForeignOptions extends Pick<DescribedVm, "unpacked"> {
   readonly address: boolean;
   /** Asks for the level of the cluster. Default: the newest one. */
   readonly askLevel?: (() => Promise<number>) | undefined;
+  /** Is called before any disk is converted, with the least sizes. Throws if the cluster would refuse the VM. */
+  readonly admit?: ((spec: VmSpec) => Promise<void>) | undefined;
   /** Ends the conversion of the disks. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -185,6 +187,12 @@ export async function withForeign(
   requireNetworks(vm, description, options);
   const found = findDisks(vm, description, options);
   const all = vm.disks.map((disk) => found.find((one) => one.disk === disk) ?? disk);
+  const mapping = { ...options, level: await options.askLevel?.() };
+  if (options.admit !== undefined) {
+    const sizesMib = vm.disks.map(({ bytes = 0 }) => Math.max(1, Math.floor(bytes / pieceBytes)));
+    const { spec } = specFrom(vm, { sizesMib, boot: { firmware: vm.firmware, machine } }, mapping);
+    await options.admit(withoutAddresses(spec));
+  }
   return withDisks(all, options.signal, async (disks, firmware) => {
     const sizesMib = disks.map(({ bytes }) => Math.ceil(bytes / pieceBytes));
     if (firmware === null)
@@ -197,7 +205,7 @@ export async function withForeign(
       );
     // A disk detected as UEFI has no BIOS boot loader. One detected as BIOS may have both, so the description decides.
     const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
-    const { spec, omitted } = specFrom(vm, { sizesMib, boot }, { ...options, level: await options.askLevel?.() });
+    const { spec, omitted } = specFrom(vm, { sizesMib, boot }, mapping);
     const nvram = spec.nvram === undefined ? null : await readNvram(vm, spec, description, options);
     const mapped = {
       spec: options.address ? spec : withoutAddresses(spec),

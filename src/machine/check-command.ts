@@ -248,6 +248,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       detail: isMessage,
     }),
   ],
+  ["access-report", shape({ ...ownerFields, index: isCount(1) })],
   ["stop-report", shape(ownerFields, { killedAfterMs: isCount(0) })],
   [
     "steady-report",

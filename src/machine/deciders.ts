@@ -41,6 +41,7 @@ import { decidePreempt } from "./decisions/placement/preemption.ts";
 import { decideAdmit } from "./decisions/placement/waiting.ts";
 import { decideImage } from "./decisions/vms/image.ts";
 import { decideRollback } from "./decisions/vms/rollback.ts";
+import { decideAccessReport } from "./decisions/vms/access-change.ts";
 import { decideStopReport } from "./decisions/vms/stop-report.ts";
 import { decideRetry } from "./decisions/vms/task.ts";
 import { decideAddresses } from "./decisions/vms/vm-addresses.ts";
@@ -116,6 +117,7 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "vm-report": ofVm(decideReport),
   "health-report": ofVm(decideHealth),
   "steady-report": ofVm(decideSteady),
+  "access-report": atIndex(decideAccessReport),
   "stop-report": atIndex(decideStopReport),
   "address-report": atIndex(decideAddresses),
 

@@ -61,6 +61,10 @@ export interface VmHere {
   readonly diskFault?: DiskFault;
   /** Set if disk requests of the guest have hung for a minute; for people. */
   readonly diskStall?: string;
+  /** See `VmHandle`. */
+  readonly lateBoot?: string;
+  /** Why the worker cannot confirm a change of the access. */
+  readonly accessProblem?: string;
   /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
   readonly isolated?: string;
   /** The same reason, or a missing VLAN. Absent if the operator has asked for the isolation. */
@@ -192,6 +196,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "health-report",
   "steady-report",
   "stop-report",
+  "access-report",
   "boot-report",
   "address-report",
   "survivor-report",

@@ -6,6 +6,7 @@ import { exitStatus, UserError } from "../base/errors.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
+import { verdictOn } from "../machine/model/vms/not-in-force.ts";
 import { sendSettings } from "../client/vms/vm-set.ts";
 import { startWaitMs, waitForNewVm, waitForVm } from "../client/vms/vm-wait.ts";
 import { catalogueRowOf, catalogueVms, plannedVm } from "../importers/catalogue-vm.ts";
@@ -94,6 +95,9 @@ async function read(operation: Operation, state: Values): Promise<Values | null>
   const view = await findVm(operation, state);
   if (view === null || view.desired === "deleted") return null;
   const found = settingValuesOf(view);
+  // A failed read would also bar the plan that stops or deletes the VM.
+  const { error } = verdictOn(view.name, view.notInForce);
+  if (error !== undefined) operation.warn(`A change of VM ${view.name} is not in force`, error.message);
   if (textIn(state, "id") === "") return { ...found, ...computedOf(view) };
   // Password hashes have different salts and cannot be compared, so only a removed password counts as drift.
   const { request } = await wantedIn({ ...state, password: null });

@@ -27,7 +27,7 @@ import { awaitedJob, runningJobs } from "../worker/vms/jobs.ts";
 import { moveObstacle } from "../worker/vms/memory-source.ts";
 import { step } from "../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
-import { JobGrants } from "./job-grants.ts";
+import { JobGrants, type JobProgress } from "./job-grants.ts";
 import type { LeasedVms } from "./lease-loop.ts";
 import type { LogRequests } from "./log-requests.ts";
 import type { Cancel, Clock, Pending, ShellLog, Timers } from "./ports.ts";
@@ -79,6 +79,7 @@ export interface JobStatus {
   readonly user: string;
   /** Null if it is not known. */
   readonly percent: number | null;
+  readonly progress?: JobProgress;
   /** The job after which this one begins. Absent if it runs. */
   readonly waitsFor?: string;
 }
@@ -136,7 +137,11 @@ export class Executor {
   /** Returns the jobs of a VM that run here. */
   jobsOf(uuid: string): readonly JobStatus[] {
     const jobs = runningJobs(this.#worker, uuid);
-    return jobs.map(({ id, kind, user }) => ({ kind, user, percent: this.grants.percentOf(id) }));
+    return jobs.map(({ id, kind, user }) => {
+      const progress = this.grants.progressOf(id);
+      if (progress === null) return { kind, user, percent: null };
+      return { kind, user, percent: Math.floor((progress.bytes / Math.max(1, progress.totalBytes)) * 100), progress };
+    });
   }
 
   /** Must be called just before a job sends this request to a driver. */

@@ -20,11 +20,16 @@ export interface JobRequest extends Omit<AskedJob, "id"> {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface JobProgress {
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
 interface OpenJob {
   readonly grant: () => void;
   readonly refuse: (error: unknown) => void;
   readonly cancellation: AbortController;
-  percent: number | null;
+  progress: JobProgress | null;
 }
 
 export class JobGrants {
@@ -51,11 +56,11 @@ export class JobGrants {
       if (this.#open.delete(id)) this.#report({ kind: "job-changed", uuid, id, stage: "ended" });
     };
     const noteProgress = (bytes: number, total: number): void => {
-      job.percent = Math.min(100, Math.floor((bytes / Math.max(1, total)) * 100));
+      job.progress = { bytes: Math.min(bytes, total), totalBytes: total };
     };
     const job: OpenJob = {
       cancellation: new AbortController(),
-      percent: null,
+      progress: null,
       grant() {
         assert(!isGranted, "a job is granted once");
         isGranted = true;
@@ -81,8 +86,8 @@ export class JobGrants {
   }
 
   /** Returns how far a job is, or null if it has not said so. */
-  percentOf(id: number | null): number | null {
-    return (id === null ? undefined : this.#open.get(id))?.percent ?? null;
+  progressOf(id: number | null): JobProgress | null {
+    return (id === null ? undefined : this.#open.get(id))?.progress ?? null;
   }
 
   /** Refuses the jobs that wait, and all further ones. */

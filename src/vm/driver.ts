@@ -398,12 +398,15 @@ export interface VmHandle {
   readonly connectUserPort?: ((port: number) => Promise<Socket>) | undefined;
   /** Undefined if the driver has no user network. */
   readonly forwards?: VmForwards | undefined;
+  readonly links?: VmLinks | undefined;
   /** Identifies the connections to this port that QEMU's user network has accepted, and the guest has not answered. */
   readonly unansweredConnections?: ((port: number) => Promise<readonly number[]>) | undefined;
   /** Why the guest is blocked, for people; null or undefined if it is not. It continues when its disk works. */
   readonly blocked?: string | null | undefined;
   /** Set while disk requests of the guest have hung for a minute; for people. The guest is not paused by that. */
   readonly diskStall?: string | null | undefined;
+  /** Set from a missed boot deadline until the guest is up: the last sign of the guest, for people. */
+  readonly lateBoot?: string | null | undefined;
   /** The commands that its QEMU refuses again and again, each with the reason. */
   readonly refusals?: readonly string[] | undefined;
   /** Set while the guest is blocked by its own disk, and that will probably not pass by itself. */
@@ -488,4 +491,9 @@ export interface VmForwards {
   list(): Promise<readonly PublishedPort[]>;
   /** Forwards exactly these, and reads that back. Open TCP connections stay. Calls must not overlap. */
   set(ports: readonly PublishedPort[]): Promise<void>;
+}
+
+export interface VmLinks {
+  /** Takes the link from the interfaces with these MAC addresses, and gives it to all others. */
+  unplugOnly(macs: readonly string[]): Promise<void>;
 }

@@ -11,6 +11,7 @@ import type {
   RunDir,
   VmAdmission,
   VmForwards,
+  VmLinks,
   VmIdentity,
   VmLink,
   VmMemory,
@@ -93,6 +94,7 @@ export interface VmControl {
   /** See `VmHandle.connectUserPort`. */
   connectUserPort?(port: number): Promise<Socket>;
   readonly forwards?: VmForwards;
+  readonly links?: VmLinks;
   /** See `VmHandle.unansweredConnections`. */
   unansweredConnections?(port: number): Promise<readonly number[]>;
   /** Undefined if the driver does not support live migration. */
@@ -138,6 +140,8 @@ export interface Mechanism {
   readyLine?(dir: RunDir): Promise<string | null>;
   /** Returns a function that checks whether the VM is ready, for VMs that print no line. Null: use the line. */
   isUp?(dir: RunDir): (() => Promise<boolean>) | null;
+  /** Whether the guest is a whole operating system, which a firmware boots. */
+  bootsFromDisk?(dir: RunDir): boolean;
   /** Returns the agent of the guest in this directory. Default: that of the built-in guest. */
   agent?(name: string, dir: RunDir): Agent;
   /** Kills processes that may remain after the process of the VM has ended. */

@@ -9,7 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../base/assert.ts";
 import { phrase, textOf } from "../machine/texts/wording.ts";
 import { fallBack, ignore, logUnexpected } from "../system/expected-errors.ts";
-import { UserError } from "../base/errors.ts";
+import { type ErrorCode, UserError } from "../base/errors.ts";
 import type { Sighting, VmExit } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
 import { ConsoleInput } from "./guests/console-input.ts";
@@ -52,6 +52,8 @@ export const forcedEnd = { quitMs: 500, terminateMs: 500, killMs: 10_000 } as co
 
 const watchIntervalMs = 500;
 const pollIntervalMs = 20;
+/** A guest that has missed its boot deadline may never show that it is up. */
+const latePollMs = 1_000;
 const consoleLimitBytes = 8 * 1024 * 1024;
 /** If the guest does not react within this time, it is asked again by another method. */
 const askAgainMs = 3_000;
@@ -81,6 +83,7 @@ export class SupervisedVm implements VmHandle {
   #asked: Asked = null;
   #isReporting = false;
   #ready = false;
+  #lateBoot: string | null = null;
   #closed = false;
   #lostGuard = false;
   #aliveMs: number | undefined;
@@ -165,20 +168,28 @@ export class SupervisedVm implements VmHandle {
   }
 
   async ready(deadlineMs: number): Promise<void> {
-    const end = performance.now() + deadlineMs;
-    const calmMs = performance.now() + calmStartMs;
+    const startMs = performance.now();
+    const calmMs = startMs + calmStartMs;
     const seen = (await this.#upWatch()) ?? (async () => performance.now() >= calmMs);
     for (let attempt = 1; ; attempt++) {
       if ((await this.#isMarkedReady()) || (await seen())) return this.#markReady();
       if (this.#exit !== null) throw await this.#bootFailed(`ended before it was ready: ${this.#exit.how}`);
-      const isLate = performance.now() >= end;
-      if (isLate) throw await this.#bootFailed(`was not ready within ${deadlineMs} ms`);
+      const waitedMs = performance.now() - startMs;
+      if (waitedMs >= deadlineMs) {
+        const error = await this.#bootFailed(`was not ready within ${deadlineMs} ms`, "TIMEOUT");
+        this.#lateBoot = await this.#lastSign();
+        throw error;
+      }
       assert(!this.#closed, "nobody waits on a closed handle");
       // Not in every iteration, because QEMU's main loop is busy during boot.
       const status = attempt % 64 === 0 ? await this.#control.status(1_000) : null;
       if (status === "internal-error") throw await this.#bootFailed("stopped in the accelerator: internal-error");
-      await delay(pollIntervalMs);
+      await delay(this.#lateBoot === null ? pollIntervalMs : latePollMs);
     }
+  }
+
+  get lateBoot(): string | null {
+    return this.#ready ? null : this.#lateBoot;
   }
 
   async status(deadlineMs: number): Promise<VmStatus> {
@@ -330,6 +341,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.forwards;
   }
 
+  get links(): VmHandle["links"] {
+    return this.#control.links;
+  }
+
   get unansweredConnections(): VmHandle["unansweredConnections"] {
     return this.#control.unansweredConnections?.bind(this.#control);
   }
@@ -387,18 +402,22 @@ export class SupervisedVm implements VmHandle {
 
   /**
    * Asks the guest to shut down, repeatedly and with alternating methods, because a guest ignores requests while it
-   * boots. The drivers that ask by SIGTERM send it only once.
+   * boots. The drivers that ask by SIGTERM send it only once. A whole operating system gets the second method only after
+   * two thirds of its time, because Ctrl-Alt-Del can cut short a shutdown that is under way.
    */
   async #stopGracefully(graceMs: number): Promise<boolean> {
     const end = performance.now() + graceMs;
+    const secondMethodMs = this.#mechanism.bootsFromDisk?.(this.#dir) === true ? end - graceMs / 3 : 0;
     await this.#note("stop");
     await this.#control.resume(Math.min(askMs, graceMs)); // a paused guest cannot react
-    for (let again = false; ; again = !again) {
-      const leftMs = end - performance.now();
-      if (leftMs <= 0 || this.#isFrozen()) return false;
-      await this.#control.askToStop(again, Math.min(askMs, leftMs));
-      if (await this.#goneWithin(Math.min(askAgainMs, Math.max(graceMs / 2, 100), end - performance.now())))
+    for (let again = false; ;) {
+      const nowMs = performance.now();
+      if (nowMs >= end || this.#isFrozen()) return false;
+      if (!again || nowMs >= secondMethodMs) await this.#control.askToStop(again, Math.min(askMs, end - nowMs));
+      const untilMs = nowMs < secondMethodMs ? secondMethodMs : end;
+      if (await this.#goneWithin(Math.min(askAgainMs, Math.max(graceMs / 2, 100), untilMs - performance.now())))
         return true;
+      again = !again || (nowMs < secondMethodMs && performance.now() >= secondMethodMs);
     }
   }
 
@@ -478,13 +497,16 @@ export class SupervisedVm implements VmHandle {
     return this.#ready;
   }
 
-  async #bootFailed(what: string): Promise<UserError> {
-    const { name } = this.identity;
+  async #lastSign(): Promise<string> {
     const line = await lastConsoleLine(this.#dir);
+    return this.blocked ?? (line === null ? "its console is empty" : textOf(phrase("console-line", line)));
+  }
+
+  async #bootFailed(what: string, code: ErrorCode = "DRIVER_FAILED"): Promise<UserError> {
+    const { name } = this.identity;
     const error = await driverError(this.#dir);
-    const heard = this.blocked ?? (line === null ? "its console is empty" : textOf(phrase("console-line", line)));
-    const text = `${titleOf(name)} ${what}; ${heard}${error === null ? "" : `; driver: ${error}`}`;
-    return new UserError("DRIVER_FAILED", text, {
+    const text = `${titleOf(name)} ${what}; ${await this.#lastSign()}${error === null ? "" : `; driver: ${error}`}`;
+    return new UserError(code, text, {
       next: textOf(phrase("read-console", kindOf(name), shortName(name))),
     });
   }

@@ -121,10 +121,10 @@ step("a stop waits for the guest", async () => {
   give("vm start db --wait");
 });
 
-step("a stop with a short --timeout ends within it, and tells of the kill", async () => {
+step("a stop with a short --grace tells of the kill", async () => {
   await armGuest();
   const killed = /killed.*--stop-timeout/;
-  expect(give("vm stop db --wait --timeout 40s").stderr).toMatch(killed);
+  expect(give("vm stop db --wait --grace 30s").stderr).toMatch(killed);
   expect(give("vm status db").stdout).toMatch(killed);
   expect(give("events").stdout).toMatch(killed);
   expect(guestConsole()).not.toContain("shutdown complete");

@@ -289,7 +289,9 @@ step("no key is on a command line, or in an answer, a log, a trace or an export"
   const keys = [{ entity: "former", key: ceph.key }, ...users];
   const secrets = Object.fromEntries(keys.map(({ entity, key }) => [entity, Buffer.from(key, "base64").subarray(12)]));
   mkdirSync(at("exports"));
-  const lines = ["pool list", "vm inspect db", "events", "cluster health --members", "notify list"].map((it) => `${it} --json`);
+  const lines = ["pool list", "vm inspect db", "events", "cluster health --members", "notify list"].map(
+    (it) => `${it} --json`,
+  );
   for (const line of [...lines, "export --all", `trace export --audit ${at("exports/audit.jsonl")}`]) {
     const { status, stderr } = await cli(line);
     expect(status, stderr).toBe(0);

@@ -224,9 +224,8 @@ describe.skipIf(reason !== null)("firewall rules", () => {
 
   step("a worker that fails to change the rules says so, in `vm set` and in `cluster health`", async () => {
     n1.do("mount --bind /bin/false $(PATH=$PATH:/usr/sbin command -v nft)");
-    const { notes } = await n2.json("vm", "set", "peer", "--allow", "ping");
-    expect(notes).toEqual([expect.stringMatching(/^warning: n1 has not confirmed the firewall rules of VM peer/)]);
-    const complains = async () => /peer.* firewall rules/.test((await n2.cli("cluster", "health")).stderr);
+    expectRefusal(await n2.cli("vm", "set", "peer", "--allow", "ping"), 5, "NOT_IN_FORCE", /may go on: allow/);
+    const complains = async () => /peer.* former access/.test((await n2.cli("cluster", "health")).stderr);
     await eventually(complains, waitMs, "the failure is a trouble");
     n1.do("umount $(PATH=$PATH:/usr/sbin command -v nft)");
     await eventually(async () => !(await complains()), waitMs, "the trouble has ended");

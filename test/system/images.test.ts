@@ -172,7 +172,11 @@ test.skipIf(reason !== null)(
     const larger = ["vm", "set", "cloud", "--volume", "data", "--disk", "2"];
     expect(await n1.json(larger)).toMatchObject({ diskMib: 5, nextStart: [] });
     // Such a machine may reboot, but not when it is to stop. Its BIOS answers ctrl-alt-del only, by a reboot.
-    await n1.json(["vm", "stop", "cloud", "--grace", "30s", "--wait", "--timeout", "60s"]);
+    const askedMs = performance.now();
+    // The end of the wait does not shorten the time of the guest.
+    expect((await n1.cli(["vm", "stop", "cloud", "--grace", "30s", "--wait", "--timeout", "3s"])).status).toBe(5);
+    await n1.json(["vm", "wait", "cloud", "--state", "stopped", "--timeout", "60s"]);
+    expect(performance.now() - askedMs, "the keys come after two thirds of the time").toBeGreaterThan(20_000);
     expect((await cluster.vm("cloud")).exit).toMatchObject({ how: "host-stop" });
     await n1.json(["vm", "delete", "cloud", "--wait"]);
   },

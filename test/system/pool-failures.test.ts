@@ -85,7 +85,9 @@ describe.skipIf((missingForMounts() ?? missingForQemu()) !== null)("a worker wit
     expectRefusal(await ask("vm create new --driver process --disk 4 --storage fast"), 6, "NO_CAPACITY", /not mounted/);
     expectRefusal(await ask(`pool add fast ${disk.path}`), 1, "POOL_UNAVAILABLE", /not mounted/);
     expectRefusal(await ask("pool remove fast"), 6, "WRONG_STATE", /db, old/);
-    expect((await give("cluster health --members")).warnings).toContainEqual(expect.stringMatching(/pool fast .* not mounted/));
+    expect((await give("cluster health --members")).warnings).toContainEqual(
+      expect.stringMatching(/pool fast .* not mounted/),
+    );
     expect((await give("worker status n1")).snapshotCount).toBe(1);
     expect(readdirSync(disk.path)).toEqual([]);
 
@@ -138,7 +140,9 @@ describe.skipIf((missingForMounts() ?? missingForQemu()) !== null)("a worker wit
     await give(`notify add ops --webhook http://${(await cluster.make("nobody")).address}/`);
     leaveFree(12);
     await incidentsAre("pool-filling");
-    expect((await give("cluster health --members")).warnings).toContainEqual(expect.stringMatching(/pool fast .* guests pause/));
+    expect((await give("cluster health --members")).warnings).toContainEqual(
+      expect.stringMatching(/pool fast .* guests pause/),
+    );
     rmSync(join(disk.path, "filler"));
     await incidentsAre();
     await give("notify remove ops");

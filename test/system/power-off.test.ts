@@ -26,7 +26,9 @@ step("three machines have a database and an application", async () => {
 
 step("the shutdown says when the machines can be switched off, and the health what the startup waits for", async () => {
   expect(succeeded(await cli("cluster shutdown --yes")).stdout).toMatch(/machines can be switched off.* 2 guests/);
-  expect((await json("cluster health --members")).warnings).toContainEqual(expect.stringContaining("a new boot of n1, n2, n3"));
+  expect((await json("cluster health --members")).warnings).toContainEqual(
+    expect.stringContaining("a new boot of n1, n2, n3"),
+  );
   expectRefusal(await cli("vm start idle"), 6, "WRONG_STATE", /blixard cluster startup/);
 });
 

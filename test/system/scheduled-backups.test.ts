@@ -222,7 +222,9 @@ test(
     const { status, stderr } = await node.cli(["backup", "run", "nightly", "--wait"]);
     expect([status, stderr]).toEqual([1, expect.stringContaining("its share is not mounted")]);
     expect([fs.readdirSync(mount), fs.readdirSync(join(share.served, "nightly")).length]).toEqual([[], 2]);
-    expect((await node.json(["cluster", "health", "--members"])).warnings).toEqual([expect.stringContaining("has failed")]);
+    expect((await node.json(["cluster", "health", "--members"])).warnings).toEqual([
+      expect.stringContaining("has failed"),
+    ]);
     expect(await (await fetch(`http://${node.address}/metrics`)).text()).toContain(
       'blixard_cluster_backups{state="failed"} 1',
     );
@@ -265,7 +267,9 @@ test(
     for (const name of fs.readdirSync(folder)) fs.rmSync(join(folder, name));
     expect(await night()).toMatchObject({ status: 1, stderr: expect.stringContaining("earlier ones have vanished") });
     expect(fs.readdirSync(folder)).toEqual([basename((await backupsAt(node))[0].lastGood.file)]);
-    expect((await node.json(["cluster", "health", "--members"])).warnings).toContainEqual(expect.stringContaining("have vanished"));
+    expect((await node.json(["cluster", "health", "--members"])).warnings).toContainEqual(
+      expect.stringContaining("have vanished"),
+    );
     const incident = await eventually(async () => (await incidents())[0], waitMs, "an incident begins");
     expect(JSON.stringify(incident)).toMatch(/backup-failed.*have vanished/);
     succeeded(await night());

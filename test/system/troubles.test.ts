@@ -281,15 +281,18 @@ step("VMs and pools get their troubles", async () => (freeSpace = await causeTro
 
 checkCells(whileAllAnswer);
 
-step("`cluster health` fails for the VMs that are down and for the backup, unless it is asked for members", async () => {
-  const { status, stderr } = await site.cluster.any.cli(["cluster", "health"]);
-  expect([status, stderr.trim().split("\n").at(-1)]).toEqual([
-    1,
-    expect.stringMatching(/^\d+ troubles: 2 VMs or services are down, and 1 scheduled backup has failed$/),
-  ]);
-  const members = succeeded(await site.cluster.any.cli(["cluster", "health", "--members"]));
-  expect(members.stderr).toMatch(/^warning: VM sick is unhealthy/m);
-});
+step(
+  "`cluster health` fails for the VMs that are down and for the backup, unless it is asked for members",
+  async () => {
+    const { status, stderr } = await site.cluster.any.cli(["cluster", "health"]);
+    expect([status, stderr.trim().split("\n").at(-1)]).toEqual([
+      1,
+      expect.stringMatching(/^\d+ troubles: 2 VMs or services are down, and 1 scheduled backup has failed$/),
+    ]);
+    const members = succeeded(await site.cluster.any.cli(["cluster", "health", "--members"]));
+    expect(members.stderr).toMatch(/^warning: VM sick is unhealthy/m);
+  },
+);
 
 step("the offset of a clock is in the metrics of its node, in `node list` and in `node status`", async () => {
   const hoursOf = async (node: string) =>

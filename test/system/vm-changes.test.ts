@@ -9,6 +9,7 @@ import { freeAddress } from "./free-port.ts";
 import { expectRefusal, type Outcome, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
 
 const run = useRun();
 const bootMs = 180_000;
@@ -45,17 +46,16 @@ test.skipIf(reason !== null)("a week of a microVM", { timeout: 4 * bootMs }, asy
   await inGuest("web", `printf monday | dd of=/dev/vda conv=notrunc 2>/dev/null; sync; ${serve}`);
   expect(waitsOf(await ok("vm set web --health http:80/ --health-interval 100ms --priority 5"))).toBeUndefined();
   await becomes("web", { health: "healthy", generation: 1 });
-  expect(waitsOf(await ok(`vm set web --publish ${first}:80 --publish ${second}:81`))).toBe("publish");
-  expect(waitsOf(await ok("vm set web --health http:81/"))).toBe("publish, health");
+  expect(waitsOf(await ok(`vm set web --publish ${first}:80 --publish ${second}:81`))).toBeUndefined();
+  expect(await (await fetch(`http://${second}/`)).text()).toBe("monday");
+  expect(waitsOf(await ok("vm set web --health http:81/"))).toBeUndefined();
   const larger = await ok("vm set web --memory 160 --volume data=4");
-  expect(larger.stderr).toContain(
-    "memory, disk, publish, health; the disk: microVMs get and lose disks when they start",
-  );
+  expect(larger.stderr).toContain("memory, disk; the disk: microVMs get and lose disks when they start");
 
   // The next daemon adopts the process with its old settings.
   const { pid } = await cluster.vmWithPid("web");
   await cluster.any.restart();
-  await becomes("web", { pid, memoryMib: 96, health: "healthy", healthCheck: { probe: { port: 80 } } });
+  await becomes("web", { pid, memoryMib: 96, health: "healthy", healthCheck: { probe: { port: 81 } } });
   await wait("vm restart web");
   const total = await inGuest("web", `printf friday > /dev/vdb; sync; ${serve}; grep MemTotal /proc/meminfo`);
   expect(Number(/\d+/.exec(total))).toBeGreaterThan(96 * 1_024);
@@ -68,7 +68,8 @@ test.skipIf(reason !== null)("a week of a microVM", { timeout: 4 * bootMs }, asy
   const settings = `memory: 128, volume: [data=6, logs=2], network: ["user,mac=${mac}"], publish: ["${second}:80"]`;
   const changed = succeeded(await apply(`vms: {web: {${settings}}}`));
   expect(changed.stdout).toContain("volume data=4MiB → data=6MiB logs=2MiB");
-  expect(waitsOf(changed)).toBe("memory, disk, network, publish");
+  expect(waitsOf(changed)).toBe("memory, disk, network");
+  expect(succeeded(await apply(`vms: {web: {${settings}}}`)).stdout).toContain("not all of it is in force");
   const renamed = `vms: {www: {${settings}, former-name: web, start: true}}`;
   expectRefusal(await apply(renamed), 6, "WRONG_STATE", /only a stopped VM can be renamed/);
   await wait("vm stop web");
@@ -131,3 +132,56 @@ test("`apply` gives a service another program, which finds the files of the form
   expect((await ok("service logs api")).stdout).toContain("kept");
   expect(succeeded(await apply((await ok("export")).stdout)).stdout).toBe(asFileSays);
 });
+
+test.skipIf(reason !== null)(
+  "what narrows the access is in force, or the command fails",
+  async () => {
+    const two = await run.cluster(2, patientLeases);
+    const [n1, n2] = two.nodes as [TestNode, TestNode];
+    await n1.json(["cluster", "voters", "1"]);
+    await eventually(async () => (await n1.json(["cluster", "health"])).groups[0].voters === 1, bootMs, "one voter");
+    const leader = await two.leader();
+    const worker = leader === n1 ? n2 : n1;
+    await worker.json(["worker", "register"]);
+    const give = (words: string, ...more: readonly string[]) => leader.cli([...words.split(" "), ...more]);
+    const [first, second] = [await freeAddress(), await freeAddress()];
+    const answers = (address: string) =>
+      fetch(`http://${address}/`, { signal: AbortSignal.timeout(5_000), headers: { connection: "close" } }).then(
+        () => true,
+        () => false,
+      );
+    const inGuest = async (script: string) => succeeded(await give("vm exec web -- sh -c", script)).stdout;
+    const ports = `--publish ${first}:80 --publish ${second}:80`;
+    succeeded(await give(`vm create web --memory 96 --disk 8 ${ports} --wait --timeout ${bootMs}ms`));
+    await inGuest("httpd -p 80 -h /tmp");
+    await eventually(() => answers(second), bootMs, "the guest answers");
+
+    succeeded(await give(`vm set web --publish ${first}:80`));
+    expect([await answers(first), await answers(second)]).toEqual([true, false]);
+
+    await worker.stop();
+    const file = join(run.directory, "offline.yaml");
+    writeFileSync(file, "vms: {web: {memory: 96, disk: 8, offline: yes}}");
+    for (const words of [`apply ${file}`, `apply ${file}`, "vm set web --offline"]) {
+      const outcome = await give(words);
+      expect([outcome.status, outcome.stdout], words).toEqual([5, expect.not.stringContaining(asFileSays)]);
+      expect(outcome.stderr).toMatch(/former access may go on: publish, offline[^]*NOT_IN_FORCE/);
+    }
+    expect(await answers(first)).toBe(true);
+    const listed = async () => (await leader.json(["vm", "list"])).vms[0];
+    expect((await listed()).troubles).toContainEqual(expect.objectContaining({ kind: "not-in-force" }));
+
+    await worker.start();
+    await eventually(async () => (await give(`apply ${file}`)).status === 0, bootMs, "the worker confirms");
+    expect(await answers(first)).toBe(false);
+    expect(await listed()).toMatchObject({ troubles: [], notInForce: [{ setting: "offline", why: "next-start" }] });
+    const hasLink = (wanted: string) =>
+      eventually(async () => (await inGuest("cat /sys/class/net/eth0/carrier")).trim() === wanted, bootMs, "the link");
+    await hasLink("0");
+    succeeded(await give(`vm set web --unset offline --publish ${first}:80`));
+    await hasLink("1");
+    await eventually(() => answers(first), bootMs, "the guest answers again");
+    expect((await listed()).notInForce).toEqual([]);
+  },
+  4 * bootMs,
+);

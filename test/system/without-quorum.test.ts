@@ -14,7 +14,9 @@ test("two voters are a warning, and without a quorum no VM is shown as running a
   const n2 = cluster.node("n2");
   await cluster.killOnLeaseLoss();
   await cluster.work();
-  expect(succeeded(await n1.cli(["cluster", "health", "--members"])).stderr).toContain("warning: the cluster has two voters");
+  expect(succeeded(await n1.cli(["cluster", "health", "--members"])).stderr).toContain(
+    "warning: the cluster has two voters",
+  );
 
   const create = (...flags: string[]) => n1.json(["vm", "create", "--driver", "process", ...flags]);
   await create("idle", "--node", "n1", "--no-start");

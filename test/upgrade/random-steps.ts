@@ -50,6 +50,7 @@ type CommandKind = Exclude<
   | "freeze-set"
   | "terms-set"
   | "stop-report"
+  | "access-report"
   | `validation-${string}`
   | (LaterCommand | MaintenanceCommand)["kind"]
 >;

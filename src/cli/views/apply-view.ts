@@ -4,8 +4,13 @@ import { isSettingName } from "../../machine/model/vms/vm-settings.ts";
 import { settingText } from "../../forms/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
-import { nextStartNotes } from "./vms/vm-settings-view.ts";
-import { type ShownChange, type ShownDifference, titleOfItem, wordText } from "../../apply/planned-change.ts";
+import {
+  type ShownChange,
+  type ShownDifference,
+  titleOfItem,
+  verdictOnItem,
+  wordText,
+} from "../../apply/planned-change.ts";
 
 const signs = { create: "+", change: "~", none: "=" } as const;
 
@@ -14,21 +19,23 @@ export function changesMade(changes: readonly ShownChange[], done: boolean): Ans
   return {
     json: {
       applied: done,
-      changes: changes.map(({ kind, name, action, differences, nextStart }) => ({
+      changes: changes.map(({ kind, name, action, differences, nextStart, notInForce = [] }) => ({
         kind,
         name,
         action,
         nextStart,
+        ...(notInForce.length > 0 && { notInForce }),
         differences: differences.map(({ setting, is, wanted }) => ({ setting, is, wanted, changeable: true })),
       })),
     },
-    notes: changes.flatMap((change) => [
-      ...nextStartNotes(titleOfItem(change), change.nextStart, change.diskWaitsFor),
-      ...change.notes,
-    ]),
+    notes: changes.flatMap((change) => [...[verdictOnItem(change).note ?? []].flat(), ...change.notes]),
     text: (paint) => {
       const open = changes.filter(({ action }) => action !== "none");
-      if (open.length === 0) return "the cluster is as the file says";
+      const waits = changes.map(verdictOnItem).some(({ note, trouble }) => (note ?? trouble) !== undefined);
+      if (open.length === 0)
+        return waits
+          ? "the cluster has stored the file, but not all of it is in force"
+          : "the cluster is as the file says";
       return open
         .map((change) => {
           const details = change.differences.map((one) => differenceText(change, one)).join("; ");

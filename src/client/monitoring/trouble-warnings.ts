@@ -25,7 +25,8 @@ const withSection = {
 export type Troubled = Readonly<Record<"vm" | "service", readonly VmView[]>>;
 
 export async function troubledWorkloads(daemon: DaemonSession): Promise<Troubled> {
-  const list = (kind: "vm" | "service") => nullIfUnavailable(listWorkloads(daemon, kind, false, { onlyTroubled: true }));
+  const list = (kind: "vm" | "service") =>
+    nullIfUnavailable(listWorkloads(daemon, kind, false, { onlyTroubled: true }));
   const [vms, services] = await Promise.all([list("vm"), list("service")]);
   return { vm: vms?.vms ?? [], service: services?.vms ?? [] };
 }

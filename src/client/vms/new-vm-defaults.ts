@@ -1,2 +1,2 @@
-/** The fields of a request that ask for the defaults of a new VM. Former programs do not send them. */
+/** During a rolling upgrade, a daemon of release 0.6.0 gives a new VM its defaults only with these fields. */
 export const newVmDefaults = { bindsDisk: true, choosesStopTimeout: true } as const;

@@ -3,6 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
+import type { NotInForce } from "../../machine/model/vms/not-in-force.ts";
 import type { SettingName } from "../../machine/model/vms/vm-settings.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
@@ -29,6 +30,13 @@ export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>)
 
 export function tooOld(what: string): UserError {
   return new UserError("NOT_IMPLEMENTED", `this daemon is too old for ${what}`, { next: "Upgrade it first." });
+}
+
+/** Returns the list of an answer, and the same items for the settings that only `nextStart` names. */
+export function withWaiting(all: readonly NotInForce[], nextStart: readonly string[]): readonly NotInForce[] {
+  const others = nextStart.filter((name) => !all.some(({ setting }) => setting === name));
+  const items = [...all, ...others.map((setting) => ({ setting, why: "next-start", reason: "" }))];
+  return items.toSorted((one, other) => nextStart.indexOf(one.setting) - nextStart.indexOf(other.setting));
 }
 
 /** Returns the settings that wait for the next start. Older daemons name only CPUs, memory and disk. */

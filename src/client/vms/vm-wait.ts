@@ -13,6 +13,7 @@ import { detailsIn, exitText } from "./vm-details.ts";
 import { waitingWords } from "./vm-words.ts";
 import { stopWaitMs } from "./stop-time.ts";
 import { inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { notUp } from "../../machine/model/troubles/vm-troubles.ts";
 import { restingState, stateText } from "../../machine/texts/state-text.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
@@ -211,6 +212,7 @@ export function watchVm(
       try {
         const seen = await getWorkload(client, name, options);
         const result = check(seen);
+        if (!result.done && seen.vm !== null && goal === "running") refuseLateGuest(seen.vm, name);
         if (!result.done && seen.vm !== null && ++polls % pollsForOwner === 0)
           await requireOwner(client, seen.vm, name, options);
         // A restart is `pending` while its former guest shuts down.
@@ -224,6 +226,15 @@ export function watchVm(
     `${titleOf(name)} to be ${goal}`,
     `See why with ${commandOf(name, "status")} and ${commandOf(name, "logs")}; the cluster continues to try.`,
   );
+}
+
+function refuseLateGuest({ troubles = [], ownerId, ownerName }: VmView, name: string): void {
+  const late = troubles.find(({ kind }) => kind === notUp);
+  if (late === undefined) return;
+  throw new UserError("DRIVER_FAILED", `${titleOf(name)} has not come up on ${ownerName || ownerId}: ${late.reason}`, {
+    node: ownerId,
+    next: `${commandOf(name, "logs")} prints its whole console. If it works without a login prompt, install the guest agent in it.`,
+  });
 }
 
 /** Throws if a VM waits for a worker that has left the cluster. One that is only silent may come back by itself. */

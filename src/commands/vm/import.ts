@@ -15,6 +15,8 @@ import { requireVmRights } from "../../client/logins/early-refusal.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
+import { placeRefusal } from "../../client/disks/volume-sending.ts";
+import type { VmSpec } from "../../machine/model/records.ts";
 import { clusterLevel } from "../../client/cluster/cluster-level.ts";
 import type { Name } from "../../machine/model/records.ts";
 
@@ -77,6 +79,14 @@ export default class VmImport extends DaemonCommand {
   async #importForeign({ vm, unpacked }: DescribedVm, file: string, signal: AbortSignal | undefined): Promise<void> {
     const { flags } = await this.parse(VmImport);
     const { name, node = "", address = true, start, wait, disks: directory } = flags;
+    const inCluster = (spec: VmSpec) => {
+      const stored = { ...spec, ...(flags.storage !== undefined && { storage: flags.storage as Name }) };
+      return copyInProject(this.daemon(flags), stored, { project: flags.project });
+    };
+    const admit = async (least: VmSpec): Promise<void> => {
+      const refusal = await placeRefusal(this.daemon(flags), (await inCluster(least)).spec, node);
+      if (refusal !== null) throw refusal;
+    };
     const options = {
       name,
       address,
@@ -84,6 +94,7 @@ export default class VmImport extends DaemonCommand {
       ...(unpacked && { unpacked }),
       signal,
       askLevel: flags["dry-run"] ? undefined : () => clusterLevel(this.daemon(flags)),
+      admit: flags["dry-run"] ? undefined : admit,
       files: byName(flags.disk, "disk"),
       networks: byName(flags.bridge, "bridge"),
     };
@@ -91,8 +102,7 @@ export default class VmImport extends DaemonCommand {
       for (const note of disks.flatMap(({ notes }) => notes)) this.notify(note);
       if (flags["dry-run"]) return this.print(flags, foreignPlan(mapped));
       for (const note of foreignNotes(mapped)) this.notify(note);
-      const stored = { ...mapped.spec, ...(flags.storage !== undefined && { storage: flags.storage as Name }) };
-      const { spec, leftOut } = await copyInProject(this.daemon(flags), stored, { project: flags.project });
+      const { spec, leftOut } = await inCluster(mapped.spec);
       for (const { text } of leftOut) this.notify(`left out ${text}`);
       const created = await sendForeign(this.daemon(flags), { ...mapped, spec }, disks, { node, start });
       const now =

@@ -3,12 +3,12 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { killWarnings } from "../../client/vms/stop-time.ts";
-import { graceFor, graceNotes } from "../../cli/work/vms/stop-grace.ts";
+import { graceNotes } from "../../cli/work/vms/stop-grace.ts";
 
 export default class VmRestart extends DaemonCommand {
   static override summary = "Restart a VM.";
   static override description =
-    "Asks the guest to shut down, and ends it by force after its --stop-timeout. With --wait, the shutdown takes at most half of --timeout, or 10 s. A VM that does not run is started.";
+    "Asks the guest to shut down, and ends it by force after its --stop-timeout. --timeout ends only the wait of this command. A VM that does not run is started.";
   static override examples = [
     "<%= config.bin %> vm restart web --wait",
     "<%= config.bin %> vm restart web --force --wait",
@@ -19,16 +19,14 @@ export default class VmRestart extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmRestart);
     const { name } = args;
-    const { wait, force } = flags;
+    const { force, grace: graceMs = 0, wait } = flags;
     const daemon = this.daemon(flags);
-    // The shutdown gets half of `--timeout`, and the boot the other half.
-    const graceMs = await graceFor(daemon, name, flags, 0.5);
     const changed = await daemon.write((client, request, options) =>
       client.vm.restart({ request, name, force, graceMs }, options),
     );
     if (!wait) return this.print(flags, vmChanged(name, "will be restarted", changed));
     const seen = await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed);
-    const notes = graceNotes(killWarnings([seen.vm], changed.index), graceMs, flags);
+    const notes = graceNotes(killWarnings([seen.vm], changed.index), graceMs);
     await this.print(flags, { ...vmChanged(name, "restarted", seen), notes });
   }
 }

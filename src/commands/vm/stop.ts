@@ -2,12 +2,12 @@ import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { notifyIfUnchanged, waitForVm } from "../../client/vms/vm-wait.ts";
-import { graceFor, graceNotes, stopWarnings } from "../../cli/work/vms/stop-grace.ts";
+import { graceNotes, stopWarnings } from "../../cli/work/vms/stop-grace.ts";
 
 export default class VmStop extends DaemonCommand {
   static override summary = "Stop a VM: ask the guest to shut down, and end it by force after the grace period.";
   static override description =
-    "The guest has the time of its --stop-timeout. With --wait and a shorter --timeout, it is killed early enough for the command to end in time, but not before 10 s. With --force, a graceful stop that is under way becomes a forced one.";
+    "The guest has the time of its --stop-timeout. --timeout ends only the wait of this command. With --force, a graceful stop that is under way becomes a forced one.";
   static override examples = [
     "<%= config.bin %> vm stop web --grace 30s",
     "<%= config.bin %> vm stop web --force --wait",
@@ -18,16 +18,15 @@ export default class VmStop extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmStop);
     const { name } = args;
-    const { force, wait } = flags;
+    const { force, grace: graceMs = 0, wait } = flags;
     const daemon = this.daemon(flags);
-    const graceMs = await graceFor(daemon, name, flags);
     const changed = await daemon.write((client, request, options) =>
       client.vm.stop({ request, name, force, graceMs }, options),
     );
     const isUnchanged = notifyIfUnchanged(daemon, name, changed);
     if (!wait) return this.print(flags, vmChanged(name, isUnchanged ? "is stopped" : "will stop", changed));
     const seen = await waitForVm(daemon, name, "stopped", changed);
-    const notes = graceNotes(force ? [] : stopWarnings(changed, seen), graceMs, flags);
+    const notes = graceNotes(force ? [] : stopWarnings(changed, seen), graceMs);
     await this.print(flags, { ...vmChanged(name, isUnchanged ? "is stopped" : "stopped", seen), notes });
   }
 }

@@ -3,6 +3,7 @@
  * retried request is applied only once (rows P6, R6; Ongaro's dissertation, 6.3).
  */
 
+import type { AccessReport } from "./vms/not-in-force.ts";
 import type { RequestOrigin } from "./access/request-origin.ts";
 import type { GuestMachine, WorkerQemu } from "./vms/qemu-record.ts";
 import type { NewDisk, RevivedDisk } from "./disks/vm-disks.ts";
@@ -417,6 +418,7 @@ export type Command =
   | VmCommand
   | HealthReport
   | SteadyReport
+  | AccessReport
   | StopReport
   | AddressReport
   | VolumeCommand

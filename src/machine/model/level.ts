@@ -374,7 +374,7 @@ export const levels: Readonly<Record<number, Level>> = {
   10: {
     summary:
       "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, and ports and links change at once",
-    commands: ["volume-swap", "volume-withdraw"],
+    commands: ["volume-swap", "volume-withdraw", "access-report"],
     fields: [...settingsAddedBy(10), "vm-create.spec.isPinChosen", "vm-create.spec.restoredFrom", "backup-run.resumes"],
     tables: [],
     entryKinds: [],
@@ -580,6 +580,9 @@ export const successorLevel = 10;
 
 /** From this level on, guests can be frozen at the end of a lease (`worker/vms/freezer.ts`). */
 export const freezeLevel = 9;
+
+/** From this level on, the events of a live migration are `moved` and `running`, without those of a boot. */
+export const liveMoveEventLevel = 10;
 
 /** The raise to this level makes a cluster freeze guests, unless an admin has chosen to kill them. */
 export const freezeDefaultLevel = 10;

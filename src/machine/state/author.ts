@@ -1,7 +1,7 @@
 /** Names who made a request, for the events of its entry. */
 
 import { type UserRecord, userSubject } from "../model/access/credential-record.ts";
-import { auditLevel, levelOf, projectIdLevel } from "../model/level.ts";
+import { auditLevel, levelOf, liveMoveEventLevel, projectIdLevel } from "../model/level.ts";
 import type { Command, Envelope } from "../model/commands.ts";
 import type { Decision } from "../model/decision.ts";
 import type { Happening } from "../model/records.ts";
@@ -71,6 +71,8 @@ export function eventsOfRequest(
     const { project = "", ...withoutProject } = event;
     return [levelOf(state) < projectIdLevel || projects.includes(project) ? event : withoutProject];
   }
+  // The first report after a live migration has no event, also without TLS, where it has an author.
+  if (command.kind === "vm-report" && levelOf(state) >= liveMoveEventLevel) return [];
   // Trace commands get no event, because checkers send them every few seconds.
   return decision.writes.length === 0 || command.kind.startsWith("trace-") ? [] : [eventWith("")];
 }

@@ -10,7 +10,7 @@ import { rightsInWords } from "../texts/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
-import { eventCauseLevel, eventLogLevel, levelOf } from "../model/level.ts";
+import { eventCauseLevel, eventLogLevel, levelOf, liveMoveEventLevel } from "../model/level.ts";
 import { type CredentialRecord, userSubject } from "../model/access/credential-record.ts";
 import type { ImageRecord } from "../model/vms/image-record.ts";
 import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from "../model/records.ts";
@@ -257,7 +257,12 @@ function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRe
     happened.push(eventOf(`${requestWord(after.desired)}-asked`, requestText(levelOf(state), before, after)));
   else if (before.generation !== after.generation && before.owner === after.owner)
     happened.push(eventOf(`${requestWord(after.desired)}-asked`, phrase("again")));
-  if (before.observed !== after.observed || !isSameText(before.failure, after.failure))
+  // The states between the hand-over of a live migration and `running` are no boot.
+  const continues = levelOf(state) >= liveMoveEventLevel && after.carriedTo === after.generation;
+  const isArriving = ({ observed }: VmRecord): boolean =>
+    continues && (observed === "pending" || observed === "starting");
+  if (isArriving(before) && after.observed === "running") happened.push(eventOf("running", phrase("moved-live")));
+  else if (!isArriving(after) && (before.observed !== after.observed || !isSameText(before.failure, after.failure)))
     happened.push(eventOf(after.observed, endOf(after)));
   const { health } = after;
   const isNews = health?.state !== before.health?.state || health?.generation !== before.health?.generation;

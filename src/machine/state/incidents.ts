@@ -21,7 +21,9 @@ export function changesAfter(state: MachineState, index: number): readonly Incid
     { ...incident.begun, incident, isOver: false },
     ...(incident.over === undefined ? [] : [{ ...incident.over, incident, isOver: true }]),
   ]);
-  return changes.filter((change) => change.index > index && isSent(change)).sort((one, other) => one.index - other.index);
+  return changes
+    .filter((change) => change.index > index && isSent(change))
+    .sort((one, other) => one.index - other.index);
 }
 
 /** A planned absence is one notice at its end. If it lasts too long, the alarm replaces that notice. */

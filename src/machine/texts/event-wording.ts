@@ -18,6 +18,7 @@ export const eventWordings = {
   /** `worker` is null if the node is not a worker at this time. */
   "vm-moved": (node: string, worker: string | null) =>
     worker === null ? `from ${node}` : `from worker ${worker} (${node})`,
+  "moved-live": () => "after its live migration, without a reboot",
   "asked-for": (cause: Cause) => causeTexts[cause],
   "by-force": () => "by force",
   "guest-killed": killText,

@@ -2,10 +2,12 @@
 
 import { usedMib } from "../../machine/model/disks/volume-layout.ts";
 import { healthOf } from "../../machine/model/vms/health.ts";
+import { type NotInForce, notInForceOf, verdictOn } from "../../machine/model/vms/not-in-force.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { workerWait } from "../../machine/decisions/failover/lease.ts";
 import { unwantedPin } from "../../machine/decisions/failover/pin-choice.ts";
 import { mayRunUnseen } from "../../machine/decisions/failover/pinning.ts";
+import { outlivesBootDeadline } from "../../machine/decisions/vms/late-guest.ts";
 import { hasNoProcess } from "../../machine/decisions/vms/vm-patch.ts";
 import { mayHaveData, volumeWait } from "../../machine/decisions/disks/local-volume.ts";
 import { serviceState } from "../../machine/model/vms/service-state.ts";
@@ -134,7 +136,7 @@ export interface Silence {
 const liveStates: ReadonlySet<string> = new Set(["starting", "running", "paused"]);
 
 /** What is known about the process of a VM beyond its record. */
-type Process = Pick<VmHere, "isGone" | "poolWait"> & GuestFacts & Silence;
+type Process = Pick<VmHere, "isGone" | "poolWait" | "accessProblem"> & GuestFacts & Silence;
 
 /** The state that users see. */
 interface ShownState {
@@ -175,7 +177,7 @@ function findingsIn(
   machine: MachineState,
   vm: VmRecord,
   { observed, obstacle, poolLack }: ShownState,
-  { diskStall, cutOff, firewallProblem }: GuestFacts,
+  { diskStall, lateBoot, cutOff, firewallProblem, accessProblem }: Process,
   secondCopy: VmFacts["secondCopy"],
 ): readonly Finding[] {
   if (kindOf(vm.spec.name) === "task") return [];
@@ -188,8 +190,10 @@ function findingsIn(
     health: healthOf(vm),
     healthDetail: vm.health?.detail,
     diskStall,
+    lateBoot: lateBoot !== undefined && outlivesBootDeadline(machine, vm.spec) ? lateBoot : undefined,
     cutOff,
     firewallProblem,
+    notInForce: vm.unconfirmed && verdictOn(vm.spec.name, notInForceIn(vm, accessProblem)).trouble,
     poolProblem: poolLack ?? undefined,
     hasData: mayHaveData(vm),
     secondCopy,
@@ -198,6 +202,10 @@ function findingsIn(
     backupProblem: backupProblemOf(machine, vm),
     ...(obstacle !== undefined && worded("waiting", obstacle, level)),
   });
+}
+
+export function notInForceIn(vm: VmRecord, accessProblem?: string): readonly NotInForce[] {
+  return notInForceOf(vm, !hasNoProcess(vm), accessProblem);
 }
 
 function backupProblemOf({ schedules, backups }: MachineState, { uuid }: VmRecord): VmFacts["backupProblem"] {
@@ -261,6 +269,7 @@ export function vmView(
     ownerName,
     desired,
     observed: shown.observed,
+    notInForce: notInForceIn(record, here.accessProblem),
     troubles: troublesFrom(vmTroubleTable, findingsIn(machine, record, shown, here, secondCopy)),
     generation,
     failure: textOf(failure ?? "", level),

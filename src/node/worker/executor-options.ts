@@ -25,7 +25,7 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<
     LocalNetworks,
-    "prepare" | "connect" | "reach" | "hasRulesFor" | "firewallProblemOf" | "readFilter"
+    "prepare" | "connect" | "reach" | "hasRulesFor" | "portProblemOf" | "firewallProblemOf" | "readFilter"
   >;
   /** The last index of the log when this daemon started. For `lastingIndex`, see `raft/forgotten.ts`. */
   readonly restoredIndex: number;

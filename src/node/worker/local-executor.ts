@@ -159,6 +159,7 @@ export class LocalExecutor {
     this.shutdown.noteStopTimeouts();
     this.#mover.wake();
     this.firewalls.wake();
+    this.#vms.access.wake();
     this.#executor.wake();
   }
 
@@ -298,6 +299,7 @@ export class LocalExecutor {
       ...(handle?.freezer?.isFrozen === true ? { isFrozen: true } : {}),
       ...(leaseLoss && { leaseLoss }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
+      ...(handle?.lateBoot == null ? {} : { lateBoot: handle.lateBoot }),
       ...(handle?.diskStall == null ? {} : { diskStall: handle.diskStall }),
       ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),
       ...(this.isGone(uuid) ? { isGone: true } : {}),

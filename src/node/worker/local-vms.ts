@@ -5,11 +5,11 @@ import { addAbortSignal } from "node:stream";
 import { assert } from "../../base/assert.ts";
 import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
-import { isFiltered } from "../../machine/model/networks/firewall.ts";
+import { isFiltered, opensPort } from "../../machine/model/networks/firewall.ts";
 import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
 import type { DriverName, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
-import { portNic } from "../../machine/model/networks/nic.ts";
+import { isOnUserNetwork, nicsOf, portNic } from "../../machine/model/networks/nic.ts";
 import { wantsReplica } from "../../machine/model/disks/volume-record.ts";
 import type { Executor } from "../../shell/executor.ts";
 import type { Grant, JobRequest } from "../../shell/job-grants.ts";
@@ -34,6 +34,8 @@ import type { FoundVm, FreezerRequest, Request, Result, ResultOf, CephImageReque
 import type { VmHere } from "../peers.ts";
 import { BridgeChecks } from "./networks/bridge-checks.ts";
 import { firewallHere } from "./networks/firewall-status.ts";
+import { lacking } from "../../vm/qemu/network/port-forwards.ts";
+import { AccessWatch } from "./networks/access-watch.ts";
 import { FirewallWatch } from "./networks/firewall-watch.ts";
 import { TapWatch } from "./networks/tap-watch.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
@@ -111,6 +113,7 @@ export class LocalVms {
   readonly disks: DiskChecks;
   readonly taps: TapWatch;
   readonly firewalls: FirewallWatch;
+  readonly access: AccessWatch;
   readonly #options: LocalVmsOptions;
   readonly #worker: () => VmWorker;
   readonly #bridges: BridgeChecks;
@@ -137,12 +140,17 @@ export class LocalVms {
     this.#bridges = new BridgeChecks(options.log);
     this.taps = new TapWatch(options, this.#handles);
     this.firewalls = new FirewallWatch(options, this.#handles);
+    this.access = new AccessWatch(
+      { ...options, readBack: (vm, handle) => this.#readAccess(vm, handle) },
+      this.#handles,
+    );
   }
 
   /** Detaches from the VMs. They continue to run. */
   stop(): void {
     this.#isStopped = true;
     this.firewalls.stop();
+    this.access.stop();
     for (const handle of this.#handles.values()) handle.close();
   }
 
@@ -248,6 +256,7 @@ export class LocalVms {
       ? [...this.taps.warningsOf(uuid), ...(await this.#bridges.warningsOf(vm.spec))]
       : [];
     const cutOff = await this.cutOffOf(uuid);
+    const accessProblem = this.access.problemOf(uuid);
     const qemuWarnings = this.#handles.get(uuid)?.refusals ?? [];
     const unconfined = isRunning && vm.spec.driver !== "process" ? readUnconfined(dir) : null;
     return {
@@ -258,6 +267,7 @@ export class LocalVms {
       isUp: isRunning && isUp(dir),
       ...(isolated === null ? {} : { isolated }),
       ...(cutOff === undefined ? {} : { cutOff }),
+      ...(accessProblem === undefined ? {} : { accessProblem }),
       ...(bridgeWarnings.length === 0 ? {} : { bridgeWarnings }),
       ...(qemuWarnings.length === 0 ? {} : { qemuWarnings }),
       ...(unconfined === null ? {} : { unconfined }),
@@ -288,6 +298,23 @@ export class LocalVms {
     const problem = this.firewallProblemOf(uuid);
     const firewall = await firewallHere(spec, { handle, dir: runs.of(uuid), networks, problem });
     return { firewall, ...(problem !== undefined && { firewallProblem: problem }) };
+  }
+
+  /** Returns why the rules or the published ports of a running guest are not those of its VM. */
+  async #readAccess({ uuid, spec, unconfirmed }: VmRecord, handle: VmHandle): Promise<string | undefined> {
+    const { networks, runs } = this.#options;
+    const problem = this.firewallProblemOf(uuid);
+    if (unconfirmed?.settings.includes("allow") === true) {
+      const found = await firewallHere(spec, { handle, dir: runs.of(uuid), networks, problem });
+      const wrong = found.networks.find((network) => network.problem !== undefined);
+      if (wrong !== undefined) return wrong.problem;
+    }
+    if (portNic(spec) !== undefined) return networks.portProblemOf(spec);
+    if (!nicsOf(spec).some(isOnUserNetwork)) return undefined;
+    const wanted = (spec.publish ?? []).filter((port) => opensPort(spec.allow, port));
+    const open = (await handle.forwards?.list()) ?? [];
+    const isSame = lacking(open, wanted).length + lacking(wanted, open).length === 0;
+    return isSame ? undefined : (problem ?? "its worker has not changed the published ports yet");
   }
 
   /** Other workers rely on this before they give up a copy. */
@@ -488,6 +515,7 @@ export class LocalVms {
     this.#handles.set(handle.identity.uuid, handle);
     this.#new.push(handle);
     this.firewalls.wake();
+    this.access.wake();
     return handle.launchedMs ?? startedMs(handle.identity);
   }
 

@@ -3,6 +3,7 @@
  * of their own.
  */
 
+import { UserError } from "../../base/errors.ts";
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
 import type { Command } from "../../machine/model/commands.ts";
@@ -222,7 +223,9 @@ export class Host {
         else this.volumes.remove(request.uuid);
         return done();
       case "await-guest":
-        this.#node.later(request.deadlineMs, () => failed(`the guest did not come up within ${request.deadlineMs} ms`));
+        this.#node.later(request.deadlineMs, () =>
+          failed(new UserError("TIMEOUT", `the guest did not come up within ${request.deadlineMs} ms`)),
+        );
         return this.#whenReady(request.uuid, () => isOpen() && done());
       case "ask-guest": {
         const process = this.processes.get(request.uuid);

@@ -28,6 +28,7 @@ import { commandLine } from "../vm-process.ts";
 import { volumeOf } from "../volumes/volume-choice.ts";
 import { OpenedFile } from "./disks/opened-file.ts";
 import { QemuAdmission, usesCephVolume } from "./disks/qemu-admission.ts";
+import { NicLinks } from "./network/nic-links.ts";
 import { PortForwards } from "./network/port-forwards.ts";
 import { screenSocket } from "./qemu-arguments.ts";
 import { openQemuView, releaseFormerView } from "./disks/qemu-view.ts";
@@ -82,6 +83,7 @@ export class QemuControl implements VmControl {
   readonly #tpm: TpmWriter;
   readonly #cds: CdPaths;
   readonly forwards: PortForwards;
+  readonly links: NicLinks;
   readonly #userPorts: UserPorts;
   readonly #diskErrors: DiskErrors;
   readonly #stalls: StallWatch;
@@ -124,6 +126,7 @@ export class QemuControl implements VmControl {
     const qmp = new Qmp(this.#ask);
     this.#qmp = qmp;
     this.forwards = new PortForwards(qmp, pid);
+    this.links = new NicLinks(qmp, pid);
     this.#userPorts = new UserPorts(qmp, pid);
     this.link = new QemuLink(dir, { pid, qmp, requireConnection: () => this.#requireConnection() }, pause);
     this.memory = new QemuMemory(dir, qmp, this.link, pause);

@@ -21,9 +21,9 @@ import {
   macOf,
   nicsOf,
   overlayMtu,
-  portNic,
   tapOf,
   userAddress,
+  userNetworkPorts,
 } from "../../machine/model/networks/nic.ts";
 import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
 import { type AnchoredBitmaps, takeRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
@@ -142,6 +142,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       for (const socket of [memorySocket, mirrorSocket]) await removeTemporary(join(dir.path, socket));
     },
     isUp: (dir) => (bootsFromDisk(dir) && !existsSync(join(dir.path, "ready.line")) ? guestWatch(dir) : null),
+    bootsFromDisk,
     agent: (name, dir) => (bootsFromDisk(dir) ? new QemuGuestAgent(name, dir) : new GuestAgent(name, dir)),
     readyLine: async (dir) => (await readText(dir, "ready.line")) || readyLine,
   });
@@ -316,7 +317,7 @@ async function prepareNetwork(
 ): Promise<{ readonly nics: readonly QemuNic[]; readonly group?: number }> {
   const nics = guestNics(spec, uuid);
   const { allow } = spec;
-  const published = portNic(spec) === undefined ? (spec.publish ?? []) : [];
+  const published = userNetworkPorts(spec);
   const taps = await makeTaps(dir, nics, titleOf(spec.name), isFiltered(allow) ? { allow, published } : null);
   const connected = nics.map((nic, index): QemuNic => ({
     mac: nic.mac,

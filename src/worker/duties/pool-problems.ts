@@ -50,7 +50,11 @@ function cephProblems(machine: MachineState, row: CephPoolRecord, found: readonl
   const single = cutOff
     .filter((problem) => detail === undefined || machine.incidents.has(incidentKey(problem)))
     .map((problem) => ({ problem, afterMs: usualAfterMs }));
-  return [...filling.map(whole), ...(detail === undefined ? [] : [whole({ kind: "pool-unavailable", detail })]), ...single];
+  return [
+    ...filling.map(whole),
+    ...(detail === undefined ? [] : [whole({ kind: "pool-unavailable", detail })]),
+    ...single,
+  ];
 }
 
 /** The last report of a failed worker says nothing about the present. */

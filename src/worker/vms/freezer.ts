@@ -61,7 +61,7 @@ export function noteFrozen(worker: Worker, uuid: string): void {
   log(worker, "warn", "VM frozen", { vm: running.name, uuid });
   // The steps of a start or a pause need a guest that answers, and a lease.
   const vm = getVmByUuid(worker.machine, uuid);
-  if (vm !== undefined && worker.works.has(vm.spec.name) && !isSettled(vm)) killFrozen(worker, running);
+  if (vm !== undefined && worker.works.has(vm.spec.name) && !isSettled(worker, vm)) killFrozen(worker, running);
 }
 
 /** Kills the frozen guests, because the worker needs a new lease. */
@@ -163,10 +163,11 @@ function shouldFreeze({ machine }: Worker, vm: VmRecord, running: Process): bool
 }
 
 /** Returns undefined if the guest has the right permission, or cannot get one yet. */
-function newPermit({ machine, options, mayRun }: Worker, vm: VmRecord, { permit }: Freezer): FreezePermit | undefined {
+function newPermit(worker: Worker, vm: VmRecord, { permit }: Freezer): FreezePermit | undefined {
+  const { machine, options, mayRun } = worker;
   const lease = machine.leases.get(options.self);
   // Kernel threads of KVM and vhost join the cgroup in which QEMU sets them up, and are never reported as frozen.
-  if (!mayRun || lease === undefined || !isSettled(vm)) return undefined;
+  if (!mayRun || lease === undefined || !isSettled(worker, vm)) return undefined;
   const confirmMs = Math.floor(lease.killBudgetMs * confirmShare);
   return permit?.epoch === lease.epoch && permit.confirmMs === confirmMs
     ? undefined
@@ -177,9 +178,12 @@ function isLeaving({ killReason, isSuspended }: Process): boolean {
   return killReason !== undefined || isSuspended;
 }
 
-/** Whether the worker has reported the guest as up, and no newer request exists. */
-function isSettled({ desired, observed, generation, observedGeneration }: VmRecord): boolean {
-  return observedGeneration === generation && observed === desired && (desired === "running" || desired === "paused");
+/** Whether the worker has reported the guest as up or has found it late, and no newer request exists. */
+function isSettled({ processes }: Worker, { uuid, desired, observed, generation, observedGeneration }: VmRecord) {
+  if (observedGeneration !== generation) return false;
+  return (
+    processes.get(uuid)?.isLate === true || (observed === desired && (desired === "running" || desired === "paused"))
+  );
 }
 
 function ownVm({ machine, options }: Worker, { uuid }: Process): VmRecord | undefined {

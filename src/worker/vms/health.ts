@@ -1,6 +1,7 @@
 /**
  * Health checks of the VMs that run here. A result is submitted to the log when it changes. An unhealthy VM is stopped
- * if its restart policy would start it again.
+ * if its restart policy would start it again. A guest is up long before its service, as during a recovery of its
+ * database. So until a check has passed once, failures stop nothing before the boot deadline.
  */
 
 import { isSuperseded } from "../../machine/state/vm-mismatch.ts";
@@ -43,9 +44,11 @@ function* probeAgain(worker: Worker, vm: VmRecord, watch: ProcessWatch, check: H
   const isOver = (): boolean => worker.watches.get(uuid) !== watch;
   const { probe, timeoutMs, intervalMs, threshold } = check;
   const wasHealthy = healthOf(vm) === "healthy";
+  if (wasHealthy) watch.running.wasHealthy = true;
   for (let failures = 0; !isOver();) {
     const failure = yield* request(worker, { kind: "probe", uuid, spec, probe, timeoutMs, wasHealthy });
     if (isOver()) return;
+    if (failure === null) watch.running.wasHealthy = true;
     failures = failure === null ? 0 : failures + 1;
     if (failures === 0 || failures >= threshold) yield* conclude(worker, vm, failure);
     yield* sleep(worker, intervalMs, isOver);
@@ -64,6 +67,8 @@ function* conclude(worker: Worker, read: VmRecord, failure: string | null): Step
   }
   const running = worker.processes.get(vm.uuid);
   if (failure === null || running === undefined || restartDelayMs({ ...vm, observed: "failed" }) === null) return;
+  const bootEndMs = running.launchedMs + (vm.spec.bootDeadlineMs ?? worker.options.bootDeadlineMs);
+  if (running.wasHealthy !== true && worker.nowMs < bootEndMs) return;
   workOn(worker, name, () => endUnhealthy(worker, vm, running, failure));
 }
 

@@ -124,6 +124,7 @@ function pendingDisksText(reason: string): string {
 export function moveObstacle(worker: Worker, { uuid, spec }: VmRecord): MoveObstacle | undefined {
   const pending = spec.diskMib === 0 ? undefined : worker.diskWatches.get(uuid)?.pending;
   if (pending !== undefined) return { passes: false, text: pendingDisksText(pending.reason) };
+  if (worker.processes.get(uuid)?.isLate === true) return { passes: false, text: "has shown no sign that it is up" };
   const job = jobInTheWay(worker, uuid, "move");
   return job && { passes: true, text: `waits for the end of its ${jobText(job)}`, job: jobText(job) };
 }

@@ -122,7 +122,7 @@ export function watchReplicas(worker: Worker, own: readonly VmRecord[]): void {
     if (running === undefined || running.isSuspended) continue;
     // Wait until the guest has booted: linking pauses it briefly, and the resync loads its disk.
     const isUp = vm.observedGeneration === vm.generation && (vm.observed === "running" || vm.observed === "paused");
-    if ((wantsReplica(vm.spec) && isUp) || running.mayBeLinked)
+    if ((wantsReplica(vm.spec) && (isUp || running.isLate === true)) || running.mayBeLinked)
       watchOnce(worker, running, () => keepReplica(worker, running));
   }
 }

@@ -6,7 +6,8 @@
  *
  * 1. It resumes the existing process, or launches a new one (`vm-launch.ts`).
  * 2. It reports `starting`, and waits until the guest is up.
- * 3. It reports `running`. If the boot deadline passes first, it ends the process and reports `failed`.
+ * 3. It reports `running`. If the boot deadline passes first, it ends the process and reports `failed`. The
+ *    default deadline of a guest that boots from a disk ends nothing (`late-guest.ts`).
  *
  * A newer request may be committed during any wait, so the steps check for one. From `startLevel` on, a generation has
  * at most one process (`single-start.ts`): a VM that was interrupted needs a committed report before it starts again.
@@ -18,6 +19,7 @@ import { isMigratingLive, mustContinue } from "../../machine/decisions/migration
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import { endedByItself, endedWithWorker } from "../../machine/decisions/failover/lease.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
+import { outlivesBootDeadline } from "../../machine/decisions/vms/late-guest.ts";
 import { isTask } from "../../machine/model/vms/task-state.ts";
 import { DiskDamaged, leaveDamagedDisk } from "./damaged-start.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
@@ -27,12 +29,14 @@ import { renewStamp } from "./stamps.ts";
 import { launch, admitAndResume, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
-import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
+import type { EndedProcess, Outcome, Process, Steps, Worker } from "./worker.ts";
 import { delayStart, isDelay, NotAdmitted } from "./ceph-start.ts";
 import { isTestGuest } from "../../machine/model/cluster/validation-record.ts";
 import { reportMeasurement } from "./measurements.ts";
 
 const lostLease = "its worker lost its lease";
+/** The wait for a late guest is repeated after this time. */
+const lateWaitMs = 86_400_000;
 
 /** Starts the VM or resumes its existing process, and reports it as `running`. */
 export function* startVm(worker: Worker, vm: VmRecord): Steps {
@@ -119,14 +123,28 @@ type Boot = { readonly kind: "over" } | { readonly kind: "failed"; readonly reas
 
 /** Waits until the guest is up or has ended, the request has changed, or the guest is suspended for a move. */
 function* awaitGuest(worker: Worker, vm: VmRecord, running: Process): Steps<Boot> {
-  const { uuid, spec } = vm;
-  const deadlineMs = spec.bootDeadlineMs ?? worker.options.bootDeadlineMs;
-  const id = send(worker, { kind: "await-guest", uuid, deadlineMs });
+  const { uuid, spec, generation } = vm;
+  const isSpared = outlivesBootDeadline(worker.machine, spec);
   const isOver = (): boolean =>
     isSuperseded(worker.machine, vm) || running.isSuspended || worker.processes.get(uuid) !== running;
-  while (worker.outcomes.get(id) === null && !isOver()) yield;
-  const outcome = worker.outcomes.get(id);
-  cancel(worker, id);
+  const wait = function* (deadlineMs: number): Steps<Outcome | null | undefined> {
+    const id = send(worker, { kind: "await-guest", uuid, deadlineMs });
+    while (worker.outcomes.get(id) === null && !isOver()) yield;
+    const outcome = worker.outcomes.get(id);
+    cancel(worker, id);
+    return outcome;
+  };
+  // A restart of the daemon does not hide that a guest is late.
+  const usedMs = isSpared && running.generation === generation ? worker.nowMs - running.launchedMs : 0;
+  let outcome = yield* wait(Math.max(1, (spec.bootDeadlineMs ?? worker.options.bootDeadlineMs) - usedMs));
+  while (isSpared && outcome?.ok === false && outcome.code === "TIMEOUT" && !isOver()) {
+    if (running.isLate !== true) log(worker, "warn", "a guest is not up, and keeps running", { vm: spec.name, uuid });
+    running.isLate = true;
+    worker.booting.delete(uuid); // its next reboot is no loop of failing boots
+    worker.isDue = true;
+    outcome = yield* wait(lateWaitMs);
+  }
+  running.isLate = false;
   return outcome == null || outcome.ok ? { kind: "over" } : { kind: "failed", reason: outcome.reason };
 }
 

@@ -75,6 +75,10 @@ export interface Process {
   keepsDeadline?: boolean;
   /** Whether a validation has begun to test its freezer (`freeze-test.ts`). */
   isFreezeTested?: true;
+  /** Whether its guest has missed a boot deadline that does not end it, and is still not up (`late-guest.ts`). */
+  isLate?: boolean;
+  /** Whether a health check has passed for this process. */
+  wasHealthy?: true;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;
   /** When the guest is killed, if it was asked to shut down. */

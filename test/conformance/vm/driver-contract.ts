@@ -114,9 +114,10 @@ function describeFailures(fixture: Fixture): void {
     const vm = fixture.vm();
     const handle = await start(fixture.driver("never-ready"), vm);
     await expect(handle.ready(300)).rejects.toMatchObject({
-      code: "DRIVER_FAILED",
+      code: "TIMEOUT",
       message: expect.stringContaining("300 ms"),
     });
+    expect(handle.lateBoot).toMatch(/console/);
     expect(await handle.status(5_000)).toBe("starting");
     expect(await handle.stop(forced)).toMatchObject({ how: "host-kill" });
     await expect(handle.ready(300)).rejects.toMatchObject({

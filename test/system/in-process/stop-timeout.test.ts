@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { startDaemon } from "../../../src/node/daemon.ts";
+import { createVmWithVolume, type NewVm } from "../../../src/client/disks/volume-sending.ts";
 import { Operation } from "../../../src/provider/operation.ts";
 import { vmResource } from "../../../src/provider/vm-resource.ts";
 import { skipWithout } from "../../optional-programs.ts";
@@ -68,6 +69,9 @@ test("new VMs that boot from a disk or a CD get 3 minutes, and others keep what 
   await session.write((client, request) =>
     client.vm.create({ request, name: "former", driver: "qemu", image: "base" }),
   );
+  const byApi = JSON.parse((await cli("vm status former --json")).stdout);
+  expect(byApi).toMatchObject({ stopTimeoutMs: 180_000, failover: "never" });
+  await cli("vm set former --unset stop-timeout");
   await cli("vm set imported --unset stop-timeout");
   await cli("vm clone imported copy");
   const stopped = { image: "base", start: false };
@@ -97,4 +101,22 @@ test("the command, the status and the events tell of a killed guest, and name th
   const startMs = performance.now();
   expect((await blixard("node", "end-vms", "--data-dir", dataDir)).stderr).toMatch(/killed.*--stop-timeout/);
   expect(performance.now() - startMs).toBeLessThan(25_000);
+});
+
+test("a clone and an import over the quota are refused before anything is copied", async (context) => {
+  skipWithout(context, "qemu-system-x86_64", "qemu-img");
+  const { root, daemon, session, cli } = await oneWorker();
+  await cli("project create shop --disk 10");
+  await cli("vm create db --disk 8 --project shop --no-start");
+  const spec = { name: "copy", driver: "qemu", image: "default", cpus: 1, memoryMib: 128, diskMib: 8, project: "shop" };
+  const wanted = { spec, bytes: 8 * 2 ** 20, dataBytes: 0, node: "", start: false } as NewVm;
+  let isSent = false;
+  const copied = createVmWithVolume(session, wanted, async () => void (isSent = true));
+  await expect(copied).rejects.toMatchObject({ code: "NO_CAPACITY", message: expect.stringContaining("shop") });
+  expect(isSent).toBe(false);
+  // Its conversion would fail, because the file has no boot loader.
+  writeFileSync(join(root, "empty.raw"), Buffer.alloc(8 * 2 ** 20));
+  writeFileSync(join(root, "100.conf"), "name: imported\nmemory: 128\nscsi0: local:100/empty.raw,size=8M\n");
+  const line = `vm import ${root}/100.conf --disk scsi0=${root}/empty.raw --project shop --addr ${daemon.address}`;
+  expect((await blixard(...line.split(" "))).stderr).toMatch(/shop[^]*NO_CAPACITY/);
 });

@@ -10,15 +10,20 @@ test("a wait that ends with --timeout says how far the run is, and that it conti
   let calls = 0;
   const listBackups = async () => {
     calls += 1;
-    if (calls === 1) return { schedules: [{ name: "nightly" }], backups: [{ state: "done" }, { state: "running" }] };
+    if (calls === 1)
+      return { schedules: [{ name: "nightly" }], backups: [{ state: "done" }, { state: "running", vm: "db" }] };
     nowMs = 30_000;
     throw new UserError("TIMEOUT", "no answer within 44 ms");
   };
-  const { address } = await startServer(handlersOf({ cluster: { listBackups } }));
+  const get = async () => ({ vm: { jobs: [{ kind: "backup", bytes: 2 ** 29, totalBytes: 2 ** 31 }] } });
+  const { address } = await startServer(handlersOf({ cluster: { listBackups }, vm: { get } }));
   const clock = { now: () => nowMs, sleep: async () => undefined };
   const daemon = new DaemonSession({ address, timeoutMs: 30_000, notify: () => {}, clock, connect: connectClient });
   onTestFinished(() => daemon.close());
   const { code, message, place } = await errorOf(waitForRun(daemon, "nightly"));
-  expect([code, message]).toEqual(["TIMEOUT", expect.stringMatching(/run of schedule nightly.*1 of 2 have ended$/)]);
+  expect([code, message]).toEqual([
+    "TIMEOUT",
+    expect.stringMatching(/run of schedule nightly.*1 of 2 have ended; db: 512.* MiB of 2.* GiB$/),
+  ]);
   expect(place.next).toMatch(/^The run continues/);
 });

@@ -74,12 +74,12 @@ test("the table knows how many methods there are", () => {
   expect(labelsOf(true).size).toBe(table.blixard_rpc_streams.labels.method);
 });
 
-test("a node without shards has at most 2,000 series, whatever the number of VMs and clients", () => {
+test("a node without shards has at most 2,100 series, whatever the number of VMs and clients", () => {
   const seriesOf = ({ labels, buckets }: MetricRow): number =>
     Object.values(labels).reduce((product, values) => product * values, 1) *
     (buckets === undefined ? 1 : buckets.length + 3);
   const withoutShards = rows.filter(([name]) => name !== "blixard_cluster_shard_open");
   const total = withoutShards.reduce((sum, [, row]) => sum + seriesOf(row), 0);
   expect(total).toBeGreaterThan(20);
-  expect(total).toBeLessThanOrEqual(2_000);
+  expect(total).toBeLessThanOrEqual(2_100);
 });

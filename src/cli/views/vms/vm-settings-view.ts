@@ -4,12 +4,14 @@ import type { VmSetResponse } from "../../../transport/messages.generated.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { printable } from "../../../client/values/printable.ts";
-import { waitingIn } from "../../../client/vms/vm-set.ts";
+import { waitingIn, withWaiting } from "../../../client/vms/vm-set.ts";
+import { verdictOn } from "../../../machine/model/vms/not-in-force.ts";
 
 /** `others`: the settings that were changed besides those of the response, each with its value for people. */
 export function vmSet(name: string, set: VmSetResponse, others: readonly (readonly [string, string])[]): Answer {
   const { index, changed, cpus, memoryMib, diskMib, labels, restart } = set;
   const nextStart = waitingIn(set);
+  const notInForce = withWaiting(set.notInForce, nextStart);
   return {
     json: {
       name,
@@ -21,10 +23,11 @@ export function vmSet(name: string, set: VmSetResponse, others: readonly (readon
       restart,
       settings: Object.fromEntries(others),
       nextStart,
+      notInForce,
       ...(set.notes.length > 0 && { notes: set.notes }),
       index,
     },
-    notes: [...nextStartNotes(`VM ${name}`, nextStart, set.diskWaitsFor), ...set.notes],
+    notes: [...[verdictOn(name, notInForce).note ?? []].flat(), ...set.notes],
     text: () => {
       const size = [
         `${cpus} ${cpus === 1 ? "CPU" : "CPUs"}`,
@@ -38,9 +41,4 @@ export function vmSet(name: string, set: VmSetResponse, others: readonly (readon
       ].join("\n");
     },
   };
-}
-
-export function nextStartNotes(title: string, waiting: readonly string[], diskWaitsFor = ""): readonly string[] {
-  const why = diskWaitsFor === "" ? "" : `; the disk: ${diskWaitsFor}`;
-  return waiting.length === 0 ? [] : [`at the next start of ${title}: ${waiting.join(", ")}${why}`];
 }

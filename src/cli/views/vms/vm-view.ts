@@ -204,6 +204,7 @@ export function vmJson(vm: VmView): Record<string, unknown> {
     advice,
     ...parsed<VmDetails>(details),
     troubles: troublesJson(troublesOf(vm)),
+    notInForce: vm.notInForce,
     pid: pid || null,
     failure: failure || null,
     exit: parsed<VmExit>(exit),

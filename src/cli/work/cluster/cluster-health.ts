@@ -180,7 +180,11 @@ function healthAnswer(
   };
 }
 
-function groupSentence({ group, health, answering, voters }: GroupHealth, hasShards: boolean, isFailing: boolean): string {
+function groupSentence(
+  { group, health, answering, voters }: GroupHealth,
+  hasShards: boolean,
+  isFailing: boolean,
+): string {
   const isOnlyOfMembers = isFailing && !hasShards && health === "healthy";
   const verdict = isOnlyOfMembers
     ? "the members are ready"

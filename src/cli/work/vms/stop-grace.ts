@@ -1,8 +1,7 @@
-/** How `--timeout` and `--grace` limit the shutdown of a guest, and what commands say about a kill. */
+/** What commands say about a guest that was killed during its shutdown, or will be. */
 
 import type { ImageManifest } from "../../../machine/model/vms/image-record.ts";
 import { stopTimeoutLevel } from "../../../machine/model/level.ts";
-import { defaultStopTimeoutMs } from "../../../machine/model/vms/stop-timeout.ts";
 import type { VmResponse, VmView } from "../../../transport/messages.generated.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 import { exitText } from "../../../client/vms/vm-details.ts";
@@ -11,35 +10,7 @@ import { importedImages } from "../../../client/disks/imported-images.ts";
 import { listWorkloads } from "../../../client/vms/workload-list.ts";
 import { detailsOf, killWarnings } from "../../../client/vms/stop-time.ts";
 
-/** The part of `--timeout` that is left for the request, the kill and the reports, also on slow disks. */
-const reserve = { share: 0.25, leastMs: 5_000, mostMs: 30_000 };
-
 const mostNamed = 10;
-
-/**
- * Returns the grace period with which a stop ends within `limitMs`, or 0 if the VM's stop timeout is short enough. A
- * grace period is never shorter than the default stop timeout.
- */
-function graceWithin(limitMs: number, stopTimeoutMs = defaultStopTimeoutMs): number {
-  const reserveMs = Math.min(reserve.mostMs, Math.max(reserve.leastMs, limitMs * reserve.share));
-  const graceMs = Math.max(defaultStopTimeoutMs, Math.floor(limitMs - reserveMs));
-  return graceMs < stopTimeoutMs ? graceMs : 0;
-}
-
-interface StopFlags {
-  readonly force: boolean;
-  readonly grace: number | undefined;
-  readonly wait: boolean;
-  readonly timeout: number | undefined;
-}
-
-/** Returns the field `graceMs` of a request. The shutdown may take this `share` of `--timeout`. */
-export async function graceFor(daemon: DaemonSession, name: string, flags: StopFlags, share = 1): Promise<number> {
-  const { force, grace, wait, timeout } = flags;
-  if (grace !== undefined || force || !wait || timeout === undefined) return grace ?? 0;
-  const { vm } = await daemon.read((client, options) => client.vm.get({ name, read: { consistent: true } }, options));
-  return vm === null ? 0 : graceWithin(timeout * share, detailsOf(vm).stopTimeoutMs);
-}
 
 /** Returns warnings if a stop has killed the guest. Below level 7, only the exit of the process shows a kill. */
 export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly string[] {
@@ -51,13 +22,11 @@ export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly s
   ];
 }
 
-/** Adds a note to the warnings about a kill if `--grace` or `--timeout` has overridden the stop timeout. */
-export function graceNotes(warnings: readonly string[], graceMs: number, { grace }: StopFlags): readonly string[] {
-  if (warnings.length === 0 || graceMs === 0) return warnings;
-  return [
-    ...warnings,
-    `${grace === undefined ? "--timeout" : "--grace"} has set this time instead of the stop timeout`,
-  ];
+/** Adds a note to the warnings about a kill if `--grace` has overridden the stop timeout. */
+export function graceNotes(warnings: readonly string[], graceMs: number): readonly string[] {
+  return warnings.length === 0 || graceMs === 0
+    ? warnings
+    : [...warnings, "--grace has set this time instead of the stop timeout"];
 }
 
 /** Returns the advice of `cluster upgrade` for operating systems that have only the default time to shut down. */

@@ -53,7 +53,9 @@ export function outcomeOf(state: MachineState, { kind, about }: Problem): Incide
     case "vm-unhealthy":
       return ofVm((vm) => unlessStopped(vm, vm.spec.health === undefined ? "unwanted" : "mended"));
     case "vm-paused-by-disk":
-      return ofVm((vm) => (vm.owner === part ? unlessStopped(vm, vm.observed === "failed" ? "failed" : "mended") : "moved"));
+      return ofVm((vm) =>
+        vm.owner === part ? unlessStopped(vm, vm.observed === "failed" ? "failed" : "mended") : "moved",
+      );
     case "copy-missing":
       return ofVm((vm) => (wantsReplica(vm.spec) && mayHaveData(vm) ? "mended" : "unwanted"));
     case "disk-damaged":

@@ -19,7 +19,7 @@ type Command<K extends ImageCommand["kind"]> = Extract<ImageCommand, { kind: K }
 
 const bytesPerMib = 1024 * 1024;
 /** The first boot of an image for clouds takes two minutes without KVM. */
-const diskBootDeadlineMs = 300_000;
+export const diskBootDeadlineMs = 300_000;
 
 /** Decides a command about an image. */
 export function decideImage(state: MachineState, command: ImageCommand, index: number): Decision {

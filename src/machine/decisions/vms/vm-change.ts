@@ -19,6 +19,8 @@ import { freeOn, lacking } from "../placement/placement.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { withLargerDisk } from "../disks/disk-growth.ts";
 import { withDisks, withLargerVolume, withRevivals } from "../disks/disk-addition.ts";
+import { accessLevel } from "../../model/vms/not-in-force.ts";
+import { withUnconfirmed } from "./access-change.ts";
 import { checkedSpec, hasNoProcess, withWanted } from "./vm-patch.ts";
 import { firstBootLevel, levelOf, patchLevel } from "../../model/level.ts";
 import { hasVolume, wantsReplica } from "../../model/disks/volume-record.ts";
@@ -51,7 +53,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const enlarged = isRefusal(revived) ? revived : withPcParts(state, vm, revived);
   if (isRefusal(enlarged)) return enlarged;
   const spec = withChoiceOfPin(withSettings(enlarged.spec, command), command);
-  const record: VmRecord = { ...enlarged, spec, changedIndex: index };
+  const stored: VmRecord = { ...enlarged, spec, changedIndex: index };
+  const record = levelOf(state) < accessLevel || hasNoProcess(vm) ? stored : withUnconfirmed(vm, stored, index);
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
   const needed = failoverRefusal(state, vm, record);

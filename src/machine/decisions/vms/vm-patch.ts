@@ -12,6 +12,8 @@ import { bridgeMissing } from "../../model/networks/vm-network.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { portsKept, portsTaken } from "../../state/ports.ts";
 import type { MachineState } from "../../state/state.ts";
+import { accessLevel, accessSettings } from "../../model/vms/not-in-force.ts";
+import { portsAtOnce, removedInterfaces } from "./access-change.ts";
 import { findImage, pinImage } from "./image.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
@@ -112,22 +114,31 @@ export function withWanted(state: MachineState, vm: VmRecord, wanted: VmSpec): V
       ? refuse("WRONG_STATE", "vm-in-transition", wanted.name, observed, desired)
       : refuse("WRONG_STATE", "settings-in-transition", wanted.name, observed, desired, ofStart.join(", "));
   }
-  const spec = presentSpec(vm.spec, wanted);
+  // A change that has waited since a lower level goes on waiting, until a user changes the access again.
+  const changesAccess = levelOf(state) >= accessLevel && needStart.some((name) => accessSettings.includes(name));
+  const spec = presentSpec(vm.spec, wanted, changesAccess);
   const waiting = differingFields(spec, wanted);
   if (waiting.length === 0) return { ...kept, spec };
   const others = waiting.filter((field) => field !== "cpus" && field !== "memoryMib");
   const since = needStart.length > 0 || next === undefined ? generation : next.generation;
   const settings = others.length === 0 ? {} : { settings: patchOf(wanted, others) };
-  return { ...kept, spec, next: { cpus: wanted.cpus, memoryMib: wanted.memoryMib, generation: since, ...settings } };
+  const unplugged = changesAccess ? removedInterfaces(spec, wanted, next?.unplugged) : (next?.unplugged ?? []);
+  const { cpus, memoryMib } = wanted;
+  const links = unplugged.length === 0 ? {} : { unplugged };
+  return { ...kept, spec, next: { cpus, memoryMib, generation: since, ...settings, ...links } };
 }
 
 /** Returns `spec` with those settings of `wanted` that a running process can get. */
-function presentSpec(spec: VmSpec, wanted: VmSpec): VmSpec {
+function presentSpec(spec: VmSpec, wanted: VmSpec, withPorts: boolean): VmSpec {
   const atOnce = differingSettings(spec, wanted).filter((name) => changesAtOnce(name, spec));
   const fields = atOnce.flatMap((name) => vmSettings[name].fields);
-  const present = patched(spec, patchOf(wanted, fields));
-  // The new check may need a port that only the next process publishes.
-  return unreachedPort(present) === null ? present : patched(present, patchOf(spec, ["health"]));
+  const publish = withPorts ? portsAtOnce(spec, wanted) : undefined;
+  const ports = publish === undefined ? {} : { publish: publish.length === 0 ? null : publish };
+  const present = patched(spec, { ...patchOf(wanted, fields), ...ports });
+  // The new check may need a port that only the next process publishes, and the former check one that is closed.
+  if (unreachedPort(present) === null) return present;
+  const withFormer = patched(present, patchOf(spec, ["health"]));
+  return unreachedPort(withFormer) === null ? withFormer : patched(present, { health: null });
 }
 
 function differingFields(spec: VmSpec, wanted: VmSpec): readonly (keyof VmSpec)[] {

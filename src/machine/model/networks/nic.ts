@@ -1,7 +1,7 @@
 /** Network interfaces of VMs, as all parts of the program see them. */
 
 import { hostOf, ipv4Number } from "../../../base/ip-address.ts";
-import type { Nic, VmSpec } from "../records.ts";
+import type { Nic, PublishedPort, VmSpec } from "../records.ts";
 
 /** The address that QEMU's user network gives to every guest. Only the guest itself can use it. */
 export const userAddress = "10.0.2.15";
@@ -41,6 +41,11 @@ export function isOnUserNetwork({ network, bridge }: Nic): boolean {
 /** Returns the interface to which all workers forward the published ports. Without it, only the owner listens. */
 export function portNic({ nics }: Pick<VmSpec, "nics">): Nic | undefined {
   return nics?.find(isOverlay);
+}
+
+/** Returns the published ports that QEMU forwards itself. */
+export function userNetworkPorts(spec: VmSpec): readonly PublishedPort[] {
+  return portNic(spec) === undefined ? (spec.publish ?? []) : [];
 }
 
 /**

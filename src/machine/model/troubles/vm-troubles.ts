@@ -9,6 +9,8 @@ export interface GuestFacts {
   readonly isFrozen?: true | undefined;
   /** Set if its disk requests have hung for a minute. */
   readonly diskStall?: string | undefined;
+  /** Its last sign, if it has missed its boot deadline and keeps running. */
+  readonly lateBoot?: string | undefined;
   /** Why it reaches no other machine although it should. */
   readonly cutOff?: string | undefined;
   /** Why its worker could not set its firewall rules. */
@@ -27,6 +29,8 @@ export interface VmFacts extends Omit<GuestFacts, "blocked" | "isFrozen"> {
   readonly waitingPhrase?: string | undefined;
   readonly health?: string | null | undefined;
   readonly healthDetail?: string | undefined;
+  /** The changes of its access that its worker has not confirmed, and why. */
+  readonly notInForce?: string | undefined;
   /** Why its worker cannot reach its disks. */
   readonly poolProblem?: string | undefined;
   /** Whether its disks may have data although it has no process. */
@@ -38,7 +42,8 @@ export interface VmFacts extends Omit<GuestFacts, "blocked" | "isFrozen"> {
   readonly backupProblem?: "failed" | "missing" | undefined;
 }
 
-const hasProcess = ({ observed }: Pick<VmFacts, "observed">): boolean => observed === "running" || observed === "paused";
+const hasProcess = ({ observed }: Pick<VmFacts, "observed">): boolean =>
+  observed === "running" || observed === "paused";
 
 const whyWaiting = ({ waiting = "", waitingPhrase }: VmFacts): Occurrence => ({
   reason: waiting,
@@ -57,6 +62,8 @@ const pinReasons = {
     "it is pinned to its worker; `blixard vm set` lifts the pin with `--failover lease`, or confirms it with `never`",
 } as const;
 const workerAbsences = ["worker-failed", "worker-maintained"] as const;
+
+export const notUp = "not-up";
 
 export const notRunningAlert = "BlixardVmNotRunning";
 
@@ -109,6 +116,16 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     // The exclusion of a failed replica also pauses a guest briefly, and a paused guest is resumed to retry its disk.
     incident: { kind: "vm-paused-by-disk", afterMs: 5_000, calmMs: 30_000 },
   },
+  [notUp]: {
+    label: "not up",
+    severity: "down",
+    predicate: ["has not come up", "have not come up"],
+    find: ({ observed, lateBoot }) =>
+      observed === "starting" && lateBoot !== undefined
+        ? `it has missed its boot deadline, and keeps running; ${lateBoot}`
+        : undefined,
+    alert: notRunningAlert,
+  },
   unhealthy: {
     label: "unhealthy",
     severity: "down",
@@ -129,6 +146,12 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     severity: "warning",
     predicate: ["reaches no other machine", "reach no other machine"],
     find: (facts) => (hasProcess(facts) ? facts.cutOff : undefined),
+  },
+  "not-in-force": {
+    label: "change not in force",
+    severity: "warning",
+    predicate: ["may have its former access", "may have their former access"],
+    find: ({ notInForce }) => notInForce,
   },
   "firewall-failed": {
     label: "firewall failed",

@@ -59,6 +59,8 @@ export interface VmSetting extends Partial<PlainColumns> {
   readonly needs: Need;
   /** For a `next-start` setting: whether a running process with this specification can still take a new value. */
   readonly isAtOnce?: (spec: VmSpec) => boolean;
+  /** For the manual: a `next-start` setting whose usual changes apply at once (`access-change.ts`). */
+  readonly isShownAtOnce?: true;
   /** The value that is compared and shown. Default: that of its first field. */
   readonly value?: (spec: VmSpec) => unknown;
   /** `apply` keeps it if the file does not name it. Other settings go back to their defaults. */
@@ -231,9 +233,15 @@ const table = {
     needs: "next-start",
     value: (spec) => nicsOf({ ...spec, offline: false }),
     remark:
-      "The worker must have the bridges. The VM keeps its address in a network unless you name another one. cloud-init sets fixed addresses at the first boot only.",
+      "The link of an interface that is removed goes down at once. The worker must have the bridges. The VM keeps its address in a network unless you name another one. cloud-init sets fixed addresses at the first boot only.",
   },
-  publish: { fields: ["publish"], needs: "next-start" },
+  publish: {
+    fields: ["publish"],
+    needs: "next-start",
+    isShownAtOnce: true,
+    remark:
+      "Open TCP connections stay. The first port below 1024 on the user network, and a port on a new interface, wait for the next start.",
+  },
   allow: {
     fields: ["allow"],
     needs: "nothing",
@@ -248,6 +256,7 @@ const table = {
   offline: {
     fields: ["offline"],
     needs: "next-start",
+    remark: "The links of its interfaces go down at once.",
     type: { kind: "switch" },
     help: "Give the guest no network interface.",
     helpGroup: "NETWORK",
@@ -283,7 +292,7 @@ const table = {
     fields: ["bootDeadlineMs"],
     needs: "nothing",
     type: duration,
-    help: "Time limit for the boot of the guest. [default: 90s]",
+    help: "Time limit for the boot of the guest. A guest that boots from a disk is only reported after 5m, and is killed after any other time. [default: 90s; 5m with a firmware]",
     helpGroup: "RESTART AND FAILOVER",
     inCopies: "same",
     level: 1,

@@ -34,9 +34,14 @@ export function withFirstBootSettings(vm: VmRecord): VmRecord {
   const { cloudInit, ...settings } = vm.next.settings;
   const spec = patched(vm.spec, { cloudInit });
   const { cpus, memoryMib, generation } = next;
-  if (Object.keys(settings).length > 0) return { ...kept, spec, next: { cpus, memoryMib, generation, settings } };
+  if (Object.keys(settings).length > 0) return { ...kept, spec, next: { ...next, settings } };
   const isResized = cpus !== spec.cpus || memoryMib !== spec.memoryMib;
   return isResized ? { ...kept, spec, next: { cpus, memoryMib, generation } } : { ...kept, spec };
+}
+
+/** Returns false for a process that has begun with `next`, until its worker has reported it as running. */
+export function describesProcess({ next }: VmRecord, generation: number): boolean {
+  return next === undefined || generation <= next.generation;
 }
 
 /** Returns the settings that the guest gets at its next start. */

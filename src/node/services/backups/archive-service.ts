@@ -7,6 +7,8 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { parseJson } from "../../../base/json.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
+import { poolRefusal, quotaRefusal } from "../../../machine/decisions/access/project.ts";
+import { shareOfNew } from "../../../machine/model/access/project-record.ts";
 import { planVm } from "../../../machine/decisions/placement/plan.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { levelOf, ancestryLevel, pinChoiceLevel } from "../../../machine/model/level.ts";
@@ -29,6 +31,7 @@ import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { patched } from "../../../machine/model/vms/vm-settings.ts";
 import { mostAncestors } from "../../../machine/decisions/vms/vm-spec.ts";
 import { withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
+import { throwIfRefused } from "../projects/new-vm-rights.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
 import { replaceDisk } from "./disk-replacement.ts";
@@ -194,8 +197,11 @@ async function* receiveDisk(
  */
 function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: ReceiveDiskRequest): NodeId {
   const spec = specOf(parts, text);
-  if (node === "" && likeNodeId !== "" && planVm(parts.groupMember.machine, spec, likeNodeId).fits) return likeNodeId;
-  const plan = planVm(parts.groupMember.machine, spec, node === "" ? undefined : parts.resolveNode(node));
+  const { machine } = parts.groupMember;
+  if (!machine.vms.has(spec.name))
+    throwIfRefused(quotaRefusal(machine, spec, shareOfNew(spec)) ?? poolRefusal(machine, spec));
+  if (node === "" && likeNodeId !== "" && planVm(machine, spec, likeNodeId).fits) return likeNodeId;
+  const plan = planVm(machine, spec, node === "" ? undefined : parts.resolveNode(node));
   if (plan.refusal !== null) throw new UserError(plan.refusal.code, plan.refusal.message, {}, plan.refusal.phrase);
   if (plan.fits && plan.node !== null) return plan.node;
   throw new UserError("NO_CAPACITY", `no worker has capacity for ${titleOf(spec.name)}`, {
@@ -254,7 +260,7 @@ async function createWithDisk(
     return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
   const timed = request.choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  const command = request.bindsDisk ? withDefaultPin(parts.groupMember.machine, timed) : timed;
+  const command = withDefaultPin(parts.groupMember.machine, timed);
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {

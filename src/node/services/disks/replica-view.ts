@@ -78,7 +78,8 @@ export function lacksReplica(machine: MachineState, vm: VmRecord): boolean {
 
 export async function missingCopies(machine: MachineState): Promise<Init<MissingCopies>> {
   const missing: VmRecord[] = [];
-  for await (const vms of slicesOf(listVms(machine), 1_000)) missing.push(...vms.filter((vm) => lacksReplica(machine, vm)));
+  for await (const vms of slicesOf(listVms(machine), 1_000))
+    missing.push(...vms.filter((vm) => lacksReplica(machine, vm)));
   const first = missing
     .slice(0, namedLimit)
     .map((vm) => ({ vm: vm.spec.name, ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) }));

@@ -11,7 +11,7 @@ import type { ProjectScope } from "./project-scope.ts";
 
 const mebibyte = 2 ** 20;
 
-function throwIfRefused(refusal: Refused | null): void {
+export function throwIfRefused(refusal: Refused | null): void {
   if (refusal !== null) throw phrasedError(refusal.code, refusal.message);
 }
 

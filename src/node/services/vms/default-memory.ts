@@ -13,7 +13,7 @@ const systemMib = 512;
 type Asked = Pick<VmCreateRequest, "name" | "driver" | "memoryMib" | "image" | "imageDigest">;
 
 /** Returns whether the memory of the VM depends on the catalogue of images. */
-export function takesMemoryOfImage({ driver, memoryMib, image }: Asked): boolean {
+function takesMemoryOfImage({ driver, memoryMib, image }: Asked): boolean {
   return memoryMib === 0 && driver === "qemu" && image !== "" && image !== builtInImage;
 }
 

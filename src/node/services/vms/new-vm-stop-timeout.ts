@@ -8,7 +8,7 @@ import type { MachineState } from "../../../machine/state/state.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
-/** Gives a whole operating system time to shut down. Only requests that ask for it get this default. */
+/** Gives a whole operating system time to shut down. */
 export function withStopTimeout(state: MachineState, command: Create): Create {
   const { spec } = command;
   if (spec.stopTimeoutMs !== undefined || levelOf(state) < stopTimeoutLevel) return command;

@@ -33,11 +33,11 @@ export function jobViews(machine: MachineState, { migration }: VmRecord, here: J
 export function workerJobViews({ jobs = [] }: JobsHere): Init<VmJob>[] {
   return jobs
     .filter(({ kind }) => kind in jobNames && !["run", "console", "link"].includes(kind))
-    .map(({ kind, user, percent, waitsFor }) => {
+    .map(({ kind, user, percent, progress, waitsFor }) => {
       const name = jobText({ kind, user });
       if (waitsFor !== undefined) return { kind, user, summary: `${name}, waiting for the ${waitsFor}` };
-      return percent === null
-        ? { kind, user, summary: name }
-        : { kind, user, percent, summary: `${name}, ${percent} %` };
+      if (percent === null) return { kind, user, summary: name };
+      const size = progress === undefined ? "" : ` of ${(progress.totalBytes / 2 ** 20).toFixed(1)} MiB`;
+      return { kind, user, percent, ...progress, summary: `${name}, ${percent} %${size}` };
     });
 }

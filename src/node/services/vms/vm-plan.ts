@@ -4,6 +4,8 @@ import { type ErrorCode, UserError } from "../../../base/errors.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import { withPinChange } from "../../../machine/decisions/failover/pin-choice.ts";
 import { withStatedPin } from "../../../machine/model/vms/pinning.ts";
+import type { NotInForce } from "../../../machine/model/vms/not-in-force.ts";
+import { notInForceIn } from "../views.ts";
 import { pinImage } from "../../../machine/decisions/vms/image.ts";
 import { type Plan, planVm } from "../../../machine/decisions/placement/plan.ts";
 import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
@@ -47,6 +49,8 @@ export interface PlannedChange {
   } | null;
   /** The settings that would wait for the next start. */
   readonly nextStart: readonly SettingName[];
+  /** What is not in force now. */
+  readonly notInForce?: readonly NotInForce[];
   readonly notes: readonly string[];
   /** For each note, its phrase if it has one. */
   readonly phrasedNotes?: readonly Text[];
@@ -86,6 +90,7 @@ export async function planOf(
     change: {
       further: all.filter(isFurther),
       ...(await outcomeOf(parts, vm, named, all, context)),
+      notInForce: notInForceIn(vm),
       start: isStarted(vm),
       isPaused: vm.desired === "paused",
     },

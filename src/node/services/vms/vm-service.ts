@@ -35,7 +35,6 @@ import { monotonicClock } from "../../host/clocks.ts";
 import { ConsoleRecords } from "../logins/access-record.ts";
 import { archiveHandlers } from "../backups/archive-service.ts";
 import { consoleOf } from "../consoles/console-stream.ts";
-import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { withChosenPin, withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
 import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
@@ -335,15 +334,14 @@ async function createVm(
   request: VmCreateRequest,
   context: CallContext,
 ): Promise<Init<VmResponse>> {
-  const { bindsDisk, choosesStopTimeout, image } = request;
+  const { image } = request;
   // Another node may have imported the image a moment ago.
-  if (takesMemoryOfImage(request) || ((bindsDisk || choosesStopTimeout) && image !== "" && image !== builtInImage))
-    await readAs(parts, { consistent: true }, context);
+  if (image !== "" && image !== builtInImage) await readAs(parts, { consistent: true }, context);
   const created = withChosenPin(parts.groupMember.machine, createCommand(parts, request));
   const uuid = ProjectScope.of(parts.groupMember, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
   const asked = withKeptVariables(parts.groupMember.machine, { ...created, uuid });
-  const command = choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  return changeVm(parts, request, bindsDisk ? withDefaultPin(parts.groupMember.machine, command) : command, context);
+  const { machine } = parts.groupMember;
+  return changeVm(parts, request, withDefaultPin(machine, withStopTimeout(machine, asked)), context);
 }
 
 /**

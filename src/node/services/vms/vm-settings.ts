@@ -14,7 +14,9 @@ import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guests/gues
 import { fitDisks } from "../disks/guest-disks.ts";
 import { refuseLostFailover } from "../disks/volume-refusals.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
-import { awaitFirewall } from "./firewall-wait.ts";
+import { accessSettings, type NotInForce, verdictOn } from "../../../machine/model/vms/not-in-force.ts";
+import { notInForceIn } from "../views.ts";
+import { awaitAccess } from "./access-wait.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { withPinChange } from "../../../machine/decisions/failover/pin-choice.ts";
 import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
@@ -87,7 +89,13 @@ export async function setVm(
   const only = hasOtherDisks ? undefined : request.disk || undefined;
   const diskWaitsFor = hasOtherDisks || diskMib > 0 ? await fitDisks(parts, vm, context, only) : "";
   const size = next ?? spec;
-  const unconfirmed = request.settings.includes("allow") ? await awaitFirewall(parts, vm, memberTimeOf(context)) : [];
+  const named = accessSettings.filter((setting) => request.settings.includes(setting));
+  const open =
+    named.length === 0
+      ? notInForceIn(vm)
+      : await awaitAccess(parts, before ?? vm, vm, named.includes("allow"), memberTimeOf(context));
+  const { error } = verdictOn(name, open);
+  if (error !== undefined && named.length > 0) throw error;
   return {
     index,
     changed: value.changed,
@@ -101,13 +109,19 @@ export async function setVm(
     diskWaitsFor,
     settings: request.settings,
     nextStart: pendingSettings(vm),
+    notInForce: withWaitingDisk(open, diskWaitsFor),
     notes: [
       ...changeNotes(parts.groupMember.machine, before ?? vm, vm).map((note) => textOf(note)),
       ...ignoredValues(request),
-      ...unconfirmed,
       ...scheduleWarnings(name, value).map((text) => `warning: ${text}`),
     ],
   };
+}
+
+function withWaitingDisk(all: readonly NotInForce[], diskWaitsFor: string): readonly NotInForce[] {
+  if (diskWaitsFor === "") return all;
+  const others = all.filter(({ setting }) => setting !== "disk");
+  return [...others, { setting: "disk", why: "next-start", reason: `the disk: ${diskWaitsFor}` }];
 }
 
 /** Warns about `values` without `settings`. It is not an error, because older releases accept such a request. */

@@ -12,6 +12,8 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { hangMs } from "../../../base/time-limits.ts";
 import { type Allow, allowAll, isFiltered, opensPort } from "../../../machine/model/networks/firewall.ts";
+import { userNetworkPorts } from "../../../machine/model/networks/nic.ts";
+import { describesProcess } from "../../../machine/model/vms/vm-size.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { fallBack, logUnexpected } from "../../../system/expected-errors.ts";
 import type { RunDir, VmHandle } from "../../../vm/driver.ts";
@@ -38,6 +40,8 @@ interface Guest {
   record: FirewallRecord | null;
   /** The rules for which QEMU has last forwarded the published ports. */
   forwarded: Allow | undefined;
+  /** Whether QEMU may listen although `record` has no port. */
+  hadPorts: boolean;
   /** QEMU has not answered yet. Other guests do not wait for it. */
   isAskingQemu: boolean;
   /** Why its taps, and why QEMU, do not have the rules of `record`. Undefined: not tried yet. Null: they have them. */
@@ -137,7 +141,7 @@ export class FirewallWatch {
   async #add(handle: VmHandle): Promise<Guest> {
     const dir = this.#options.runs.of(handle.identity.uuid);
     const record = await readFirewallRecord(dir);
-    const guest = { handle, dir, record, forwarded: record?.allow, isAskingQemu: false, problems: {} };
+    const guest = { handle, dir, record, forwarded: record?.allow, hadPorts: false, isAskingQemu: false, problems: {} };
     this.#guests.set(handle, guest);
     return guest;
   }
@@ -145,12 +149,20 @@ export class FirewallWatch {
   /** Brings the record up to date. It is written before the rules change. */
   async #follow(guest: Guest): Promise<void> {
     const { handle, dir, record } = guest;
-    const spec = getVmByUuid(this.#options.machine(), handle.identity.uuid)?.spec;
-    const allow = spec?.allow ?? [allowAll];
-    if (spec === undefined || allow.join() === (record?.allow.join() ?? allowAll) || !this.#isRunning(guest)) return;
-    if (this.#stateIs !== "current") return this.#catchUp();
+    const vm = getVmByUuid(this.#options.machine(), handle.identity.uuid);
+    if (vm === undefined || !this.#isRunning(guest)) return;
+    const allow = vm.spec.allow ?? [allowAll];
+    const changesPorts =
+      vm.unconfirmed?.settings.includes("publish") && describesProcess(vm, handle.identity.generation);
+    guest.hadPorts ||= changesPorts === true;
+    const isSameAllow = allow.join() === (record?.allow.join() ?? allowAll);
+    if (isSameAllow && changesPorts !== true) return;
     // A process without a record has begun without rules, and so with all of its ports.
-    const changed = { allow, published: record?.published ?? handle.forwards?.atLaunch() ?? [] };
+    const had = record?.published ?? handle.forwards?.atLaunch() ?? [];
+    const published = changesPorts === true ? userNetworkPorts(vm.spec) : had;
+    if (isSameAllow && JSON.stringify(published) === JSON.stringify(had)) return;
+    if (this.#stateIs !== "current") return this.#catchUp();
+    const changed = { allow, published };
     await writeFirewallRecord(dir, changed);
     guest.record = changed;
     guest.problems = {};
@@ -196,7 +208,9 @@ export class FirewallWatch {
     const { allow, published } = record;
     const open = published.filter((port) => opensPort(allow, port));
     guest.isAskingQemu = true;
-    void (published.length === 0 ? Promise.resolve() : (handle.forwards?.set(open) ?? Promise.resolve()))
+    void (
+      published.length === 0 && !guest.hadPorts ? Promise.resolve() : (handle.forwards?.set(open) ?? Promise.resolve())
+    )
       .then(
         () => null,
         (error: Error) => error.message,

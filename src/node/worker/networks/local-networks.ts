@@ -149,6 +149,20 @@ export class LocalNetworks {
     return joined.process.connect(address, port, signal, hasRules ? plan?.serviceAddress : undefined);
   }
 
+  /** Gives the network its present plan. Returns why this worker does not have exactly the ports of the VM. */
+  async portProblemOf(spec: VmSpec): Promise<string | undefined> {
+    const { network = "" } = portNic(spec) ?? {};
+    await this.#refresh(false);
+    const { plan, joined = null, withheld = [] } = this.#applied.get(network) ?? {};
+    if (plan === undefined || joined === null)
+      return `the network ${network} does not work: ${this.#problemOf(network)}`;
+    const { closed } = await joined.process.update(plan);
+    const own = [...closed, ...withheld].find(({ protocol, port }) =>
+      spec.publish?.some((other) => other.protocol === protocol && other.port === port),
+    );
+    return own && `${own.protocol} port ${own.port}: ${own.error}`;
+  }
+
   /** Returns whether a network here has firewall rules for the VM. */
   hasRulesFor(uuid: string): boolean {
     return this.#placesOf(uuid).some(({ allow }) => allow !== undefined);

@@ -1,6 +1,7 @@
 /**
- * The firewall rules that a running guest was given last, in its run directory. A process that has never had rules has
- * no such file. A restarted daemon needs it, because its state may be older until it has found the leader.
+ * The firewall rules that a running guest was given last, in its run directory. A process that has had neither rules
+ * nor a change of its published ports has no such file.
+ * A restarted daemon needs it, because its state may be older until it has found the leader.
  */
 
 import { rm } from "node:fs/promises";

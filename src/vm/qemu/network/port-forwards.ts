@@ -62,6 +62,7 @@ export class PortForwards implements VmForwards {
   }
 }
 
-function lacking(wanted: readonly PublishedPort[], present: readonly PublishedPort[]): readonly PublishedPort[] {
-  return wanted.filter((port) => !present.some((other) => listenerOf(other) === listenerOf(port)));
+export function lacking(wanted: readonly PublishedPort[], present: readonly PublishedPort[]): readonly PublishedPort[] {
+  const textOf = (port: PublishedPort): string => `${listenerOf(port)}-${port.guestPort}`;
+  return wanted.filter((port) => !present.some((other) => textOf(other) === textOf(port)));
 }

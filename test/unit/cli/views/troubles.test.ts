@@ -64,7 +64,9 @@ test.each(casesOf(nodeTroubleTable))("no front end calls a node well: $kind", ({
 });
 
 test("each alert that a row names exists", () => {
-  const named = [...Object.values(vmTroubleTable), ...Object.values(nodeTroubleTable)].flatMap((row) => row.alert ?? []);
+  const named = [...Object.values(vmTroubleTable), ...Object.values(nodeTroubleTable)].flatMap(
+    (row) => row.alert ?? [],
+  );
   expect(alerts.map(({ name }) => name)).toEqual(expect.arrayContaining(named));
 });
 

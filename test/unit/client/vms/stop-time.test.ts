@@ -72,10 +72,10 @@ async function give(line: string, details: object) {
 }
 
 test.each([
-  ["stop --wait --timeout 1m", long, 45_000],
-  ["stop --wait --timeout 20s", long, 15_000],
-  ["stop --wait --timeout 12s", long, 10_000],
-  ["restart --wait --timeout 2m", long, 45_000],
+  ["stop --wait --timeout 1m", long, 0],
+  ["stop --wait --timeout 20s", long, 0],
+  ["stop --wait --timeout 12s", long, 0],
+  ["restart --wait --timeout 2m", long, 0],
   ["stop --wait --timeout 5m", long, 0],
   ["stop --wait", long, 0],
   ["stop --timeout 20s", long, 0],
@@ -87,6 +87,6 @@ test.each([
 
 test("a stop tells of a kill also if the cluster is too old to record it, and names the flag that caused it", async () => {
   expect((await give("stop --wait", {})).stderr).toMatch(/killed.*--stop-timeout/);
-  expect((await give("stop --wait --timeout 20s", long)).stderr).toContain("--timeout has set this time");
+  expect((await give("stop --wait --grace 20s", long)).stderr).toContain("--grace has set this time");
   expect((await give("stop --wait --force", long)).stderr).not.toContain("killed");
 });

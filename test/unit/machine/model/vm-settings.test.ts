@@ -115,7 +115,7 @@ function sampleOf(setting: SettingName): string {
 const requests = new Map<unknown, Buffer>();
 
 /** The sample of `failover` binds the VM, which applies at once. With a new `storage`, `storedIn` shows what waits. */
-const inRecordAtOnce: readonly string[] = ["failover", "storage"];
+const inRecordAtOnce: readonly string[] = ["publish", "failover", "storage"];
 
 /** A cluster with the running VM `web`, which boots from an ISO image, and so can have every setting. */
 class Stage {
@@ -314,9 +314,9 @@ test("the manual has the table", async () => {
   const rows = settingNames
     .filter((setting) => vmSettings[setting].isOfServices !== true)
     .map((setting) => {
-      const { needs, remark } = vmSettings[setting];
+      const { needs, remark, isShownAtOnce } = vmSettings[setting];
       const flags = flagsOf(setting).map((flag) => `\`--${flag}\``);
-      return `| ${setting} | ${flags.join(", ")} | ${when[needs]} |${remark === undefined ? "" : ` ${remark}`} |\n`;
+      return `| ${setting} | ${flags.join(", ")} | ${when[isShownAtOnce ? "nothing" : needs]} |${remark === undefined ? "" : ` ${remark}`} |\n`;
     });
   const path = join(import.meta.dirname, "../../../../docs/reference/vms.md");
   const head = "| setting | flags | a running VM has it | what to know |\n";

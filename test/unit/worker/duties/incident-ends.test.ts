@@ -74,7 +74,8 @@ test("a VM that waits is a notice of its own, unless its cause has one", () => {
   toggleLease("n1");
   expect(notices()).toEqual(["resolved: worker n1 is back"]);
   const watch = new IncidentWatch();
-  const at = (nowMs: number) => watch.report({ ...observationOf(log.state, nowMs), troubles: { vms: [waiting], nodes: [] } });
+  const at = (nowMs: number) =>
+    watch.report({ ...observationOf(log.state, nowMs), troubles: { vms: [waiting], nodes: [] } });
   expect([at(0), at(60_000)]).toMatchObject([null, { begun: [{ kind: "vm-trouble", detail: "no capacity" }] }]);
 });
 

@@ -48,6 +48,22 @@ test("a VM is reported as unhealthy after the allowed failures, and ended if its
   ]);
 });
 
+test("until its check has passed once after a start, a guest is not ended before its boot deadline", () => {
+  const health = { probe: { kind: "process" }, intervalMs: 1_000, timeoutMs: 500, threshold: 1 } as const;
+  run.results.set("probe", "there was no answer");
+  run.ask(create("web", { node: "n1", restart, health, bootDeadlineMs: 60_000 }));
+  expect(getVm(run.log.state, "web")?.health?.state).toBe("unhealthy");
+  expect(run.pass(59_000)).toEqual(["probe"]);
+  expect(run.pass(1_000)).toContain("stop within 30000 ms");
+  // The next start has that time again, until its first success.
+  expect(run.pass(1_000)).toContain("launch");
+  expect(run.pass(1_000)).toEqual(["probe"]);
+  run.results.set("probe", null);
+  run.pass(1_000);
+  run.results.set("probe", "there was no answer");
+  expect(run.pass(1_000)).toContain("stop within 30000 ms");
+});
+
 test("an unhealthy VM is not ended without a restart policy, and not checked after it was stopped", () => {
   const health = { probe: { kind: "process" }, intervalMs: 1_000, timeoutMs: 500, threshold: 1 } as const;
   run.ask(create("web", { node: "n1", health }));

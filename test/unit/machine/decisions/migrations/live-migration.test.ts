@@ -2,6 +2,7 @@ import { beforeEach, expect, test } from "vitest";
 import { textOf } from "../../../../../src/machine/texts/wording.ts";
 import { arrivalsAt } from "../../../../../src/machine/decisions/migrations/live-migration.ts";
 import { latestOf } from "../../../../../src/machine/state/vm-mismatch.ts";
+import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { getVm } from "../../../../../src/machine/state/query.ts";
 import { emptyState } from "../../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
@@ -54,6 +55,22 @@ test("the VM runs at the source, with resources reserved at both workers, until 
   expect(vm().migration).toBeUndefined();
   expect([room("n1"), room("n2")]).toEqual([0, 128]);
   expect(log.refuse(report("web", "running", 1, { node: "n1" }))).toMatch(/CONFLICT/);
+});
+
+test.each([
+  [9, ["moved", "pending", "starting", "running"], ""],
+  [10, ["moved", "running"], "after its live migration, without a reboot"],
+])("at level %i, the events of a live migration are %j", (level, whats, text) => {
+  log = MachineLog.started(level);
+  for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu"] }));
+  log.accept(create("web", { node: "n1", driver: "qemu", memoryMib: 128 }));
+  log.accept(report("web", "running", 1));
+  log.accept(migrateLive("n2"));
+  const since = log.index;
+  log.accept(handOver());
+  for (const observed of ["starting", "running"] as const) log.accept(report("web", observed, 2, { node: "n2" }));
+  const { events } = eventsAfter(log.state, since, 100);
+  expect([events.map(({ what }) => what), events.at(-1)?.text]).toEqual([whats, text]);
 });
 
 test("the target of a move cannot be removed, and from level 2 on the refusal names the VM", () => {
