@@ -34,7 +34,7 @@ import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { UsageKeeper } from "./worker/usage-keeper.ts";
 import type { Shards } from "./shards/shards.ts";
 import type { Ending, Part } from "./life-cycle.ts";
-import type { MemberReports } from "./services/troubles/member-reports.ts";
+import type { MemberReports } from "./membership/member-reports.ts";
 
 export interface RunningParts {
   readonly config: Pick<DaemonConfig, "dataDir">;

@@ -69,7 +69,7 @@ import { Shards } from "./shards/shards.ts";
 import { CephPools } from "./worker/ceph/ceph-pools.ts";
 import { localPoolOf, CephVolumes } from "./worker/ceph/ceph-volumes.ts";
 import { surveyTroubles } from "./services/troubles/cluster-troubles.ts";
-import { MemberReports } from "./services/troubles/member-reports.ts";
+import { MemberReports } from "./membership/member-reports.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";

@@ -63,7 +63,7 @@ import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { TlsSecurity } from "../transport/access/security.ts";
 import type { Shards } from "./shards/shards.ts";
 import { TargetReadings } from "./worker/backups/target-readings.ts";
-import type { MemberReports } from "./services/troubles/member-reports.ts";
+import type { MemberReports } from "./membership/member-reports.ts";
 
 export interface NetworkParts extends Ports<"groupMember" | "requests" | "dialNode" | "log"> {
   readonly config: DaemonConfig;

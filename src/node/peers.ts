@@ -24,7 +24,7 @@ import type { ScrubProgress } from "../vm/replicas/scrub-progress.ts";
 import { cephVolumeShapes, writerShapes } from "../machine/model/disks/ceph-volume-record.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 import type { OwnFile } from "../machine/model/disks/destruction.ts";
-import type { MemberReports, ReportAnswer, ReportQuestion } from "./services/troubles/member-reports.ts";
+import type { MemberReports, ReportAnswer, ReportQuestion } from "./membership/member-reports.ts";
 import type { FirewallHere } from "./worker/networks/firewall-status.ts";
 import type { LeaseLoss } from "../worker/vms/freezer-state.ts";
 

@@ -402,8 +402,8 @@ export class SupervisedVm implements VmHandle {
 
   /**
    * Asks the guest to shut down, repeatedly and with alternating methods, because a guest ignores requests while it
-   * boots. The drivers that ask by SIGTERM send it only once. A whole operating system gets the second method only after
-   * two thirds of its time, because Ctrl-Alt-Del can cut short a shutdown that is under way.
+   * boots. The drivers that ask by SIGTERM send it only once. A whole operating system gets the second method only
+   * after two thirds of its time, because Ctrl-Alt-Del can cut short a shutdown that is under way.
    */
   async #stopGracefully(graceMs: number): Promise<boolean> {
     const end = performance.now() + graceMs;

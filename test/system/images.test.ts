@@ -175,7 +175,7 @@ test.skipIf(reason !== null)(
     const askedMs = performance.now();
     // The end of the wait does not shorten the time of the guest.
     expect((await n1.cli(["vm", "stop", "cloud", "--grace", "30s", "--wait", "--timeout", "3s"])).status).toBe(5);
-    await n1.json(["vm", "wait", "cloud", "--state", "stopped", "--timeout", "60s"]);
+    await n1.json(["vm", "wait", "cloud", "--for", "stopped", "--timeout", "60s"]);
     expect(performance.now() - askedMs, "the keys come after two thirds of the time").toBeGreaterThan(20_000);
     expect((await cluster.vm("cloud")).exit).toMatchObject({ how: "host-stop" });
     await n1.json(["vm", "delete", "cloud", "--wait"]);

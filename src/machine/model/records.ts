@@ -1,6 +1,5 @@
 /** Records of the replicated state. Data only; the rules are in the other files. */
 
-import type { UnconfirmedAccess } from "./vms/not-in-force.ts";
 import type { Text } from "../texts/phrase.ts";
 import type { CloudInit } from "./vms/cloud-init.ts";
 import type { DamageRecord } from "./disks/damage-record.ts";
@@ -310,16 +309,16 @@ export interface VmRecord {
   readonly revivals?: readonly { readonly offsetMib: number; readonly originMib: number }[];
   /**
    * What the VM gets when another process of it starts (`vm-size.ts`), and the generation at which a user requested it.
-   * `settings` has the other fields that differ from `spec`. `unplugged` has the indexes of the interfaces of `spec` that
-   * are without a link until then (`access-change.ts`).
+   * `settings` has the other fields that differ from `spec`. `unplugged` has the indexes of the interfaces of `spec`
+   * that are without a link until then (`access-change.ts`).
    */
   readonly next?: Pick<VmSpec, "cpus" | "memoryMib"> & {
     readonly generation: number;
     readonly settings?: SpecPatch;
     readonly unplugged?: readonly number[];
   };
-  /** The changes of its access that its worker has not confirmed. */
-  readonly unconfirmed?: UnconfirmedAccess;
+  /** The settings of its access that its worker has not confirmed, and their latest entry (`not-in-force.ts`). */
+  readonly unconfirmed?: { readonly index: number; readonly settings: readonly string[] };
   /** Number of consecutive starts that were rolled back because they were not confirmed. */
   readonly rollbacks?: number;
   /**

@@ -70,7 +70,7 @@ import { poolHandlers } from "./disks/pool-service.ts";
 import { limitToProjects } from "./projects/project-wall.ts";
 import type { ProbeParts } from "./cluster/node-probe.ts";
 import { validationHandlers } from "./cluster/validation-service.ts";
-import type { MemberReports } from "./troubles/member-reports.ts";
+import type { MemberReports } from "../membership/member-reports.ts";
 
 export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, EventLogParts {
   readonly self: { readonly id: NodeId; readonly name: string };

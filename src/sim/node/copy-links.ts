@@ -110,7 +110,9 @@ export class CopyLinks {
     );
   }
 
-  /** Holds the guest, sends the rest, and lets the other daemon install the file. After a failure, the guest goes on. */
+  /**
+   * Holds the guest, sends the rest, and lets the other daemon install the file. After a failure, the guest goes on.
+   */
   #completeSuccessor(request: FillRequest, waiting: Waiting): void {
     const { uuid } = request;
     const { host, world } = this.#node;

@@ -104,7 +104,9 @@ function* keepSuccessor(worker: Worker, uuid: string): Steps {
   }
 }
 
-/** Returns a key that changes when a fill is of no more use. Its file has the disks that the VM had at its beginning. */
+/**
+ * Returns a key that changes when a fill is of no more use. Its file has the disks that the VM had at its beginning.
+ */
 function circumstances(worker: Worker, uuid: string): string {
   const { kind, vm } = dutyOf(worker, uuid) ?? {};
   const since = successorOf(worker.machine, uuid)?.sinceIndex;

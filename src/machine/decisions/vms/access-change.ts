@@ -36,8 +36,8 @@ function portWayOf(spec: VmSpec): string | undefined {
 }
 
 /**
- * Returns the indexes of the interfaces of `spec` that `wanted` has removed. Those in `known` are without a link already,
- * and get none back for being replaced.
+ * Returns the indexes of the interfaces of `spec` that `wanted` has removed. Those in `known` are without a link
+ * already, and get none back for being replaced.
  */
 export function removedInterfaces(spec: VmSpec, wanted: VmSpec, known: readonly number[] = []): readonly number[] {
   const present = nicsOf(spec);

@@ -19,12 +19,6 @@ export const accessLevel = 10;
 
 export const accessSettings: readonly SettingName[] = ["network", "publish", "allow", "offline"];
 
-export interface UnconfirmedAccess {
-  /** The entry of the latest of these changes. */
-  readonly index: number;
-  readonly settings: readonly SettingName[];
-}
-
 /** The owner has found that the guest has all changes of its access up to the entry `index`. */
 export interface AccessReport {
   readonly kind: "access-report";

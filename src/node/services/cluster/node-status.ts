@@ -14,7 +14,7 @@ import type { DiskWait } from "../../../transport/messages.generated.ts";
 import type { PeerTransport } from "../../../transport/peers/transport.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Probe } from "../../../vm/driver.ts";
-import type { WatchedGuest } from "../troubles/member-reports.ts";
+import type { WatchedGuest } from "../../membership/member-reports.ts";
 import { build } from "../../host/build.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { OwnIdentity } from "../../host/own-identity.ts";
@@ -31,7 +31,7 @@ import { worded } from "../../../machine/texts/wording.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import { troublesOfNode } from "../troubles/cluster-troubles.ts";
 import type { HealthOf } from "../workers/worker-health.ts";
-import type { MemberReports } from "../troubles/member-reports.ts";
+import type { MemberReports } from "../../membership/member-reports.ts";
 import { leaderlessMsOf } from "../workers/worker-health.ts";
 
 export interface StatusParts {

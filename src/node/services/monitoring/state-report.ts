@@ -31,7 +31,7 @@ import { methodLabel } from "../../metrics/method-label.ts";
 import type { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { reportTroubles } from "../../metrics/trouble-report.ts";
 import { surveyTroubles } from "../troubles/cluster-troubles.ts";
-import type { MemberReports } from "../troubles/member-reports.ts";
+import type { MemberReports } from "../../membership/member-reports.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;

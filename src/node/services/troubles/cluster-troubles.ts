@@ -13,7 +13,7 @@ import { committedConfiguration } from "../../../raft/state.ts";
 import type { TroubleSurvey } from "../../../worker/duties/trouble-problems.ts";
 import { findingsOfVm, type Silence } from "../views.ts";
 import { type HealthParts, silenceBy } from "../workers/worker-health.ts";
-import type { MemberReports } from "./member-reports.ts";
+import type { MemberReports } from "../../membership/member-reports.ts";
 
 export interface TroubleParts extends Pick<HealthParts, "groupMember" | "health"> {
   readonly reports: Pick<MemberReports, "knownGuests" | "knownOffsets" | "hasReport">;

@@ -27,7 +27,7 @@ import { type HealthParts, leaderWaitMs, silences } from "../workers/worker-heal
 import type { CopyKeeper } from "../../worker/replicas/copy-keeper.ts";
 import type { ClaimParts } from "./node-claims.ts";
 import type { GuestFacts } from "../../../machine/model/troubles/vm-troubles.ts";
-import type { MemberReports } from "../troubles/member-reports.ts";
+import type { MemberReports } from "../../membership/member-reports.ts";
 
 export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly self: NodeId;

@@ -48,7 +48,7 @@ import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import { snapshotObstacle, storedSnapshots } from "../../../machine/decisions/migrations/snapshot-drain.ts";
 import type { PoolHandlers } from "../disks/pool-service.ts";
 import { troublesOfNode } from "../troubles/cluster-troubles.ts";
-import type { MemberReports } from "../troubles/member-reports.ts";
+import type { MemberReports } from "../../membership/member-reports.ts";
 
 /** Guests are idle most of the time, and the kernel shares the processors among those that are not. */
 const cpusPerProcessor = 4;

@@ -2,8 +2,8 @@
  * Takes the links from the interfaces that running guests have lost, and confirms each change of their access
  * (`not-in-force.ts`). `FirewallWatch` and `LocalNetworks` set the rules and the ports; this reads them back.
  *
- * It acts only on a change that the state marks as unconfirmed, and only when the state is current. QEMU keeps its links
- * without a daemon, so a restart needs no record: a change is either confirmed, or is carried out again.
+ * It acts only on a change that the state marks as unconfirmed, and only when the state is current. QEMU keeps its
+ * links without a daemon, so a restart needs no record: a change is either confirmed, or is carried out again.
  */
 
 import { setTimeout as delay } from "node:timers/promises";

@@ -3,9 +3,9 @@
  * sets the rules itself, and `JoinedNetwork` those of private networks.
  *
  * A round follows each change of the state. Every few seconds, it also compares the kernel and QEMU with the rules, so
- * that they return after a reload of the host's firewall. That reload may also bring back rules from a saved ruleset, so
- * the guests without rules are compared, too. Until this daemon has caught up with the leader, it enforces the rules in
- * the run directory (`firewall-record.ts`), because an older state could open a port again.
+ * that they return after a reload of the host's firewall. That reload may also bring back rules from a saved ruleset,
+ * so the guests without rules are compared, too. Until this daemon has caught up with the leader, it enforces the rules
+ * in the run directory (`firewall-record.ts`), because an older state could open a port again.
  */
 
 import { setTimeout as delay } from "node:timers/promises";

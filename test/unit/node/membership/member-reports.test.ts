@@ -2,12 +2,12 @@
 
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { newestLevel } from "../../../../../src/machine/model/level.ts";
-import { changesAfter } from "../../../../../src/machine/state/incidents.ts";
-import { surveyTroubles, type TroubleParts } from "../../../../../src/node/services/troubles/cluster-troubles.ts";
-import { MemberReports, type ReportParts } from "../../../../../src/node/services/troubles/member-reports.ts";
-import { messageOf } from "../../../../../src/notify/message.ts";
-import { IncidentWatch } from "../../../../../src/worker/duties/incident-watch.ts";
+import { newestLevel } from "../../../../src/machine/model/level.ts";
+import { changesAfter } from "../../../../src/machine/state/incidents.ts";
+import { surveyTroubles, type TroubleParts } from "../../../../src/node/services/troubles/cluster-troubles.ts";
+import { MemberReports, type ReportParts } from "../../../../src/node/membership/member-reports.ts";
+import { messageOf } from "../../../../src/notify/message.ts";
+import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../../machine/machine-log.ts";
 
 const ids = ["n1", "n2", "n3"];

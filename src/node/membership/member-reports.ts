@@ -7,11 +7,11 @@
  * so a new leader starts without reports, and has them again after a few seconds.
  */
 
-import type { NodeId } from "../../../machine/model/records.ts";
-import { clockOffsets } from "../../../machine/model/troubles/clock-offset.ts";
-import type { GuestFacts } from "../../../machine/model/troubles/vm-troubles.ts";
-import { logUnexpected } from "../../../system/expected-errors.ts";
-import type { Ports } from "../../host/daemon-ports.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import { clockOffsets } from "../../machine/model/troubles/clock-offset.ts";
+import type { GuestFacts } from "../../machine/model/troubles/vm-troubles.ts";
+import { logUnexpected } from "../../system/expected-errors.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 
 /** By uuid. It has only the guests with a trouble. */
 type Guests = Readonly<Record<string, GuestFacts>>;
