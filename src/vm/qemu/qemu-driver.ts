@@ -21,6 +21,7 @@ import {
   macOf,
   nicsOf,
   overlayMtu,
+  portNic,
   tapOf,
   userAddress,
   userNetworkPorts,

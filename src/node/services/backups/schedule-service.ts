@@ -3,6 +3,7 @@
 import { nextRunMs } from "../../../schedule/due-runs.ts";
 import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
 import { UserError } from "../../../base/errors.ts";
+import { either, flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { workerFor } from "../../../machine/decisions/backups/backup-slots.ts";
 import { covers, followedVms, isLeftOut } from "../../../machine/decisions/backups/scheduled-vms.ts";
 import {
@@ -114,7 +115,10 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
 
 function keyLoss(name: string, keyId: string): UserError {
   return new UserError("INVALID_ARGUMENT", `the cluster would forget the key ${keyId} of schedule ${name}`, {
-    next: "Nothing was changed. Make sure that you have its recovery key; then send `forgets_key`, or give --yes.",
+    next: sentences(
+      "Nothing was changed.",
+      either("Make sure that you have its recovery key; then send `forgets_key`", withFlags`give ${flag("yes")}`),
+    ),
   });
 }
 

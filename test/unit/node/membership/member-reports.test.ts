@@ -8,7 +8,7 @@ import { surveyTroubles, type TroubleParts } from "../../../../src/node/services
 import { MemberReports, type ReportParts } from "../../../../src/node/membership/member-reports.ts";
 import { messageOf } from "../../../../src/notify/message.ts";
 import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../../machine/machine-log.ts";
+import { create, MachineLog, name, report, uuidFor, worker } from "../../machine/machine-log.ts";
 
 const ids = ["n1", "n2", "n3"];
 const hourMs = 3_600_000;
