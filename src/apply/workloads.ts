@@ -13,6 +13,10 @@ import { type SettingName, isSettingName, settingValue, vmSettings } from "../ma
 import { readTextFileSync } from "../system/text-file.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
+import { UserError } from "../base/errors.ts";
+import { guardedLists, refuseEmptyList } from "../forms/empty-list.ts";
+import { wordsOf } from "../forms/setting-forms.ts";
+import { refusal } from "./resource.ts";
 import { absentSecrets, keptNote, missingSecret } from "./missing-secrets.ts";
 
 type Request = Init<VmCreateRequest>;
@@ -31,8 +35,7 @@ export async function wantedWorkloads(
 ): Promise<readonly Wanted[]> {
   const views = new Map<string, VmView>();
   for (const kind of ["vm", "service"] as const) {
-    if (!items.some((item) => item.kind === kind && absentSecrets(item).length + switchedOff(item).length > 0))
-      continue;
+    if (!items.some((item) => item.kind === kind && needsView(item))) continue;
     for (const view of (await listWorkloads(daemon, kind, true)).vms) views.set(`${kind}/${view.name}`, view);
   }
   const wanted = items.flatMap((item): readonly Wanted[] => {
@@ -40,11 +43,31 @@ export async function wantedWorkloads(
     if (kind !== "vm" && kind !== "service") return [];
     const formerName = flags["former-name"] as string | undefined;
     const view = views.get(`${kind}/${name}`) ?? (formerName ? views.get(`vm/${formerName}`) : undefined);
+    refuseEmptyLists(item, view);
     const request = (kind === "vm" ? withFirstBoot : withVariables)(item, requestOf(item), view);
     const start = named.includes("start") ? request.start : undefined;
     return [{ kind, name, request, start, formerName, remarks: [...keptNote(item), ...keptSwitches(item, view)] }];
   });
   return afterNeighbours(wanted);
+}
+
+function needsView(item: WantedItem): boolean {
+  return absentSecrets(item).length + switchedOff(item).length + emptyLists(item).length > 0;
+}
+
+function emptyLists({ named, flags }: WantedItem): readonly SettingName[] {
+  return guardedLists.filter((name) => named.includes(name) && (flags[name] as readonly unknown[]).length === 0);
+}
+
+function refuseEmptyLists(item: WantedItem, view: VmView | undefined): void {
+  for (const name of emptyLists(item)) {
+    const words = view && wordsOf(name, settingValue(name, settingsIn(view).wanted));
+    try {
+      refuseEmptyList(name, words === undefined ? null : [words[name] ?? []].flat());
+    } catch (error) {
+      throw error instanceof UserError ? refusal(item, error.code, error.message, error.place.next) : error;
+    }
+  }
 }
 
 /** Returns the settings that the file switches off or empties, although `apply` keeps them. */

@@ -4,7 +4,7 @@ import { includesPort } from "../machine/model/networks/port-ranges.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { nullIfUnavailable } from "../client/session/user-error.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
-import { isOnUserNetwork, isOverlay, nicsOf } from "../machine/model/networks/nic.ts";
+import { isOnUserNetwork, isOverlay, listedNics } from "../machine/model/networks/nic.ts";
 import type { Nic, VmSpec } from "../machine/model/records.ts";
 import { patched, type SettingName } from "../machine/model/vms/vm-settings.ts";
 import { isOfProject, type PresentProject } from "../schedule/backup-owner.ts";
@@ -103,7 +103,7 @@ function whyNotItsProject(name: string, { owner, schedule, takenMs }: Source, fa
 }
 
 /** Includes the interfaces of an offline VM, because a later change can bring the VM online. */
-const interfacesOf = (spec: VmSpec): readonly Nic[] => nicsOf({ ...spec, offline: false });
+const interfacesOf = (spec: VmSpec): readonly Nic[] => listedNics({ ...spec, offline: false });
 
 function withJoinableNetworks(copy: Copy, { team, networks }: ProjectFacts, hasOtherProject: boolean): Copy {
   const { project = "", cloudInit: { networkConfig, ...cloudInit } = {} } = copy.spec;
@@ -120,7 +120,12 @@ function withJoinableNetworks(copy: Copy, { team, networks }: ProjectFacts, hasO
   const names = closed.map(({ network, bridge }) => (network ? `the network ${network}` : `the bridge ${bridge}`));
   const isPlain = kept.every((nic) => Object.keys(nic).length === 0);
   const why = `the new VM cannot join ${closed.length === 1 ? "it" : "them"}${isPlain ? ", and is on the user network" : ""}`;
-  const rest = without(copy, { network: null, nics: isPlain ? null : kept }, "network", `${names.join(", ")}: ${why}`);
+  const rest = without(
+    copy,
+    { network: null, nicSlots: null, nics: isPlain ? null : kept },
+    "network",
+    `${names.join(", ")}: ${why}`,
+  );
   const isReachable = isPlain || kept.some((nic) => isOnUserNetwork(nic) || isOverlay(nic));
   const reachable = withPorts(rest, () => isReachable, "no interface is left for them");
   if (networkConfig === undefined) return reachable;

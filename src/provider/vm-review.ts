@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 
 import { UserError } from "../base/errors.ts";
 import { withFirstBootNote } from "../machine/texts/first-boot-note.ts";
+import { guardedLists, refuseEmptyList } from "../forms/empty-list.ts";
 import { parseNewDisk } from "../forms/new-disk.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { catalogueRowOf } from "../importers/catalogue-vm.ts";
@@ -28,6 +29,7 @@ import { inStandardWords } from "../machine/texts/phrase-match.ts";
 
 export async function reviewVm(operation: Operation, plan: Plan): Promise<Plan> {
   const { prior, planned, changed } = plan;
+  refuseEmptyLists(plan);
   if (prior === null) {
     await reviewCreation(operation, planned);
     return plan;
@@ -41,6 +43,13 @@ export async function reviewVm(operation: Operation, plan: Plan): Promise<Plan> 
   }
   await reviewUpdate(operation, view, plan);
   return plan;
+}
+
+function refuseEmptyLists({ prior, config }: Plan): void {
+  for (const name of guardedLists) {
+    const given = config[name];
+    if (Array.isArray(given) && given.length === 0) refuseEmptyList(name, prior && ((prior[name] ?? []) as string[]));
+  }
 }
 
 /** A plan cannot remove the protection and the VM at once. */

@@ -375,7 +375,13 @@ export const levels: Readonly<Record<number, Level>> = {
     summary:
       "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, and ports and links change at once",
     commands: ["volume-swap", "volume-withdraw", "access-report"],
-    fields: [...settingsAddedBy(10), "vm-create.spec.isPinChosen", "vm-create.spec.restoredFrom", "backup-run.resumes"],
+    fields: [
+      ...settingsAddedBy(10),
+      "vm-create.spec.isPinChosen",
+      "vm-create.spec.restoredFrom",
+      "vm-create.spec.nicSlots",
+      "backup-run.resumes",
+    ],
     tables: [],
     entryKinds: [],
   },
@@ -422,6 +428,9 @@ export const pinChoiceLevel = 10;
 
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;
+
+/** From this level on, an interface keeps its slot when others come or go (`nic-slots.ts`). */
+export const nicSlotLevel = 10;
 
 /** From this level on, a schedule follows a renamed VM, and rests in a restored cluster (`schedule-record.ts`). */
 export const scheduleGuardLevel = 10;

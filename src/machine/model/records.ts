@@ -47,6 +47,8 @@ export interface VmSpec extends PcSettings {
   readonly network?: VmNetwork;
   /** Network interfaces, if one bridge with an IPv4 address is not enough. Read them with `nicsOf`. */
   readonly nics?: readonly Nic[];
+  /** The slot of each interface, unless that is its position (`networks/nic-slots.ts`). */
+  readonly nicSlots?: readonly number[];
   /** Ports of the worker that lead to the guest. */
   readonly publish?: readonly PublishedPort[];
   /** Default: the VM is never restarted. */
@@ -202,6 +204,8 @@ export interface Nic {
   /** At most one for each kind of address. */
   readonly gateways?: readonly string[];
   readonly dns?: readonly string[];
+  /** Only `nicsOf` adds it, from `nicSlots`. Default: the position in the list. */
+  readonly slot?: number;
 }
 
 /** A port of the worker that QEMU's user-mode network forwards to a port of the guest. */

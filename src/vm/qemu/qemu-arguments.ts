@@ -67,6 +67,8 @@ interface MachineBase {
 
 export interface QemuNic {
   readonly mac: string;
+  /** Default: the position in the list. */
+  readonly slot?: number | undefined;
   /** Tap device on a bridge of this machine; absent: QEMU's user network. */
   readonly tap?: string;
   /** The MTU that the device tells the guest. Default: none. */
@@ -141,7 +143,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-chardev", `socket,${option({ id: "agent0", path: own("agent.sock"), server: "on", wait: "off" })}`,
     "-device", `virtserialport,${option({ chardev: "agent0", name: "blixard.agent.0" })}`,
     "-device", `virtio-rng-${bus}`,
-    ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, index) => nicArguments(bus, nic, index, machine)),
+    ...slotArguments(bus, machine.nics ?? [{ mac: macOf({}, 0, uuid) }], machine),
     ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
@@ -223,6 +225,19 @@ export function option(pairs: Readonly<Record<string, string>>): string {
 function escapeValue(value: string): string {
   if (hasControl(value)) throw refuse("option value", value);
   return value.replaceAll(",", ",,");
+}
+
+/**
+ * QEMU gives devices their places on the bus in the order of its arguments. So a free slot before an interface gets a
+ * stand-in: another random number generator, which every guest has once, and which can migrate.
+ */
+function slotArguments(bus: "device" | "pci", nics: readonly QemuNic[], machine: MachineBase): readonly string[] {
+  const slots = nics.map(({ slot }, index) => slot ?? index);
+  return Array.from({ length: Math.max(-1, ...slots) + 1 }, (_, slot) => {
+    const index = slots.indexOf(slot);
+    const nic = nics[index];
+    return nic === undefined ? ["-device", `virtio-rng-${bus}`] : nicArguments(bus, nic, index, machine);
+  }).flat();
 }
 
 function nicArguments(bus: "device" | "pci", nic: QemuNic, index: number, machine: MachineBase): readonly string[] {

@@ -322,6 +322,7 @@ async function prepareNetwork(
   const taps = await makeTaps(dir, nics, titleOf(spec.name), isFiltered(allow) ? { allow, published } : null);
   const connected = nics.map((nic, index): QemuNic => ({
     mac: nic.mac,
+    slot: nic.slot,
     // QEMU makes the tap for a private network, so that it ends with QEMU. The daemon moves it into the network.
     ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[index]),
   }));
@@ -397,10 +398,13 @@ const onUserNetwork = { addresses: [`${userAddress}/24`], gateways: ["10.0.2.2"]
  */
 function addressWords(spec: VmSpec, uuid: string): readonly string[] {
   const isIpv4 = (address: string): boolean => !address.includes(":");
-  return nicsOf(spec).flatMap((nic, index) => {
+  const nics = nicsOf(spec);
+  const slots = nics.map(({ slot }, index) => slot ?? index);
+  const first = slots.indexOf(Math.min(...slots));
+  return nics.flatMap((nic, index) => {
     const { addresses = [], gateways = [] } = isOnUserNetwork(nic) ? onUserNetwork : nic;
-    const address = index === 0 ? addresses.find(isIpv4) : undefined;
-    const gateway = index === 0 ? gateways.find(isIpv4) : undefined;
+    const address = index === first ? addresses.find(isIpv4) : undefined;
+    const gateway = index === first ? gateways.find(isIpv4) : undefined;
     const others = [...addresses, ...gateways].filter((one) => one !== address && one !== gateway);
     return [
       ...(address === undefined ? [] : [`blixard.ip=${address}`]),

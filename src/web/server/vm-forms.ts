@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { Parser } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import type { TextSource } from "../../forms/cloud-init-flags.ts";
+import { guardedLists, refuseEmptyList } from "../../forms/empty-list.ts";
 import { parseName } from "../../client/values/name.ts";
 import { parseDiskSize } from "../../forms/new-disk.ts";
 import { withPreset } from "../../forms/os-presets.ts";
@@ -60,12 +61,15 @@ export async function createRequest(fields: Fields): Promise<{ flags: SettingFla
   return { flags, request: { ...settings, name, node, start: true, ...newVmDefaults } };
 }
 
-/** Only the fields that were sent count. An empty one removes its setting. */
+/** Only the fields that were sent count. An empty one removes its setting, unless that would widen the access. */
 export async function changeOf(fields: Fields): Promise<VmChange> {
   const named = formFields("change").filter(({ flag }) => fields.has(flag) && flag !== "disk");
   const flags = await parsedFlags(fields, named);
   const disk = fields.text("disk").trim();
   const filled = named.filter((field) => isFilled(fields, field));
+  // The page sends only the fields that the user has edited, so an empty one had other items.
+  for (const name of guardedLists)
+    if (named.some((field) => field.flag === name && !filled.includes(field))) refuseEmptyList(name, ["edited"]);
   return {
     given: Object.fromEntries(filled.map(({ flag }) => [flag, flags[flag as keyof SettingFlags]])),
     unset: named.filter((field) => !filled.includes(field) && field.isKept !== true).map(({ flag }) => flag),

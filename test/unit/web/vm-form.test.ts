@@ -76,6 +76,11 @@ test("in a change, an empty field removes its setting, unless every VM has it or
   });
 });
 
+test("an emptied firewall or network is refused, because its default gives more access", async () => {
+  await expect(changeOf(new Fields({ allow: " " }))).rejects.toThrow("would open all ports");
+  await expect(changeOf(new Fields({ network: "" }))).rejects.toThrow("outbound NAT");
+});
+
 test.each([
   ["the command is refused: field spec.labels must be KEY=VALUE", "Labels must be KEY=VALUE"],
   ["the command is refused: field labels must be KEY=VALUE", "Labels must be KEY=VALUE"],

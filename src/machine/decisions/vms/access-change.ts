@@ -5,7 +5,7 @@
  */
 
 import { accept, type Decision, refuse } from "../../model/decision.ts";
-import { isOnUserNetwork, nicsOf, portNic } from "../../model/networks/nic.ts";
+import { isOnUserNetwork, listedNics, portNic } from "../../model/networks/nic.ts";
 import type { Nic, PublishedPort, VmRecord, VmSpec } from "../../model/records.ts";
 import { type AccessReport, accessSettings } from "../../model/vms/not-in-force.ts";
 import { differingSettings, type SettingName } from "../../model/vms/vm-settings.ts";
@@ -32,7 +32,7 @@ export function portsAtOnce(spec: VmSpec, wanted: VmSpec): readonly PublishedPor
 
 /** Returns the private network through which published ports lead, or "" for the user network. */
 function portWayOf(spec: VmSpec): string | undefined {
-  return portNic(spec)?.network ?? (nicsOf(spec).some(isOnUserNetwork) ? "" : undefined);
+  return portNic(spec)?.network ?? (listedNics(spec).some(isOnUserNetwork) ? "" : undefined);
 }
 
 /**
@@ -40,9 +40,9 @@ function portWayOf(spec: VmSpec): string | undefined {
  * already, and get none back for being replaced.
  */
 export function removedInterfaces(spec: VmSpec, wanted: VmSpec, known: readonly number[] = []): readonly number[] {
-  const present = nicsOf(spec);
+  const present = listedNics(spec);
   const lost = new Set(present.keys());
-  let added = nicsOf(wanted);
+  let added = listedNics(wanted);
   const isOnSameNetwork = (one: Nic, other: Nic): boolean =>
     one.bridge === other.bridge && one.vlan === other.vlan && one.network === other.network;
   for (const matches of [isSame, isOnSameNetwork])

@@ -17,9 +17,10 @@ import { portsAtOnce, removedInterfaces } from "./access-change.ts";
 import { findImage, pinImage } from "./image.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
 import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
+import { withKeptSlots } from "../../model/networks/nic-slots.ts";
 import { portNic } from "../../model/networks/nic.ts";
 import { overlayMissing, withAddresses } from "../networks/network-addresses.ts";
-import { levelOf, pinChoiceLevel } from "../../model/level.ts";
+import { levelOf, nicSlotLevel, pinChoiceLevel } from "../../model/level.ts";
 import { textOf } from "../../texts/wording.ts";
 
 /** Returns whether the VM has ended, or was never started. */
@@ -33,13 +34,17 @@ export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, p
   const { name } = before;
   // The digest belongs to the image, and a VM with an image has no boot settings of its own.
   const asked = copyOfSpec(
-    patched(before, patch.image === undefined ? patch : { imageDigest: null, ...patch, ...bootFor(before, patch) }),
+    patched(
+      patched(before, { nicSlots: null }),
+      patch.image === undefined ? patch : { imageDigest: null, ...patch, ...bootFor(before, patch) },
+    ),
   );
   const problem = specProblem(asked) ?? (concernsDeadlines(patch) ? deadlineProblem(asked) : null);
   // Rows of frozen levels store this value as a text.
   if (problem !== null) return refuse("INVALID_ARGUMENT", "settings-contradict", name, textOf(problem));
-  const connected = withAddresses(state, asked, vm);
-  if (isRefusal(connected)) return connected;
+  const addressed = withAddresses(state, asked, vm);
+  if (isRefusal(addressed)) return addressed;
+  const connected = levelOf(state) < nicSlotLevel ? addressed : copyOfSpec(withKeptSlots(addressed, before, vm.spec));
   const spec = concernsImage(patch) ? withImage(state, before, connected) : connected;
   if (isRefusal(spec)) return spec;
   // The present process stays in its networks, also if the next one leaves them.
@@ -143,5 +148,6 @@ function presentSpec(spec: VmSpec, wanted: VmSpec, withPorts: boolean): VmSpec {
 
 function differingFields(spec: VmSpec, wanted: VmSpec): readonly (keyof VmSpec)[] {
   const fields = new Set(differingSettings(spec, wanted).flatMap((name) => vmSettings[name].fields));
+  if (String(spec.nicSlots) !== String(wanted.nicSlots)) fields.add("nicSlots");
   return spec.boot === undefined || wanted.boot !== undefined ? [...fields] : [...fields, "boot"];
 }

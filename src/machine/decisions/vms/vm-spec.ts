@@ -43,6 +43,7 @@ import {
   networkCopy,
   networkProblem,
   nicCopy,
+  nicLimit,
 } from "../../model/networks/vm-network.ts";
 import { areDevices, areFolders, resourcesProblem } from "../../model/vms/worker-resources.ts";
 import { collidesWithin } from "../../state/ports.ts";
@@ -153,6 +154,7 @@ const optionalChecks = inOrder(checkOrder, {
   devices: areDevices,
   validation: isTestGuestMarker,
   isPinChosen: isTrue,
+  nicSlots: isListOf(isCount(0, nicLimit - 1), nicLimit),
   restoredFrom: isListOf(isIdentifier, mostAncestors),
 });
 
@@ -172,6 +174,7 @@ const unpatched = new Set([
   "timeoutMs",
   "validation",
   "restoredFrom",
+  "nicSlots",
 ]);
 
 /** The shape of a `SpecPatch` in a command. */
@@ -246,6 +249,7 @@ const copies: { readonly [Field in keyof VmSpec]?: (value: NonNullable<VmSpec[Fi
   place: copyOfPlacement,
   network: networkCopy,
   nics: (nics) => nics.map(nicCopy),
+  nicSlots: (slots) => [...slots],
   allow: copyOfAllow,
   cloudInit: copyOfCloudInit,
   disks: (disks) => disks.map(copyOfDisk),

@@ -14,7 +14,14 @@ export const encryptedPort = 7101;
 export const derivedMacPrefix = "52:56:";
 
 /** Returns the network interfaces of a VM. A VM that names none has one on QEMU's user network. */
-export function nicsOf(spec: Pick<VmSpec, "driver" | "network" | "nics" | "offline">): readonly Nic[] {
+export function nicsOf(spec: Pick<VmSpec, "driver" | "network" | "nics" | "offline" | "nicSlots">): readonly Nic[] {
+  const { nicSlots } = spec;
+  const nics = listedNics(spec);
+  return nicSlots === undefined ? nics : nics.map((nic, index) => ({ ...nic, slot: nicSlots[index] ?? index }));
+}
+
+/** Returns the interfaces as users name them, without their slots. */
+export function listedNics(spec: Pick<VmSpec, "driver" | "network" | "nics" | "offline">): readonly Nic[] {
   const { driver, network, nics, offline } = spec;
   if (driver !== "qemu" || offline === true) return [];
   if (nics !== undefined) return nics;
@@ -49,18 +56,18 @@ export function userNetworkPorts(spec: VmSpec): readonly PublishedPort[] {
 }
 
 /**
- * Returns the MAC address of the interface at this index. By default it is derived from the uuid, so that a VM has the
- * same address on every worker. In a private network it contains the IPv4 address, so it is as unique as that.
+ * Returns the MAC address of the interface at this index. By default it is derived from the uuid and the slot, so it
+ * is the same on every worker. In a private network it contains the IPv4 address, so it is as unique as that.
  */
 export function macOf(nic: Nic, index: number, uuid: string): string {
-  const { mac, addresses: [address] = [] } = nic;
+  const { mac, slot = index, addresses: [address] = [] } = nic;
   if (mac !== undefined) return mac;
   if (isOverlay(nic) && address !== undefined) {
     const bytes = hostOf(address).split(".");
     return `${derivedMacPrefix}${bytes.map((byte) => Number(byte).toString(16).padStart(2, "0")).join(":")}`;
   }
   const digits = uuid.replaceAll("-", "").slice(-6);
-  return `52:54:0${index}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
+  return `52:54:0${slot}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
 }
 
 /** MTU of guests in a private network. It allows for the overhead of VXLAN over IPv6 with encryption. */

@@ -11,7 +11,7 @@ import type { Nic, VmNetwork, VmRecord, VmSpec, WorkerRecord } from "../records.
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
-const nicLimit = 8;
+export const nicLimit = 8;
 const addressLimit = 8;
 
 /** Maximum number of addresses in a report. */
@@ -89,6 +89,10 @@ export function networkProblem(spec: VmSpec): string | null {
   const { network, nics, driver, publish = [] } = spec;
   if (spec.offline === true && (driver !== "qemu" || (network ?? nics) !== undefined || publish.length > 0))
     return "can be offline only with the driver qemu, and without networks and published ports";
+  const { nicSlots } = spec;
+  const count = nicsOf({ ...spec, offline: false }).length;
+  if (nicSlots !== undefined && (nicSlots.length !== count || new Set(nicSlots).size !== count))
+    return "needs a slot of its own for each interface";
   if (network === undefined && nics === undefined) return null;
   const networks = (nics ?? []).flatMap((nic) => nic.network ?? []);
   if (driver !== "qemu")
@@ -173,7 +177,7 @@ export function connectionsFor(spec: VmSpec, uuid: string): readonly Connection[
 type Link = Pick<Nic, "network" | "bridge" | "vlan">;
 
 /** No name of a bridge contains a slash. */
-function linkOf({ network, bridge, vlan = 0 }: Link): string {
+export function linkOf({ network, bridge, vlan = 0 }: Link): string {
   return bridge === undefined ? `network/${network}` : `${bridge} ${vlan}`;
 }
 

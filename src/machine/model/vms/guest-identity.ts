@@ -17,7 +17,7 @@ export interface Origin {
   readonly macs: readonly string[];
 }
 
-type Guest = Pick<VmSpec, "driver" | "network" | "nics" | "offline" | "cloudInit">;
+type Guest = Pick<VmSpec, "driver" | "network" | "nics" | "nicSlots" | "offline" | "cloudInit">;
 type MetaData = Readonly<Record<string, unknown>>;
 
 const originKey = "blixard-origin";

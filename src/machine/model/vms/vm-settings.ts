@@ -10,7 +10,7 @@
 
 import type { CloudInit } from "./cloud-init.ts";
 import type { SpecPatch, VmSpec } from "../records.ts";
-import { nicsOf } from "../networks/nic.ts";
+import { listedNics } from "../networks/nic.ts";
 import { clocks, diskBuses, firmwares, machineTypes, nicModels } from "./pc-settings.ts";
 import { disksOf } from "../disks/volume-layout.ts";
 
@@ -51,6 +51,16 @@ interface PlainColumns {
   readonly level: number;
 }
 
+interface RefusedEmptiness {
+  /** What the default would do. */
+  readonly meaning: string;
+  /** The item that stands for the default. */
+  readonly usual: string;
+  /** What to write instead. */
+  readonly next: string;
+  readonly isRefusedForNew?: true;
+}
+
 export interface VmSetting extends Partial<PlainColumns> {
   /** The fields that store it. */
   readonly fields: readonly [keyof VmSpec, ...(keyof VmSpec)[]];
@@ -65,6 +75,11 @@ export interface VmSetting extends Partial<PlainColumns> {
   readonly value?: (spec: VmSpec) => unknown;
   /** `apply` keeps it if the file does not name it. Other settings go back to their defaults. */
   readonly isKept?: true;
+  /**
+   * What a list means if a file, a plan or a dialog gives it without items. `none`: the VM has none. `kept`: it keeps
+   * those that it has. Otherwise the list is refused, because its default gives more access (`forms/empty-list.ts`).
+   */
+  readonly ifEmpty?: "none" | "kept" | RefusedEmptiness;
   /** No answer contains its value. */
   readonly isSecret?: true;
   /** Only services have it. */
@@ -117,6 +132,7 @@ const table = {
   },
   volume: {
     fields: ["disks"],
+    ifEmpty: "kept",
     needs: "nothing",
     isKept: true,
     value: (spec) =>
@@ -230,13 +246,19 @@ const table = {
   },
   network: {
     fields: ["network", "nics"],
+    ifEmpty: {
+      meaning: "put the VM on the user network, with outbound NAT",
+      usual: "user",
+      next: "Write the item `user` for that. For a VM without an interface, also switch `offline` on.",
+    },
     needs: "next-start",
-    value: (spec) => nicsOf({ ...spec, offline: false }),
+    value: (spec) => listedNics({ ...spec, offline: false }),
     remark:
       "The link of an interface that is removed goes down at once. The worker must have the bridges. The VM keeps its address in a network unless you name another one. cloud-init sets fixed addresses at the first boot only.",
   },
   publish: {
     fields: ["publish"],
+    ifEmpty: "none",
     needs: "next-start",
     isShownAtOnce: true,
     remark:
@@ -244,6 +266,12 @@ const table = {
   },
   allow: {
     fields: ["allow"],
+    ifEmpty: {
+      meaning: "open all ports",
+      usual: "all",
+      next: "Write the item `none` to close all ports, or `all` to open them.",
+      isRefusedForNew: true,
+    },
     needs: "nothing",
     isKept: true,
     type: { kind: "rules" },
@@ -263,8 +291,8 @@ const table = {
     inCopies: "same",
     level: 5,
   },
-  share: { fields: ["folders"], needs: "next-start" },
-  device: { fields: ["devices"], needs: "next-start" },
+  share: { fields: ["folders"], needs: "next-start", ifEmpty: "none" },
+  device: { fields: ["devices"], needs: "next-start", ifEmpty: "none" },
   restart: {
     fields: ["restart"],
     needs: "nothing",
@@ -348,9 +376,10 @@ const table = {
     level: 7,
     remark: "`--unset protect` allows the deletion again.",
   },
-  label: { fields: ["labels"], needs: "nothing", value: ({ labels = [] }) => labels },
+  label: { fields: ["labels"], needs: "nothing", ifEmpty: "none", value: ({ labels = [] }) => labels },
   placement: {
     fields: ["place"],
+    ifEmpty: "none",
     needs: "nothing",
     remark: "The VM stays on its worker. The rules apply when it moves, and to other VMs at once.",
   },
@@ -374,7 +403,7 @@ const table = {
     remark: "A VM preempts others only when it is created.",
   },
   hostname: { ...firstBoot, part: "hostname" },
-  "ssh-key": { ...firstBoot, part: "sshKeys" },
+  "ssh-key": { ...firstBoot, part: "sshKeys", ifEmpty: "kept" },
   "password-file": {
     ...firstBoot,
     part: "passwordHash",

@@ -11,7 +11,7 @@ import { poolRefusal, quotaRefusal } from "../../../machine/decisions/access/pro
 import { shareOfNew } from "../../../machine/model/access/project-record.ts";
 import { planVm } from "../../../machine/decisions/placement/plan.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { levelOf, ancestryLevel, pinChoiceLevel } from "../../../machine/model/level.ts";
+import { levelOf, ancestryLevel, nicSlotLevel, pinChoiceLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { copyKey } from "../../../machine/model/disks/volume-record.ts";
@@ -235,6 +235,7 @@ function withoutLaterNotes(spec: unknown, level: number): unknown {
   const later = {
     ...(level < pinChoiceLevel && { isPinChosen: null }),
     ...(level < ancestryLevel && { restoredFrom: null }),
+    ...(level < nicSlotLevel && { nicSlots: null }),
   };
   return Object.keys(later).some((field) => field in spec) ? patched(spec as VmSpec, later) : spec;
 }

@@ -1,6 +1,6 @@
 /** The typed fields of the view of a VM. They say the same as its JSON texts, and have no further secrets. */
 
-import { nicsOf } from "../../../machine/model/networks/nic.ts";
+import { listedNics } from "../../../machine/model/networks/nic.ts";
 import type { GuestMachine } from "../../../machine/model/vms/qemu-record.ts";
 import type { HealthCheck, Nic, Placement, VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import type { NewDisk } from "../../../machine/model/disks/vm-disks.ts";
@@ -100,7 +100,7 @@ function requestFor(spec: VmSpec, start: boolean): Init<VmCreateRequest> {
     image: spec.boot === undefined ? spec.image : "",
     diskMib: settingValue("disk", spec) as number,
     disks: settingValue("volume", spec) as readonly NewDisk[],
-    nics: hasNics ? nicsOf({ ...spec, offline: false }).map(requestedNic) : [],
+    nics: hasNics ? listedNics({ ...spec, offline: false }).map(requestedNic) : [],
     restart: restart?.when,
     restartLimit: restart?.limit,
     restartBackoffMs: restart?.backoffMs,

@@ -286,6 +286,7 @@ test("every field of a specification and every flag of `vm create` belongs to a 
     "timeoutMs",
     "boot",
     "isPinChosen",
+    "nicSlots",
     "nvram",
     "restoredFrom",
     "validation",
@@ -325,4 +326,11 @@ test("the manual has the table", async () => {
   expect(manual).toContain(head);
   const rest = manual.slice(start).replace(/^(\|.*\n)*/, "");
   await expect([manual.slice(0, start), "|---|---|---|---|\n", ...rows, rest].join("")).toMatchFileSnapshot(path);
+});
+
+test("every setting that is a list says what an empty one means", () => {
+  const isList = (flag: string): boolean =>
+    (settingFlags as Record<string, { multiple?: boolean }>)[flag]!.multiple === true;
+  const lists = settingNames.filter((setting) => flagsOf(setting).some((flag) => flag in settingFlags && isList(flag)));
+  expect(lists.filter((setting) => vmSettings[setting].ifEmpty === undefined)).toEqual([]);
 });
