@@ -68,7 +68,9 @@ function ofDiskChanges({ index, diskChanges = [] }: Step<"Apply">, conjunct: str
     );
   if (conjunct.includes("IsDiskChange")) return named(diskChanges, "changes a disk in a way that its command may not");
   if (!conjunct.includes("unfilled")) return undefined;
-  const reports = diskChanges.filter(({ op }) => ["volume-made", "volume-copied", "volume-in-sync"].includes(op));
+  const reports = diskChanges.filter(({ op }) =>
+    ["volume-made", "volume-copied", "volume-in-sync", "volume-swap"].includes(op),
+  );
   return named(reports, "counts a file as complete that its worker has not filled");
 }
 

@@ -5,6 +5,7 @@
 
 import { expect, test } from "vitest";
 import type { Name } from "../../../src/machine/model/records.ts";
+import { successorOf } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
 import { append, type Files, find, type Line, type NewLine, type Location } from "../../conformance/sample-files.ts";
@@ -52,14 +53,12 @@ function* copies(operator: CopyOperator): Steps {
 function* swaps(operator: CopyOperator): Steps {
   yield* operator.createWithCopy();
   const { id: node } = operator.keeper!;
-  for (const [admin, ms] of [
-    ["draining", 30],
-    ["active", 2_000],
-    ["draining", 6_000],
-  ] as const) {
-    operator.give({ kind: "worker-admin", node, admin });
-    yield ms;
-  }
+  operator.give({ kind: "worker-admin", node, admin: "draining" });
+  while (successorOf(operator.machine!, dbId) === undefined) yield 1;
+  operator.give({ kind: "worker-admin", node, admin: "active" });
+  yield 2_000;
+  operator.give({ kind: "worker-admin", node, admin: "draining" });
+  yield 6_000;
 }
 
 function played(story: (operator: CopyOperator, parts: SimulationParts) => Steps) {

@@ -75,7 +75,8 @@ export function isVolumeAtRest(vm: VmRecord): boolean {
 }
 
 /** Returns the row of a replica or a successor without that role. */
-export function asOlderCopy({ state: _, isSuccessor: __, ...older }: CopyRecord): CopyRecord {
+export function asOlderCopy(copy: CopyRecord): CopyRecord {
+  const { state: _, isSuccessor: __, ...older } = copy;
   return older;
 }
 
