@@ -74,6 +74,6 @@ test("the JSON of commands is the same with and without the typed fields", () =>
   const json = vmJson(sent(viewOf(log, "web")));
   expect(json).toEqual(vmJson(sent(viewOf(log, "web", false))));
   expect(Object.keys(json).join(" ")).toBe(
-    "name uuid driver cpus memoryMib diskMib image ownerId ownerName desired observed generation changedIndex doing movingTo advice labels start createdIndex observedGeneration troubles pid failure exit placement",
+    "name uuid driver cpus memoryMib diskMib image ownerId ownerName desired observed generation changedIndex doing movingTo advice labels start createdIndex observedGeneration troubles notInForce pid failure exit placement",
   );
 });
