@@ -32,7 +32,7 @@ export async function awaitAccess(parts: Parts, before: VmRecord, vm: VmRecord, 
   const endMs = performance.now() + waitMs * (1 - askShare);
   while (isOpen() && performance.now() < endMs) await delay(pauseMs);
   if (!isOpen()) return notInForceIn(latest());
-  const { hasData, pid, isAdopting, accessProblem } = await askOwner(latest(), waitMs * askShare);
+  const { hasData, pid, isAdopting, accessProblem } = await askOwner(latest(), Math.max(pauseMs, waitMs * askShare));
   // A process that begins later gets the access at its launch.
   if (hasData !== undefined && pid === 0 && isAdopting !== true) return notInForceOf(latest(), false);
   return notInForceIn(latest(), hasData === undefined ? silent : accessProblem);

@@ -9,6 +9,7 @@ import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import type { VmSetRequest, VmSetResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
+import { hungDaemonMs } from "../../../base/time-limits.ts";
 import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
 import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guests/guest-image.ts";
 import { fitDisks } from "../disks/guest-disks.ts";
@@ -58,6 +59,7 @@ export async function setVm(
   context: CallContext,
 ): Promise<Init<VmSetResponse>> {
   requireLevel(parts, settingsLevel, "settings of VMs can be changed");
+  const endMs = performance.now() + timeoutOf(context);
   const name = parseWorkload(request.isService ? "service" : "vm", request.name);
   const { cpus, memoryMib, diskMib, labels, clearLabels, restart, restartLimit, restartBackoffMs } = request;
   if (request.isService) requireHostAccess(context.caller, "process");
@@ -90,10 +92,9 @@ export async function setVm(
   const diskWaitsFor = hasOtherDisks || diskMib > 0 ? await fitDisks(parts, vm, context, only) : "";
   const size = next ?? spec;
   const named = accessSettings.filter((setting) => request.settings.includes(setting));
+  const restMs = Math.min(hungDaemonMs, endMs - performance.now());
   const open =
-    named.length === 0
-      ? notInForceIn(vm)
-      : await awaitAccess(parts, before ?? vm, vm, named.includes("allow"), memberTimeOf(context));
+    named.length === 0 ? notInForceIn(vm) : await awaitAccess(parts, before ?? vm, vm, named.includes("allow"), restMs);
   const { error } = verdictOn(name, open);
   if (error !== undefined && named.length > 0) throw error;
   return {
