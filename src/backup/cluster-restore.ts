@@ -3,6 +3,8 @@
 import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { isErrorCode, UserError } from "../base/errors.ts";
+import { requireClusterLevel } from "../client/cluster/cluster-level.ts";
+import { copyAccessLevel, copyAccessText } from "../machine/model/level.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { requireUserError, userErrorOf } from "../client/session/user-error.ts";
@@ -89,6 +91,8 @@ export async function restoreByCluster(
   { schedule, file, worker }: ClusterBackup,
   wanted: Init<RestoreBackupRequest>,
 ): Promise<RestoreView> {
+  if (wanted.offline === true || wanted.keepShares === true)
+    await requireClusterLevel(daemon, copyAccessLevel, copyAccessText);
   const fields = { ...wanted, schedule, worker, file: basename(file) };
   const begun = await daemon.write(
     (client, request, options) => client.cluster.restoreBackup({ ...fields, request }, options),

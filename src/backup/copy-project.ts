@@ -18,6 +18,8 @@ export interface ProjectWishes {
   readonly publish?: boolean | undefined;
   /** The projects of the user for whom a daemon does this. Default: those of the caller. */
   readonly team?: readonly string[] | undefined;
+  /** The copy gets no network interface. */
+  readonly offline?: boolean | undefined;
   /** The copy exists only for a test, so any project of the user will do. */
   readonly isTest?: boolean;
 }
@@ -27,8 +29,8 @@ export interface ProjectFacts {
   /** The projects to which the user is limited; empty for a user of the whole cluster. */
   readonly team: readonly string[];
   readonly projects: readonly (PresentProject & { readonly name: string; readonly ports: string })[];
-  /** The project of each network; "" for none. */
-  readonly networks: ReadonlyMap<string, string>;
+  /** By name. `project` is "" for none. */
+  readonly networks: ReadonlyMap<string, { readonly project: string; readonly internal: boolean }>;
 }
 
 type Source = Pick<ArchiveHead, "spec" | "takenMs" | "owner" | "schedule">;
@@ -45,12 +47,18 @@ export async function copyInProject(
   const { clusterId, caller } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const team = wishes.team ?? caller?.projects ?? [];
   const hasNetworks = interfacesOf(spec).some(({ network }) => network !== undefined);
-  if (team.length === 0 && !hasNetworks && (wishes.project ?? spec.project) === undefined) return { spec, leftOut: [] };
+  if (team.length === 0 && !hasNetworks && (wishes.project ?? spec.project) === undefined)
+    return fitToProject(spec, wishes, { clusterId, team, projects: [], networks: new Map() });
   const [listed, joinable] = await Promise.all([
     daemon.read((client, options) => nullIfUnavailable(client.cluster.listProjects(consistent, options))),
     daemon.read((client, options) => nullIfUnavailable(client.cluster.listNetworks(consistent, options))),
   ]);
-  const networks = new Map(joinable?.networks.map(({ name, settings }) => [name, settings?.project ?? ""]));
+  const networks = new Map(
+    joinable?.networks.map(({ name, settings }) => [
+      name,
+      { project: settings?.project ?? "", internal: settings?.internal === true },
+    ]),
+  );
   return fitToProject(spec, wishes, { clusterId, team, projects: listed?.projects ?? [], networks }, source);
 }
 
@@ -60,7 +68,10 @@ export function fitToProject(original: VmSpec, wishes: ProjectWishes, facts: Pro
   const { project = "" } = placed.spec;
   // The cluster refuses such a VM, and says why.
   if (team.length > 0 && !team.includes(project)) return placed;
-  const connected = withJoinableNetworks(placed, facts, project !== (original.project ?? ""));
+  const connected =
+    wishes.offline === true
+      ? asOffline(placed)
+      : withJoinableNetworks(placed, facts, project !== (original.project ?? ""));
   if (team.length === 0) return connected;
   const { ports = "" } = facts.projects.find(({ name }) => name === project) ?? {};
   const own = withoutGrants(connected);
@@ -105,32 +116,50 @@ function whyNotItsProject(name: string, { owner, schedule, takenMs }: Source, fa
 /** Includes the interfaces of an offline VM, because a later change can bring the VM online. */
 const interfacesOf = (spec: VmSpec): readonly Nic[] => listedNics({ ...spec, offline: false });
 
+/** The copy never gets an interface on the user network that the original lacks, because that has outbound NAT. */
 function withJoinableNetworks(copy: Copy, { team, networks }: ProjectFacts, hasOtherProject: boolean): Copy {
-  const { project = "", cloudInit: { networkConfig, ...cloudInit } = {} } = copy.spec;
+  const { project = "" } = copy.spec;
   const mayJoin = (nic: Nic): boolean => {
-    const owner = networks.get(nic.network ?? "");
+    const owner = networks.get(nic.network ?? "")?.project;
     if (isOnUserNetwork(nic) || owner === project) return true;
     if (team.length > 0) return false;
     // Keep an interface in a missing network, which the user can create, unless the copy changes its project.
     return nic.network === undefined || owner === "" || (owner === undefined && !hasOtherProject);
   };
-  const kept = interfacesOf(copy.spec).filter(mayJoin);
-  const closed = interfacesOf(copy.spec).filter((nic) => !mayJoin(nic));
-  if (closed.length === 0) return copy;
-  const names = closed.map(({ network, bridge }) => (network ? `the network ${network}` : `the bridge ${bridge}`));
+  const all = interfacesOf(copy.spec);
+  const kept = all.filter(mayJoin);
+  const closed = all.filter((nic) => !mayJoin(nic));
+  const open = kept.every(isOverlay)
+    ? kept.filter(({ network = "" }) => networks.get(network)?.internal === false)
+    : [];
+  const reasons = [
+    ...(closed.length === 0 ? [] : [`${named(closed)}: the new VM cannot join ${closed.length === 1 ? "it" : "them"}`]),
+    ...(open.length === 0 ? [] : [`${named(open)}: the new VM would get outbound NAT, which the original lacks`]),
+  ].join("; ");
+  if (reasons === "") return copy;
+  if (kept.length === 0 || open.length > 0)
+    return asOffline(without(copy, {}, "network", `${reasons}. It is offline; \`vm set --no-offline\` connects it`));
   const isPlain = kept.every((nic) => Object.keys(nic).length === 0);
-  const why = `the new VM cannot join ${closed.length === 1 ? "it" : "them"}${isPlain ? ", and is on the user network" : ""}`;
-  const rest = without(
-    copy,
-    { network: null, nicSlots: null, nics: isPlain ? null : kept },
-    "network",
-    `${names.join(", ")}: ${why}`,
-  );
-  const isReachable = isPlain || kept.some((nic) => isOnUserNetwork(nic) || isOverlay(nic));
-  const reachable = withPorts(rest, () => isReachable, "no interface is left for them");
-  if (networkConfig === undefined) return reachable;
+  const rest = without(copy, { network: null, nicSlots: null, nics: isPlain ? null : kept }, "network", reasons);
+  const isReachable = kept.some((nic) => isOnUserNetwork(nic) || isOverlay(nic));
+  return withoutNetworkConfig(withPorts(rest, () => isReachable, noInterface));
+}
+
+function named(nics: readonly Nic[]): string {
+  return nics.map(({ network, bridge }) => (network ? `the network ${network}` : `the bridge ${bridge}`)).join(", ");
+}
+
+const noInterface = "no interface is left for them";
+
+function asOffline(copy: Copy): Copy {
+  const { spec, leftOut } = withoutNetworkConfig(withPorts(copy, () => false, noInterface));
+  return { spec: patched(spec, { network: null, nics: null, nicSlots: null, offline: true }), leftOut };
+}
+
+function withoutNetworkConfig(copy: Copy): Copy {
+  const { networkConfig, ...cloudInit } = copy.spec.cloudInit ?? {};
   const text = "the network configuration for cloud-init: it is for other interfaces";
-  return without(reachable, { cloudInit }, "network-config", text);
+  return networkConfig === undefined ? copy : without(copy, { cloudInit }, "network-config", text);
 }
 
 /** Removes what only a user of the whole cluster can give to a VM. */

@@ -30,6 +30,7 @@ export interface CloneOptions {
   /** Default: that of the original. */
   readonly project?: string | undefined;
   readonly publish: boolean | undefined;
+  readonly offline?: boolean | undefined;
   readonly shares?: boolean | undefined;
   readonly runsUserData: boolean;
   readonly start: boolean;

@@ -36,6 +36,7 @@ interface CreateFlags extends Wishes {
   readonly node?: string | undefined;
   readonly project?: string | undefined;
   readonly storage?: string | undefined;
+  readonly offline?: boolean | undefined;
   readonly "keep-shares"?: boolean | undefined;
   readonly start: boolean;
   readonly wait: boolean;
@@ -46,13 +47,15 @@ export async function createFromArchive(
   daemon: DaemonSession,
   waiting: () => DaemonSession,
   path: string,
-  { name: chosen, node = "", storage, project, publish, address, start, wait, "keep-shares": shares }: CreateFlags,
+  flags: CreateFlags,
   store?: FileStore,
 ): Promise<CopiedVm> {
+  const { node = "", storage, project, publish, address, offline, start, wait, "keep-shares": shares } = flags;
   const archive = await VmArchive.open(path, store);
   try {
-    const name = chosen ?? archive.head.spec.name;
-    const copied = await restoreVm(daemon, archive, { name, node, storage, project, publish, address, shares, start });
+    const name = flags.name ?? archive.head.spec.name;
+    const options = { name, node, storage, project, publish, address, offline, shares, start };
+    const copied = await restoreVm(daemon, archive, options);
     if (!wait || !start) return copied;
     return { ...copied, created: await waitForVm(waiting(), name, "running", copied.created) };
   } finally {

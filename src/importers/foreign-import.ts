@@ -16,7 +16,7 @@ import { type FoundDisk, matchSize, needsConversion } from "./disk-match.ts";
 import { createVmWithVolume, withoutAddresses } from "../client/disks/volume-sending.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import { nvramFrom } from "./foreign-nvram.ts";
-import { type Mapped, specFrom } from "./foreign-spec.ts";
+import { type Mapped, type Mapping, specFrom } from "./foreign-spec.ts";
 import { type ForeignDisk, type ForeignVm, namesOfFile, type Omitted } from "./foreign-vm.ts";
 import { describedVmIn, readForeignVm } from "./foreign-description.ts";
 import { Archive } from "./ova-archive.ts";
@@ -29,6 +29,7 @@ export interface ForeignOptions extends Pick<DescribedVm, "unpacked"> {
   /** Directory with disks that are not where the description says. */
   readonly directory?: string | undefined;
   readonly networks: ReadonlyMap<string, string>;
+  readonly allow?: Mapping["allow"];
   /** Keep the MAC addresses. */
   readonly address: boolean;
   /** Asks for the level of the cluster. Default: the newest one. */

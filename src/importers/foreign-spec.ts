@@ -5,6 +5,7 @@ import { flag, withFlags } from "../base/flagged-text.ts";
 import type { DiskBoot } from "../machine/model/vms/image-record.ts";
 import { needsNvram, pcLevel } from "../machine/model/vms/pc-settings.ts";
 import { newestLevel } from "../machine/model/level.ts";
+import { type Allow, allowNone, copyOfAllow, isFiltered } from "../machine/model/networks/firewall.ts";
 import { plainSettings } from "../machine/model/vms/vm-settings.ts";
 import { withNvramFirst } from "../machine/model/disks/volume-layout.ts";
 import type { Nic, VmDisk, VmSpec } from "../machine/model/records.ts";
@@ -14,6 +15,8 @@ export interface Mapping {
   readonly name?: string | undefined;
   /** The bridge here for each network of the description; `user` is QEMU's user network. */
   readonly networks: ReadonlyMap<string, string>;
+  /** The firewall rules. Default: none, or all ports closed if the original may have rules. */
+  readonly allow?: Allow | undefined;
   /** The level of the cluster. Default: the newest one. */
   readonly level?: number | undefined;
 }
@@ -58,10 +61,23 @@ export function specFrom(vm: ForeignVm, { sizesMib, boot }: FoundDisks, mapping:
   };
   const { level = newestLevel } = mapping;
   const firmware = level >= pcLevel && boot.firmware === "uefi" ? { firmware: "uefi" as const } : {};
+  const access = accessOf(vm, nics, mapping);
   const { settings, omitted: tooNew } = settingsAt(level, { ...vm.pc, ...vm.operation });
-  const whole = { ...spec, ...firmware, ...settings };
-  const all = [...omitted, ...networks, ...renamedInterfaces(nics), ...lostSerials(vm.disks, spec), ...vm.omitted];
+  const whole = { ...spec, ...firmware, ...settings, ...access.settings };
+  const ofNetworks = [...networks, ...access.omitted, ...renamedInterfaces(nics)];
+  const all = [...omitted, ...ofNetworks, ...lostSerials(vm.disks, spec), ...vm.omitted];
   return { spec: needsNvram(whole) ? withNvramFirst(whole) : whole, omitted: [...all, ...tooNew] };
+}
+
+/** The VM gets no more access than the original. A cluster whose level is too low for that refuses it. */
+function accessOf(vm: ForeignVm, nics: readonly Nic[], { allow }: Mapping) {
+  const isClosed = allow === undefined && vm.isFiltered === true;
+  const rules = isClosed ? [allowNone] : allow && copyOfAllow(allow);
+  const why = "the file lacks them, so all ports are closed; `vm set --allow` opens some";
+  return {
+    settings: { ...(nics.length === 0 && { offline: true }), ...(isFiltered(rules) && { allow: rules }) },
+    omitted: isClosed ? [{ line: 0, what: "firewall rules", why }] : [],
+  };
 }
 
 /** Returns the settings that a cluster at this level can have, and lists the others. */
@@ -106,7 +122,13 @@ function shortened(text: string): string {
         .replace(/\ufffd$/, "");
 }
 
-/** Only one interface can be on the user network. It takes the place of networks that are no bridge. */
+/** The names that libvirt, VirtualBox and VMware give to their networks with outbound NAT. */
+const natNetwork = /^(?:user|default|nat)$/i;
+
+/**
+ * Only one interface can be on the user network. It takes the place of a network with NAT. Any other network that is no
+ * bridge may be isolated, so its interface is left out.
+ */
 function nicsFrom(
   found: readonly ForeignNic[],
   networks: ReadonlyMap<string, string>,
@@ -115,20 +137,21 @@ function nicsFrom(
   const nics: Nic[] = [];
   for (const { network, otherName = network, isBridge, vlan, mac } of found) {
     const given = networks.get(network) ?? networks.get(otherName);
-    const bridge = given ?? (isBridge ? network : userNetwork);
+    const bridge = given ?? (isBridge ? network : natNetwork.test(network) ? userNetwork : undefined);
     const own = mac === undefined ? {} : { mac };
-    if (bridge !== userNetwork) {
-      nics.push({ bridge, ...(vlan === undefined ? {} : { vlan }), ...own });
-      continue;
-    }
-    const isTaken = nics.some((nic) => nic.bridge === undefined);
-    if (!isTaken) nics.push(own);
-    if (isTaken || (network !== userNetwork && given === undefined))
-      omitted.push({
+    const omit = (why: string): void =>
+      void omitted.push({
         line: 0,
         what: `network ${network}`,
-        why: `${isTaken ? "a VM is on the user network once" : "the VM is on QEMU's user network"}; give a bridge with --bridge ${network}=NAME`,
+        why: `${why}; give a bridge with --bridge ${network}=NAME`,
       });
+    if (bridge === undefined) omit("it may be isolated, so the interface is left out");
+    else if (bridge !== userNetwork) nics.push({ bridge, ...(vlan === undefined ? {} : { vlan }), ...own });
+    else if (nics.some((nic) => nic.bridge === undefined)) omit("a VM is on the user network once");
+    else {
+      nics.push(own);
+      if (network !== userNetwork && given === undefined) omit("the VM is on QEMU's user network");
+    }
   }
   return { nics, omitted };
 }

@@ -22,6 +22,8 @@ export interface ForeignVm {
   /** The disk from which the VM boots is the first one. */
   readonly disks: readonly ForeignDisk[];
   readonly nics: readonly ForeignNic[];
+  /** The VM may have firewall rules, which the description lacks. */
+  readonly isFiltered?: boolean;
   /** Such as `env=prod`. */
   readonly labels: readonly string[];
   readonly restartsOnFailure: boolean;
@@ -55,7 +57,7 @@ export interface ForeignNic {
   readonly network: string;
   /** For a VM that runs, libvirt names both the network and its bridge. This is the other name. */
   readonly otherName?: string;
-  /** False for a network that is no bridge of the machine. The VM gets the user network instead. */
+  /** False for a network that is no bridge of the machine. */
   readonly isBridge: boolean;
   readonly vlan?: number;
   readonly mac?: string;
@@ -102,7 +104,7 @@ export const reasons = {
   folders: "folders of the other machine are not carried over",
   limit: "disks and networks have no limits of speed",
   topology: "the guest sees each CPU in a socket of its own",
-  link: "network interfaces are always connected",
+  link: "an interface without a link is left out",
   machine: "the VM gets a Q35 machine, on which its devices have other addresses",
   medium: "removable media are not carried over",
 } as const;

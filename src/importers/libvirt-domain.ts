@@ -112,6 +112,7 @@ class Domain {
       ...machine,
       disks: ordered.map((disk) => this.#disk(disk)),
       nics: nics.filter((nic) => nic !== null),
+      ...(devices?.all("interface").some((nic) => nic.child("filterref") !== undefined) && { isFiltered: true }),
       labels: [],
       restartsOnFailure: this.#textOf("on_crash") === "restart",
     };
@@ -286,13 +287,15 @@ class Domain {
       this.#omit(nic, reasons.passthrough);
       return null;
     }
+    if (nic.child("link")?.attribute("state") === "down") {
+      this.#omit(nic, reasons.link);
+      return null;
+    }
     const keys = type === "network" ? ["network", "bridge"] : ["bridge", "network", "dev"];
     const [network = type, otherName] = keys.map((key) => source?.attribute(key) ?? "").filter(Boolean);
     this.#omitOthers(nic, [...(replaced["interface"] ?? []), "link"]);
     const address = nic.child("address");
     if (address !== undefined) this.#omit(address, "the interface gets another PCI address");
-    const link = nic.child("link");
-    if (link?.attribute("state") === "down") this.#omit(link, reasons.link);
     const mac = nic.child("mac")?.attribute("address").toLowerCase();
     return {
       network,

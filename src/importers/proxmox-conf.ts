@@ -72,8 +72,6 @@ const whyOfOption: Readonly<Record<string, string>> = {
   backup: "a backup has all disks of a VM",
   wwn: "the guest must find the disk by its serial number, or by the UUID of its file system",
   mtu: "set the MTU in the guest",
-  firewall: "the rules of its firewall are not carried over, so it is open until `vm set --allow` gives it some",
-  link_down: reasons.link,
   rate: reasons.limit,
   trunks: "a network interface has one VLAN",
   up: "the next VM starts as soon as this one is up",
@@ -181,7 +179,8 @@ class Configuration {
       pc,
       nvram,
       disks: ordered,
-      nics: nics.map((setting) => this.#nic(setting)),
+      nics: nics.flatMap((setting) => this.#nic(setting) ?? []),
+      ...(nics.filter((nic) => this.#isOn(nic, "firewall")).length > 0 && { isFiltered: true }),
       labels: this.#labels(),
       restartsOnFailure: false,
       operation: this.#operation(),
@@ -317,8 +316,17 @@ class Configuration {
     };
   }
 
-  #nic(setting: Setting): ForeignNic {
+  #isOn(nic: Setting, option: string): boolean {
+    return !/^(?:0|no|off|false)$/i.test(this.#options(nic, "model").get(option) ?? "0");
+  }
+
+  #nic(setting: Setting): ForeignNic | null {
     const options = this.#options(setting, "model");
+    if (this.#isOn(setting, "link_down")) {
+      for (const [name] of options.unread) options.get(name);
+      this.#omit(setting, reasons.link);
+      return null;
+    }
     const mac = (options.modelWithMac?.mac ?? options.get("macaddr"))?.toLowerCase();
     const bridge = options.get("bridge");
     const vlan = options.get("tag");

@@ -33,6 +33,8 @@ export interface RestoreWishes {
   readonly project?: string | undefined;
   readonly publish?: boolean | undefined;
   readonly address?: boolean | undefined;
+  readonly offline?: boolean | undefined;
+  readonly shares?: boolean | undefined;
 }
 
 export interface RestoreResult {

@@ -193,7 +193,15 @@ describe.skipIf(reason !== null)("firewall rules", () => {
     expect(notes).toEqual(["the published port 8081 is closed, because no firewall rule allows tcp:81"]);
     const limited = await n2.cli("vm", "set", "web", "--allow", "tcp:80,from=192.0.2.9");
     expectRefusal(limited, 2, "INVALID_ARGUMENT", /proxy of a published port hides the client/);
-    expect((await n2.cli("events", "--kind", "vm")).stdout.match(/\bweb\b.*\ballow\b/g)).toHaveLength(3);
+    const events = (await n2.cli("events", "--kind", "vm")).stdout.match(/\bweb\b.*\ballow\b/g)!;
+    expect(events.map((line) => line.includes("has confirmed")).sort()).toEqual([
+      false,
+      false,
+      false,
+      true,
+      true,
+      true,
+    ]);
   });
 
   step("after a flush of all rules, a port stays closed, and a daemon restores the rules", async () => {

@@ -26,6 +26,10 @@ export const restoreFlags = {
       "Keep the fixed addresses on bridges and in networks, or fail. [default: if the original exists, only those that are free]",
     allowNo: true,
   }),
+  offline: Flags.boolean({
+    description: "Give the new VM no network interface, so that it stays away from other machines.",
+    exclusive: ["publish"],
+  }),
   "keep-shares": Flags.boolean({
     description: "Keep the shared folders, which both VMs can then change. [default: only if the original is gone]",
   }),

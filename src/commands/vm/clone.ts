@@ -15,7 +15,7 @@ export default class VmClone extends DaemonCommand {
     "The original continues to run. The new VM does not start unless --start is given, so that it does not disturb the original. Exclusive settings, such as fixed addresses, shared folders and devices, are left out; the command lists them. For cloud-init it is a new machine with its own host name and SSH host keys, but the user data does not run again.";
   static override examples = [
     "<%= config.bin %> vm clone db db-test",
-    "<%= config.bin %> vm clone db db-test --no-publish --start --wait",
+    "<%= config.bin %> vm clone db db-test --offline --start --wait",
     "<%= config.bin %> vm clone db db-before --from n1",
     "<%= config.bin %> vm clone db db-old --snapshot before-upgrade",
   ];
@@ -53,6 +53,7 @@ export default class VmClone extends DaemonCommand {
       project,
       publish,
       start,
+      offline: given.offline,
       shares: given["keep-shares"],
       runsUserData: given["run-user-data"],
     };

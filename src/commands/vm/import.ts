@@ -17,7 +17,8 @@ import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
 import { placeRefusal } from "../../client/disks/volume-sending.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { clusterLevel } from "../../client/cluster/cluster-level.ts";
+import { clusterLevel, requireSettingLevels } from "../../client/cluster/cluster-level.ts";
+import { settingFlags } from "../../forms/setting-flags.ts";
 import type { Name } from "../../machine/model/records.ts";
 
 export default class VmImport extends DaemonCommand {
@@ -47,6 +48,10 @@ export default class VmImport extends DaemonCommand {
       helpValue: "NETWORK=BRIDGE",
       example: "vmbr0=br0",
     }),
+    allow: {
+      ...settingFlags.allow,
+      description: "Firewall rule, as for `vm create`. [default: `none` if the original has a firewall, else `all`]",
+    },
     "dry-run": Flags.boolean({ description: "Only show the settings of the new VM, and the unsupported ones." }),
   };
 
@@ -59,7 +64,7 @@ export default class VmImport extends DaemonCommand {
       return described !== null;
     };
     if (await withDescribedVm(args.file, importIfForeign, signal)) return;
-    const superfluous = (["disk", "disks", "bridge", "dry-run"] as const).find((flag) => {
+    const superfluous = (["disk", "disks", "bridge", "allow", "dry-run"] as const).find((flag) => {
       const value = flags[flag];
       return Array.isArray(value) ? value.length > 0 : value !== undefined && value !== false;
     });
@@ -81,9 +86,10 @@ export default class VmImport extends DaemonCommand {
     const { name, node = "", address = true, start, wait, disks: directory } = flags;
     const inCluster = (spec: VmSpec) => {
       const stored = { ...spec, ...(flags.storage !== undefined && { storage: flags.storage as Name }) };
-      return copyInProject(this.daemon(flags), stored, { project: flags.project });
+      return copyInProject(this.daemon(flags), stored, { project: flags.project, offline: flags.offline });
     };
     const admit = async (least: VmSpec): Promise<void> => {
+      await requireSettingLevels(this.daemon(flags), [{ name: least.name, allow: least.allow }]);
       const refusal = await placeRefusal(this.daemon(flags), (await inCluster(least)).spec, node);
       if (refusal !== null) throw refusal;
     };
@@ -97,6 +103,7 @@ export default class VmImport extends DaemonCommand {
       admit: flags["dry-run"] ? undefined : admit,
       files: byName(flags.disk, "disk"),
       networks: byName(flags.bridge, "bridge"),
+      allow: flags.allow,
     };
     await withForeign(vm, file, options, async (mapped, disks) => {
       for (const note of disks.flatMap(({ notes }) => notes)) this.notify(note);

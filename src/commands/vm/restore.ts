@@ -40,7 +40,7 @@ export default class VmRestore extends DaemonCommand {
     "in-place": Flags.boolean({
       description:
         "Replace the disks of the stopped VM of the backup, or of the VM that --name names. It keeps its settings, and its former content becomes a snapshot. Asks for confirmation at a terminal.",
-      exclusive: ["node", "storage", "project", "publish", "address", "keep-shares"],
+      exclusive: ["node", "storage", "project", "publish", "address", "offline", "keep-shares"],
     }),
     yes: yesFlag,
     at: atFlag,
@@ -70,6 +70,7 @@ export default class VmRestore extends DaemonCommand {
   async #byCluster(vm: string, flags: RestoreFlags): Promise<void> {
     const daemon = this.daemon(flags);
     const { "in-place": inPlace, node, storage, project, publish, address, start } = flags;
+    const { offline = false, "keep-shares": keepShares = false } = flags;
     const found = await lookUpByCluster(daemon, vm, flags);
     const name = flags.name ?? vm;
     if (inPlace) {
@@ -77,7 +78,7 @@ export default class VmRestore extends DaemonCommand {
       const { former, notes } = await restoreByCluster(daemon, found, { name, inPlace });
       return this.#afterReplacement(name, former, notes, flags);
     }
-    const wanted = { name, node, storage, project, publish, address, start };
+    const wanted = { name, node, storage, project, publish, address, offline, keepShares, start };
     const { notes, leftOut } = await restoreByCluster(daemon, found, wanted);
     const created = await daemon.read((client, options) =>
       client.vm.get({ name, read: { consistent: true } }, options),

@@ -432,6 +432,10 @@ export const ancestryLevel = 10;
 /** From this level on, an interface keeps its slot when others come or go (`nic-slots.ts`). */
 export const nicSlotLevel = 10;
 
+/** From this level on, every worker that restores a backup knows `offline` and `keep_shares`. */
+export const copyAccessLevel = 10;
+export const copyAccessText = "a worker can restore a VM offline, or with its shared folders";
+
 /** From this level on, a schedule follows a renamed VM, and rests in a restored cluster (`schedule-record.ts`). */
 export const scheduleGuardLevel = 10;
 

@@ -15,8 +15,10 @@ const facts: ProjectFacts = {
     { name: "bank", id: "b", createdMs: 0, ports: "" },
   ],
   networks: new Map([
-    ["shop-net", "shop"],
-    ["all", ""],
+    ["shop-net", { project: "shop", internal: false }],
+    ["vault", { project: "shop", internal: true }],
+    ["all", { project: "", internal: false }],
+    ["shut", { project: "", internal: true }],
   ]),
 };
 const db = (more: object = {}): VmSpec => spec("db", { driver: "qemu", project: "shop", ...more });
@@ -77,4 +79,35 @@ test("the copy of a team lacks all that an admin has given, so the log accepts i
   expect(settingsRefusal(log.state, fitted, ["shop"])).toBeNull();
   expect(copy(given, { publish: true }, ["shop"]).publish).toHaveLength(2);
   expect(copy(given).leftOut).toEqual([]);
+});
+
+test.each([
+  ["an internal network of its project", [{ network: "vault" }], { project: "bank" }, []],
+  ["a bridge", [{ bridge: "br0", vlan: 7 }], {}, ["shop"]],
+  ["a bridge beside a network that would give it NAT", [{ network: "shop-net" }, { bridge: "br0" }], {}, ["shop"]],
+  ["the internal network of another cluster, which has a namesake here", [{ network: "all" }], {}, []],
+])("a copy that loses %s is offline", (_, nics, wishes, team) => {
+  const { leftOut, ...fitted } = copy(db({ nics }), wishes, team);
+  expect(leftOut).toEqual(["network"]);
+  expect(fitted).toEqual(db({ offline: true, ...wishes }));
+});
+
+test("a copy keeps the internal networks that it can join, and the user network if the original has it", () => {
+  const other = { project: "bank" };
+  expect(copy(db({ nics: [{ network: "vault" }, { network: "shut" }] }), other).nics).toEqual([{ network: "shut" }]);
+  const { leftOut: _, ...plain } = copy(db({ nics: [{ network: "shop-net" }, {}] }), other);
+  expect(plain).toEqual(db(other));
+});
+
+test("--offline takes every interface, and what needs one", () => {
+  const health = { probe: { kind: "tcp", port: 80 }, intervalMs: 1_000, timeoutMs: 1_000, failures: 3 };
+  const given = db({
+    nics: [{}, { bridge: "br0" }],
+    publish: [port(80)],
+    health,
+    cloudInit: { networkConfig: "a: 1" },
+  });
+  const { spec: fitted, leftOut } = fitToProject(given, { offline: true }, facts);
+  expect(leftOut.map(({ setting }) => setting)).toEqual(["publish", "health", "network-config"]);
+  expect(fitted).toEqual(db({ offline: true, cloudInit: {} }));
 });

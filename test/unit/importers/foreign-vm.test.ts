@@ -75,7 +75,7 @@ test("a VM of Proxmox VE comes with its present settings, not with those of snap
     ],
     labels: ["prod=yes", "tier.front=yes"],
   });
-  expect(omittedLines(vm)).toEqual([4, 6, 8, 9, 11, 15, 16, 21, 21, 22, 24, 26, 27, 28, 31, 32, 34, 0]);
+  expect(omittedLines(vm)).toEqual([4, 6, 8, 9, 11, 16, 21, 21, 22, 24, 26, 27, 28, 31, 32, 34, 0]);
   expect(JSON.stringify(vm)).not.toContain("$5$abc$def");
 });
 
@@ -103,14 +103,8 @@ test("a VM in an OVA comes with its disk, for which no file of the machine is re
     });
   await importOva();
   expect(found).toMatchObject([
-    { name: "wiki", description: "Documents of the team", cpus: 2, memoryMib: 2_048, diskMib: 7, nics: [{}] },
-    [
-      { what: "name Wiki" },
-      { what: "network VM Network" },
-      { what: "names of the network interfaces" },
-      { what: "Sound card" },
-      { what: "other settings" },
-    ],
+    { name: "wiki", description: "Documents of the team", cpus: 2, memoryMib: 2_048, diskMib: 7, offline: true },
+    [{ what: "name Wiki" }, { what: "network VM Network" }, { what: "Sound card" }, { what: "other settings" }],
     true,
   ]);
   expect(found[0]).toMatchObject({ boot: { firmware: "uefi" }, firmware: "uefi", nvram: { offsetMib: 0 } });

@@ -14,9 +14,9 @@ const libvirt = (text: string): ForeignVm => libvirtVm(readXml(text, "vm.xml"), 
 const ovf = (text: string): ForeignVm => ovfVm(readXml(text, "vm.ovf"), "vm.ovf");
 const proxmox = (text: string): ForeignVm => proxmoxVm(text, "104.conf");
 
-function planOf(vm: ForeignVm, level?: number) {
+function planOf(vm: ForeignVm, mapping: object = {}) {
   const found = { sizesMib: vm.disks.map(() => 8), boot: { firmware: "bios", machine: "pc-q35-7.2" } } as const;
-  const { spec, omitted } = specFrom(vm, found, { networks: new Map(), level });
+  const { spec, omitted } = specFrom(vm, found, { networks: new Map(), ...mapping });
   return { spec, list: omitted.map(({ what, why }) => `${what}: ${why}`).join("\n") };
 }
 
@@ -82,7 +82,7 @@ vga: qxl
   });
 
   test("a cluster at a former level lists the settings that it cannot have", () => {
-    const { spec, list } = planOf(proxmox(text), 6);
+    const { spec, list } = planOf(proxmox(text), { level: 6 });
     expect(spec).not.toHaveProperty("protect");
     expect(list).toContain("protect: this setting needs level 7");
   });
@@ -112,16 +112,38 @@ test("VirtualBox: the MAC address, the TPM and the clock are carried over", () =
   const machine = `<Machine><Hardware><TrustedPlatformModule type="v2_0"/><RTC localOrUTC="local"/><SharedFolders/><Network>
     <Adapter slot="0" enabled="false" MACAddress="080027AA1002"/><Adapter slot="1" enabled="true" MACAddress="080027AA1003"/>
   </Network></Hardware></Machine></VirtualSystem>`;
-  const { spec, list } = planOf(ovf(sample("wiki.ovf").replace("</VirtualSystem>", machine)));
+  const { spec, list } = planOf(
+    ovf(
+      sample("wiki.ovf")
+        .replace("VM Network</rasd:Connection>", "NAT</rasd:Connection>")
+        .replace("</VirtualSystem>", machine),
+    ),
+  );
   expect(spec).toMatchObject({ tpm: true, clock: "local", nics: [{ mac: "08:00:27:aa:10:03" }] });
   expect(list).toMatch(/TrustedPlatformModule.*a new TPM[^]*SharedFolders/);
 });
 
-test("a VM with the firewall of Proxmox VE is said to be open", () => {
-  const { spec, list } = planOf(proxmox(sample("104.conf")));
-  expect(spec.allow).toBeUndefined();
-  expect(list).toMatch(
-    /firewall.*: the rules of its firewall are not carried over, so it is open until `vm set --allow`/,
-  );
-  expect(planOf(proxmox(sample("104.conf").replace("firewall=1", "firewall=0"))).list).not.toContain("firewall");
+test("a VM with the firewall of Proxmox VE or a filter of libvirt is closed, unless the user gives rules", () => {
+  const vm = proxmox(sample("104.conf"));
+  const { spec, list } = planOf(vm);
+  expect(spec.allow).toEqual(["none"]);
+  expect(list).toMatch(/firewall rules: the file lacks them, so all ports are closed/);
+  expect(planOf(vm, { allow: ["tcp:80", "ping"] }).spec.allow).toEqual(["ping", "tcp:80"]);
+  expect(planOf(vm, { allow: ["all"] }).spec.allow).toBeUndefined();
+  const open = planOf(proxmox(sample("104.conf").replace("firewall=1", "firewall=0")));
+  expect([open.spec.allow, open.list.includes("firewall")]).toEqual([undefined, false]);
+  const filtered = sample("shop.xml").replace("</interface>", "<filterref filter='only-web'/></interface>");
+  expect(planOf(libvirt(filtered)).spec.allow).toEqual(["none"]);
+});
+
+test("a VM gets no interface that had no link, or whose network may be isolated", () => {
+  const down = sample("104.conf").replace("bridge=vmbr1", "bridge=vmbr1,link_down=1");
+  expect(planOf(proxmox(down)).spec.nics).toMatchObject([{ bridge: "vmbr0" }]);
+  const unplugged = sample("shop.xml").replaceAll("</interface>", "<link state='down'/></interface>");
+  expect(planOf(libvirt(unplugged)).spec).toMatchObject({ offline: true });
+  const appliance = ovf(sample("wiki.ovf"));
+  const { spec, list } = planOf(appliance);
+  expect([spec.offline, spec.nics]).toEqual([true, undefined]);
+  expect(list).toMatch(/network VM Network: it may be isolated/);
+  expect(planOf(appliance, { networks: new Map([["VM Network", "user"]]) }).spec.nics).toEqual([{}]);
 });

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
-import { projectIdLevel } from "../../../machine/model/level.ts";
+import { copyAccessLevel, copyAccessText, projectIdLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { RestoreOrder, RestoreWishes } from "../../../schedule/target-task.ts";
 import type { RestoreBackupRequest } from "../../../transport/messages.generated.ts";
@@ -24,6 +24,7 @@ export function orderOf(parts: ServiceParts, asked: RestoreBackupRequest, { call
   const hasWishes = Object.values(wishes).some((wish) => wish !== undefined);
   if (hasWishes || isTest)
     requireLevel(parts, projectIdLevel, "the cluster can test a backup, and change a restored VM");
+  if (asked.offline || asked.keepShares) requireLevel(parts, copyAccessLevel, copyAccessText);
   if ([inPlace, isTest, hasWishes].filter(Boolean).length > 1)
     throw new UserError("INVALID_ARGUMENT", "`inPlace`, `isTest` and the settings of a new VM exclude each other", {
       next: "Send only one of them.",
@@ -35,12 +36,15 @@ export function orderOf(parts: ServiceParts, asked: RestoreBackupRequest, { call
   return { ...order, id, ...(isTest && { name: `backup-test-${id.slice(0, 16)}` }) };
 }
 
-function wishesOf({ node, storage, project, publish, address }: RestoreBackupRequest): RestoreWishes {
+function wishesOf(asked: RestoreBackupRequest): RestoreWishes {
+  const { node, storage, project, publish, address, offline, keepShares } = asked;
   return {
     node: node || undefined,
     storage: storage === "" ? undefined : parseName(storage, "pool name"),
     project: project ? parseName(project, "project name") : (project ?? undefined),
     publish: publish ?? undefined,
     address: address ?? undefined,
+    offline: offline || undefined,
+    shares: keepShares || undefined,
   };
 }
