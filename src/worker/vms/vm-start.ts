@@ -137,7 +137,8 @@ function* awaitGuest(worker: Worker, vm: VmRecord, running: Process): Steps<Boot
   // A restart of the daemon does not hide that a guest is late.
   const usedMs = isSpared && running.generation === generation ? worker.nowMs - running.launchedMs : 0;
   let outcome = yield* wait(Math.max(1, (spec.bootDeadlineMs ?? worker.options.bootDeadlineMs) - usedMs));
-  while (isSpared && outcome?.ok === false && outcome.code === "TIMEOUT" && !isOver()) {
+  const waitsOn = (): boolean => isSpared && outcome?.ok === false && outcome.code === "TIMEOUT" && !isOver();
+  while (waitsOn()) {
     if (running.isLate !== true) log(worker, "warn", "a guest is not up, and keeps running", { vm: spec.name, uuid });
     running.isLate = true;
     worker.booting.delete(uuid); // its next reboot is no loop of failing boots
