@@ -4,7 +4,6 @@ import { noLimits, projectFlags, projectSettingsOf, projectWords } from "../form
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { ProjectView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, type ResourceKind } from "./resource.ts";
-import { cookieWarning } from "../machine/model/networks/port-ranges.ts";
 import { changeProject } from "../client/vms/project-change.ts";
 
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly ProjectView[]> {
@@ -26,10 +25,9 @@ export const projects: ResourceKind = {
       const view = views.get(item.name);
       const settings = projectSettingsOf({ ...noLimits, ...item.flags });
       const call = view === undefined ? "createProject" : "setProject";
-      const change = changeOf(item, view && wordsOf(view), projectWords(settings), () =>
+      return changeOf(item, view && wordsOf(view), projectWords(settings), () =>
         changeProject(daemon, call, { name, ...settings }),
       );
-      return settings.ports && settings.ports !== view?.ports ? { ...change, notes: [cookieWarning] } : change;
     });
   },
 };

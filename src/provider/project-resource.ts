@@ -17,8 +17,7 @@ const attributes = [nameAttribute("project"), ...limits];
 async function change(operation: Operation, call: "createProject" | "setProject", planned: Values): Promise<Values> {
   const all = Object.fromEntries(limits.map(({ name, fallback }) => [name, planned[name] ?? fallback]));
   const name = textIn(planned, "name");
-  const { warnings } = await changeProject(operation, call, { name, ...projectSettingsOf(await flagsIn(limits, all)) });
-  for (const warning of warnings) operation.warn(`The users of project ${name} may publish ports`, warning);
+  await changeProject(operation, call, { name, ...projectSettingsOf(await flagsIn(limits, all)) });
   return {};
 }
 

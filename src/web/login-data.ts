@@ -1,5 +1,14 @@
 /** What the HTTPS console tells the browser about its login. */
 
+/** Carries the share of a login that the page keeps (`login-shares.ts`). */
+export const loginKeyHeader = "x-blixard-key";
+
+/** The answer to a login. */
+export interface NewLogin {
+  readonly name: string;
+  readonly key: string;
+}
+
 /** The answer of `GET /session`. */
 export interface LoginState {
   readonly user: { readonly name: string; readonly role: string } | null;

@@ -12,16 +12,21 @@ import type { Json } from "./program.ts";
 import type { Run } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 
-export interface Login {
-  readonly name: string;
-  readonly password: string;
+/** What a browser keeps of a login. */
+export interface Shares {
   /** The value of the header `Cookie`. */
   readonly cookie: string;
+  readonly key?: string;
+}
+
+export interface Login extends Shares {
+  readonly name: string;
+  readonly password: string;
 }
 
 export interface Asked {
   /** Default: the admin. */
-  readonly as?: Pick<Login, "cookie"> | null;
+  readonly as?: Shares | null;
   /** Default: the first one that runs. */
   readonly node?: TestNode;
   /** Default: POST with a body, otherwise GET. */
@@ -44,6 +49,12 @@ const steady = ["--heartbeat", "300ms", "--election-timeout", "3s"];
 export function cookieIn({ headers }: Answer, name = "__Host-blixard"): string {
   return headers["set-cookie"]?.find((line) => line.startsWith(`${name}=`))?.split(";")[0] ?? "";
 }
+
+export function sharesIn(answer: Answer): Shares {
+  return { cookie: cookieIn(answer), key: JSON.parse(answer.text).value?.key };
+}
+
+export const headersOf = ({ cookie, key = "" }: Shares) => ({ cookie, "x-blixard-key": key });
 
 export class ConsoleSite {
   readonly cluster: Cluster;
@@ -85,13 +96,26 @@ export class ConsoleSite {
     const secret = link.split(".").at(-1);
     const answer = await this.ask("/session/link", { as: null, body: { name, secret, password } });
     expect(answer.status, answer.text).toBe(200);
-    return { name, password, cookie: cookieIn(answer) };
+    return { name, password, ...sharesIn(answer) };
+  }
+
+  /** Returns the state of a browser that is logged in at all nodes. */
+  browserState(login: Shares | null) {
+    if (login === null) return { cookies: [], origins: [] };
+    const [name = "", value = ""] = login.cookie.split("=");
+    const cookie = { name, value, domain: "127.0.0.1", path: "/", expires: -1, httpOnly: true, secure: true };
+    const localStorage = [{ name: "key", value: login.key ?? "" }];
+    const urls = [...this.#urls.values()].filter((url) => url !== "");
+    return {
+      cookies: [{ ...cookie, sameSite: "Strict" as const }],
+      origins: urls.map((url) => ({ origin: new URL(url).origin, localStorage })),
+    };
   }
 
   /** Returns when the head of the response has come. It verifies the certificate. */
   send(path: string, asked: Asked = {}): Promise<IncomingMessage> {
     const { as = this.admin, node, body, method = body === undefined ? "GET" : "POST" } = asked;
-    const headers = { ...(as !== null && { cookie: as.cookie }), ...asked.headers };
+    const headers = { ...(as !== null && headersOf(as)), ...asked.headers };
     const options = { method, path, headers, ca: this.authority, agent: false, servername: "", ...asked.options };
     const bytes = typeof body === "object" && !Buffer.isBuffer(body) ? JSON.stringify(body) : body;
     return new Promise((resolve, reject) => request(this.urlOf(node), options, resolve).on("error", reject).end(bytes));
@@ -154,9 +178,7 @@ export function useConsole(run: Run) {
     open: async (look: Look, path: string, opened: Opened = {}): Promise<Tab> => {
       const { as = site!.admin, node } = opened;
       hurryChecks(run.directory);
-      const [name = "", value = ""] = as?.cookie.split("=") ?? [];
-      const cookie = { name, value, domain: "127.0.0.1", path: "/", expires: -1, httpOnly: true, secure: true };
-      const storageState = { cookies: as === null ? [] : [{ ...cookie, sameSite: "Strict" as const }], origins: [] };
+      const storageState = site!.browserState(as);
       const url = new URL(path, site!.urlOf(node)).href;
       const tab = await Tab.open(await (browser ??= launchBrowser()), url, look, {
         ignoreHTTPSErrors: true,

@@ -1,5 +1,9 @@
 /** The HTTPS console in a browser: the link, the password, the end of a login, and the death of a node. */
 
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Tab, patienceMs } from "./browser.ts";
 import { type ConsoleSite, useConsole } from "./console-cluster.ts";
@@ -23,6 +27,20 @@ async function logIn(tab: Tab, name: string, password: string): Promise<void> {
   await tab.page.keyboard.press("Enter");
 }
 
+/** Returns the cookies that the browser sends to another HTTPS port of the console's host, such as that of a guest. */
+async function cookieAtOtherPort(tab: Tab): Promise<string> {
+  const words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=shop -keyout -";
+  const pem = execFileSync("openssl", words.split(" "), { stdio: ["ignore", "pipe", "ignore"] });
+  const server = createServer({ key: pem, cert: pem }, ({ headers }, response) => response.end(headers.cookie));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close().closeAllConnections());
+  const page = await tab.page.context().newPage();
+  const cookie = await (await page.goto(`https://127.0.0.1:${(server.address() as AddressInfo).port}/`))!.text();
+  expect(await page.evaluate("localStorage.length")).toBe(0);
+  await page.close();
+  return cookie;
+}
+
 describe.skipIf(!hasBrowser)("in a browser", () => {
   beforeAll(async () => {
     site = await start({ nodes: 3 });
@@ -44,11 +62,15 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     expect(await tab.page.evaluate("document.cookie")).toBe("");
     const cookies = await tab.page.context().cookies();
     expect(cookies).toMatchObject([1, 2].map(() => ({ secure: true, httpOnly: true, sameSite: "Strict" })));
+    const cookie = await cookieAtOtherPort(tab);
+    expect(cookie).toContain("__Host-blixard=");
+    expect((await site.ask("/session/nodes", { as: { cookie } })).status).toBe(401);
+    const former = { cookie, key: await tab.page.evaluate<string>("localStorage.getItem('key')") };
+    expect((await site.ask("/session/nodes", { as: former })).status).toBe(200);
 
     await tab.openHeader();
     await tab.press("Log out");
     await tab.sees("Log in", "h1");
-    const former = { cookie: cookies.map(({ name, value }) => `${name}=${value}`).join("; ") };
     expect((await site.ask("/live", { as: former })).status).toBe(401);
     await tab.page.goto(`${site.urlOf()}/vms/mail`);
     await logIn(tab, "anna", "correct horse");

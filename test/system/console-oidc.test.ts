@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { Provider } from "oidc-provider";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Answer, type ConsoleSite, cookieIn, useConsole } from "./console-cluster.ts";
+import { type Answer, type ConsoleSite, cookieIn, sharesIn, useConsole } from "./console-cluster.ts";
 import { expectRefusal } from "./program.ts";
 import { useRun } from "./run.ts";
 import { hasBrowser, wide } from "./web-cluster.ts";
@@ -80,7 +80,7 @@ const finish = ({ cookie, query }: { readonly cookie: string; readonly query: st
   site.ask("/session/oidc-finish", { as: { cookie }, body: { query } });
 const logIn = async (sub: string, claims: object): Promise<Answer> => finish(await visitProvider(sub, claims));
 const userOf = async (answer: Answer) =>
-  JSON.parse((await site.ask("/session", { as: { cookie: cookieIn(answer) } })).text).value.user;
+  JSON.parse((await site.ask("/session", { as: sharesIn(answer) })).text).value.user;
 const userNames = async (): Promise<readonly string[]> =>
   (await site.cluster.any.json(["user", "list"])).users.map(({ name }: { name: string }) => name);
 
@@ -153,6 +153,6 @@ test("a group can have its role in some projects only", async () => {
   const { oidc } = await site.web("--oidc-role", "cn=shop=operator:shop");
   expect(oidc.roles).toEqual([{ group: "cn=shop", role: "operator", projects: ["shop"] }]);
   const answer = await logIn("s-9", { preferred_username: "pia", groups: ["cn=shop"] });
-  const { value } = await site.call("Project.Rows", {}, { name: "pia", password: "", cookie: cookieIn(answer) });
+  const { value } = await site.call("Project.Rows", {}, { name: "pia", password: "", ...sharesIn(answer) });
   expect(value).toMatchObject([{ name: "shop" }]);
 });

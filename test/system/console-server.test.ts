@@ -13,7 +13,18 @@ import { createKeyPair } from "../../src/transport/tls/certificate.ts";
 import { certifyWebAuthority, certifyWebServer } from "../../src/transport/tls/web-certificate.ts";
 import { type ConsoleParts, consoleRoutes } from "../../src/web/server/console-routes.ts";
 import { patienceMs } from "./browser.ts";
-import { type Answer, type Asked, type ConsoleSite, type Login, cookieIn, useConsole } from "./console-cluster.ts";
+import {
+  type Answer,
+  type Asked,
+  type ConsoleSite,
+  type Login,
+  type Shares,
+  cookieIn,
+  headersOf,
+  sharesIn,
+  useConsole,
+} from "./console-cluster.ts";
+import { loginSecretOf } from "../../src/web/server/login-shares.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
 import { freeAddress } from "./free-port.ts";
@@ -37,7 +48,7 @@ beforeAll(async () => {
   await node.json(["vm", "create", "mail", "--driver", "process", "--wait"]);
 });
 
-const secretOf = ({ cookie }: Pick<Login, "cookie">): string => cookie.split("=")[1] ?? "";
+const secretOf = (login: Shares): string => loginSecretOf({ headers: headersOf(login) });
 const errorIn = ({ text }: Answer): Json => JSON.parse(text).error;
 const statusOf = async (path: string, asked: Asked = {}): Promise<number | undefined> =>
   (await site.send(path, asked)).on("error", () => {}).destroy().statusCode;
@@ -49,7 +60,7 @@ function closedAfterTest(connection: Connection): Connection {
   return connection;
 }
 
-function tryRoute({ method, path, secret }: (typeof routes)[number], login: Pick<Login, "cookie"> | null) {
+function tryRoute({ method, path, secret }: (typeof routes)[number], login: Shares | null) {
   const credentials =
     secret === "bearer" && login !== null
       ? { as: null, headers: { authorization: `Bearer ${secretOf(login)}` } }
@@ -66,8 +77,9 @@ test("without a login, only the files of the page and the login answer", async (
   ]);
   const closed = routes.filter(({ may }) => may !== "anyone");
   expect(closed.length).toBeGreaterThan(25);
+  const otherKey = { cookie: viewer.cookie, key: site.admin.key! };
   for (const route of closed)
-    for (const login of [null, { cookie: `__Host-blixard=${"x".repeat(32)}` }])
+    for (const login of [null, { cookie: viewer.cookie }, { cookie: "", key: viewer.key! }, otherKey])
       expect(await tryRoute(route, login), `${route.method} ${route.path}`).toBe(401);
   for (const route of open) {
     const answer = await site.ask(route.path, {
@@ -83,6 +95,7 @@ test("without a login, only the files of the page and the login answer", async (
       false,
     ]);
   }
+  expect(await statusOf("/live", { as: { cookie: `__Host-blixard=${secretOf(viewer)}` } })).toBe(401);
   // A page of this origin cannot be made to send a header, so the cookie is not a token, nor a token a cookie.
   expect(await statusOf("/live", { as: null, headers: { authorization: `Bearer ${secretOf(viewer)}` } })).toBe(401);
 });
@@ -172,7 +185,7 @@ test("a link works once, and a new password ends the logins of the former one", 
 
 test("a login ends with its time and with its user, and its streams also with its role", async () => {
   const rita = await site.addUser("rita", "operator");
-  const endOf = async (login: Pick<Login, "cookie">) => {
+  const endOf = async (login: Shares) => {
     const response = await site.send("/live", { as: login });
     expect(response.statusCode).toBe(200);
     return {
@@ -202,7 +215,7 @@ test("a login ends with its time and with its user, and its streams also with it
   expect(await statusOf("/live", { as: rita })).toBe(401);
 
   await site.web("--login-ttl", "1s");
-  const short = { cookie: cookieIn(await logIn(viewer.name, viewer.password)) };
+  const short = sharesIn(await logIn(viewer.name, viewer.password));
   await site.web("--login-ttl", "12h");
   expect(secretOf(short)).toHaveLength(32);
   await eventually(async () => (await statusOf("/live", { as: short })) === 401, patienceMs, "the login expires");
@@ -391,6 +404,6 @@ test("with --open, the console serves only on loopback and says so; --off ends i
   expect((await node.json(["user", "token", "vera"])).link).toBeUndefined();
   await site.web("--on");
   expect(await statusOf("/live", { as: viewer })).toBe(401);
-  const again = async (login: Login) => ({ ...login, cookie: cookieIn(await logIn(login.name, login.password)) });
+  const again = async (login: Login) => ({ ...login, ...sharesIn(await logIn(login.name, login.password)) });
   [viewer, site.admin] = [await again(viewer), await again(site.admin)];
 });

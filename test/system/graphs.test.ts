@@ -190,9 +190,7 @@ step.skipIf(!hasBrowser)(
     await seeGraphs(await Tab.open(browser, web.url, wide));
     await web.stop();
 
-    const [name = "", value = ""] = (await site.addUser("vera", "viewer")).cookie.split("=");
-    const cookie = { name, value, domain: "127.0.0.1", path: "/", expires: -1, httpOnly: true, secure: true };
-    const storageState = { cookies: [{ ...cookie, sameSite: "Strict" as const }], origins: [] };
+    const storageState = site.browserState(await site.addUser("vera", "viewer"));
     await seeGraphs(await Tab.open(browser, site.urlOf(n3), narrow, { ignoreHTTPSErrors: true, storageState }));
   },
 );

@@ -19,7 +19,7 @@ import { apiRoutes } from "../../src/web/server/api-routes.ts";
 import { calls } from "../../src/web/server/calls.ts";
 import { consoleRoutes } from "../../src/web/server/console-routes.ts";
 import { blixard } from "../unit/cli/captured.ts";
-import { type ConsoleSite, cookieIn, type Login, useConsole } from "./console-cluster.ts";
+import { type ConsoleSite, type Login, sharesIn, useConsole } from "./console-cluster.ts";
 import { eventually } from "./eventually.ts";
 import { ManagedResource } from "./in-process/provider-client.ts";
 import type { Json } from "./program.ts";
@@ -160,7 +160,7 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
     token = (await admin("user token anna --api")).token;
     const secret = (await admin("user token anna")).link.split(".").at(-1);
     const body = { name: "anna", secret, password: "three plain words" };
-    login = { ...body, cookie: cookieIn(await site.ask("/session/link", { as: null, body })) };
+    login = { ...body, ...sharesIn(await site.ask("/session/link", { as: null, body })) };
   });
   afterAll(() => {
     for (const client of [anna, vera]) client?.close();
@@ -315,7 +315,7 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
     expect(await refusal(`${create} --priority 9 --preempt`)).toContain("leave out --preempt");
     expect(await refusal(`${create} --publish 31000:80`)).toContain("project shop has no ports");
     expect(await refusal("vm plan cart --publish 31000:80")).toContain("project shop has no ports");
-    expect((await outcome("", "project set shop --ports 31000-31001")).stderr).toContain("login cookie");
+    expect((await outcome("", "project set shop --ports 31000-31001")).stderr).toBe("");
     expect(await refusal(`${create} --publish 31000:80 --node n2`)).toContain("for a workload of another project");
     expect(await refusal("vm create hush-vm --no-start")).toContain("VM hush-vm already exists");
     // The placement of the VM says why n2 was passed over.

@@ -2,11 +2,11 @@
 
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import type { LoginState, OtherConsole } from "../login-data.ts";
+import type { LoginState, NewLogin, OtherConsole } from "../login-data.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
 import { Advised, Loading, Prose } from "./parts.tsx";
-import { isConsole, noServer } from "./server.ts";
+import { credentials, isConsole, keepLoginKey, noServer } from "./server.ts";
 
 const UserContext = createContext<LoginState["user"]>(null);
 
@@ -16,7 +16,7 @@ if (ticket !== undefined) history.replaceState(null, "", location.href.replace(/
 
 async function ask<T>(path: string, fields?: object): Promise<Outcome<T>> {
   const options = fields === undefined ? {} : { method: "POST", body: JSON.stringify(fields) };
-  return fetch(path, options)
+  return fetch(path, { ...options, headers: credentials() })
     .then((response) => response.json() as Promise<Outcome<T>>)
     .catch(() => ({ error: noServer }));
 }
@@ -83,25 +83,30 @@ function useAttempt() {
     setError(outcome.error);
     setBusy(false);
   };
-  return { error, setError, isBusy, attempt };
+  const logIn = (path: string, fields: object, leave = (): void => location.reload()): Promise<void> =>
+    attempt<NewLogin>(path, fields, ({ key }) => {
+      keepLoginKey(key);
+      leave();
+    });
+  return { error, setError, isBusy, attempt, logIn };
 }
 
 function Login({ provider }: { provider: string }) {
-  const { error, isBusy, attempt } = useAttempt();
+  const { error, isBusy, attempt, logIn } = useAttempt();
   useEffect(() => {
-    if (ticket !== undefined) void attempt("/session/move", { ticket }, () => location.reload());
+    if (ticket !== undefined) void logIn("/session/move", { ticket });
     if (location.pathname !== "/oidc") return;
     const query = location.search;
     history.replaceState(null, "", location.origin + (sessionStorage.getItem("wanted") ?? "/"));
     sessionStorage.removeItem("wanted");
-    void attempt("/session/oidc-finish", { query }, () => location.reload());
+    void logIn("/session/oidc-finish", { query });
   }, []);
   const toProvider = (): void => {
     sessionStorage.setItem("wanted", location.pathname + location.search);
     void attempt<{ url: string }>("/session/oidc-begin", {}, ({ url }) => location.assign(url));
   };
   const submit: SheetProps["onSubmit"] = ({ name = "", password }) =>
-    void attempt("/session/password", { name: name.trim().toLowerCase(), password }, () => location.reload());
+    void logIn("/session/password", { name: name.trim().toLowerCase(), password });
   return (
     <Sheet title="Log in" error={error} onSubmit={submit}>
       <label>
@@ -129,11 +134,11 @@ function Login({ provider }: { provider: string }) {
 
 /** The secret stands behind the `#` of the link, so no server or proxy logs it. */
 function Welcome() {
-  const { error, setError, isBusy, attempt } = useAttempt();
+  const { error, setError, isBusy, logIn } = useAttempt();
   const [name = "", secret = ""] = location.hash.slice(1).split(".");
   const submit: SheetProps["onSubmit"] = ({ password, again }) => {
     if (password !== again) return setError({ message: "the two passwords differ", next: "Type them again." });
-    void attempt("/session/link", { name, secret, password }, () => location.replace("/"));
+    void logIn("/session/link", { name, secret, password }, () => location.replace("/"));
   };
   return (
     <Sheet title="Choose your password" error={error} onSubmit={submit}>

@@ -1,7 +1,5 @@
 /** The page about projects, with what each uses of its limits. */
 
-import { cookieWarning } from "../../machine/model/networks/port-ranges.ts";
-import { asSentence } from "../sentence.ts";
 import { limitNames, type ProjectRow, type ResourceUse } from "../cluster-data.ts";
 import { ClusterHead, flagWords, NamedRows, Opener, Removal } from "./cluster-parts.tsx";
 import { CallDialog, Field, SizeField, useForm } from "./dialog.tsx";
@@ -115,9 +113,7 @@ function ProjectDialog({ project }: { project?: ProjectRow }) {
         An empty field means no limit. A disk with a replica counts twice. A limit below the present use stops nothing.
       </p>
       <Field label="Ports that its users may publish" {...field("ports")} />
-      <p class={valueOf("ports") === "" ? "quiet" : "state wait"}>
-        {valueOf("ports") === "" ? "For example 8000-8099,9000. An empty field means none." : asSentence(cookieWarning)}
-      </p>
+      <p class="quiet">For example 8000-8099,9000. An empty field means none.</p>
     </CallDialog>
   );
 }

@@ -1,8 +1,9 @@
 /** Requests to the server of the page. */
 
+import { loginKeyHeader } from "../login-data.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 
-/** The HTTPS console knows its user by a cookie, `blixard web` by a token. */
+/** The HTTPS console knows its user by a cookie and its key, `blixard web` by a token. */
 export const isConsole = location.protocol === "https:";
 
 /** Moves the token from the address to the storage of this origin. All ports of 127.0.0.1 would share a cookie. */
@@ -13,12 +14,18 @@ export function takeToken(): boolean {
   return true;
 }
 
+/** Stores the key of a new login to the HTTPS console. */
+export const keepLoginKey = (key: string): void => localStorage.setItem("key", key);
+
+/** Returns the headers with which each request proves its user. */
+export function credentials(): Record<string, string> {
+  if (isConsole) return { [loginKeyHeader]: localStorage.getItem("key") ?? "" };
+  return { authorization: `Bearer ${localStorage.getItem("token")}` };
+}
+
 /** Returns the lines of an answer, also the empty ones. Throws if the connection fails. */
 export async function* linesOf(path: string, options: RequestInit): AsyncGenerator<string> {
-  const response = await fetch(path, {
-    ...options,
-    headers: isConsole ? {} : { authorization: `Bearer ${localStorage.getItem("token")}` },
-  });
+  const response = await fetch(path, { ...options, headers: credentials() });
   // The login has ended, so the page shows its form.
   if (isConsole && response.status === 401) location.reload();
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();

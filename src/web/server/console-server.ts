@@ -5,10 +5,11 @@ import type { Socket } from "node:net";
 import type { WebOrders, WebStartOptions } from "../../node/host/web-process.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { apiPrefix } from "../api/operations.ts";
-import { bearerOf, cookieOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
+import { bearerOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
 import { consoleRoutes } from "./console-routes.ts";
 import { dispatcher } from "./dispatch.ts";
 import { Fields } from "./fields.ts";
+import { loginSecretOf } from "./login-shares.ts";
 import { PageFiles } from "./page-files.ts";
 import { type RefusedRequest, subjectIn } from "./refused-request.ts";
 import { withRequestSource } from "./request-source.ts";
@@ -24,7 +25,7 @@ const loginAdvice = {
 };
 
 function secretOf({ request }: Exchange, { secret }: UserRoute): string {
-  return secret === "bearer" ? bearerOf(request) : cookieOf(request, "login");
+  return secret === "bearer" ? bearerOf(request) : loginSecretOf(request);
 }
 
 /** Reads the body. If that is no JSON, or was read before, only the address can name the subject. */

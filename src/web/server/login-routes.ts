@@ -4,8 +4,9 @@ import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { WebOrders } from "../../node/host/web-process.ts";
 import type { WebLogin } from "../../transport/messages.generated.ts";
-import type { LoginState, OtherConsole } from "../login-data.ts";
+import type { LoginState, NewLogin, OtherConsole } from "../login-data.ts";
 import { cookieOf, setCookie, sourceOf } from "./console-guard.ts";
+import { loginSecretOf, sharesOf } from "./login-shares.ts";
 import { type Exchange, type Route, fieldsOf, sendJson } from "./route.ts";
 import type { Visitor } from "./visitor.ts";
 import type { Visitors } from "./visitors.ts";
@@ -36,14 +37,14 @@ export function loginRoutes(parts: LoginParts): readonly Route[] {
 }
 
 async function sendState({ visitors, orders }: LoginParts, { request, response }: Exchange): Promise<void> {
-  const user = await visitors.userOf(cookieOf(request, "login"));
+  const user = await visitors.userOf(loginSecretOf(request));
   const value: LoginState = { user: user && { name: user.name, role: user.role }, provider: orders().provider };
   sendJson(response, 200, { value });
 }
 
 async function sendNodes({ visitors }: LoginParts, { request, response }: Exchange, { link }: Visitor): Promise<void> {
   const { servers } = await link.session.read((daemon, options) => daemon.cluster.getWeb({}, options));
-  const { ticket } = await visitors.daemon.cluster.createLoginTicket({ secret: cookieOf(request, "login") });
+  const { ticket } = await visitors.daemon.cluster.createLoginTicket({ secret: loginSecretOf(request) });
   // A browser that reaches this node on loopback is on its machine, so it may reach other loopback consoles, too.
   const isLocal = servers.some(({ name, restriction }) => name === link.status.name && restriction !== "");
   const value: readonly OtherConsole[] = servers
@@ -97,13 +98,14 @@ async function finishAtProvider(parts: LoginParts, exchange: Exchange): Promise<
 async function logOut(parts: LoginParts, exchange: Exchange): Promise<void> {
   await fieldsOf(exchange);
   setCookie(exchange.response, "login", "", 0);
-  const asked = { secret: cookieOf(exchange.request, "login"), source: source(parts, exchange) };
+  const asked = { secret: loginSecretOf(exchange.request), source: source(parts, exchange) };
   await parts.visitors.daemon.cluster.logout(asked);
   sendJson(exchange.response, 200, { value: {} });
 }
 
 function sendLogin(response: ServerResponse, { secret, name, expiresAtMs, device }: WebLogin): void {
-  setCookie(response, "login", secret, expiresAtMs - Date.now());
+  const { cookie, key } = sharesOf(secret);
+  setCookie(response, "login", cookie, expiresAtMs - Date.now());
   if (device !== "") setCookie(response, "device", device, deviceMs);
-  sendJson(response, 200, { value: { name } });
+  sendJson(response, 200, { value: { name, key } satisfies NewLogin });
 }

@@ -25,7 +25,7 @@ interface RouteBase {
   readonly path: string;
   /** Default: 256 KiB, and none for GET. */
   readonly mostBodyBytes?: number;
-  /** Where the HTTPS console looks for the secret of the user. Default: in the cookie. */
+  /** Where the HTTPS console looks for the secret of the user. Default: in the cookie and its key. */
   readonly secret?: "cookie" | "bearer";
   /** Default: `{"error": …}` as the page reads it. */
   readonly refuse?: Refuse;

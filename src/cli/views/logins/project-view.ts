@@ -63,18 +63,11 @@ export function projectList({ projects, freshness }: ListProjectsResponse, choic
   };
 }
 
-export function projectChanged(
-  name: string,
-  what: string,
-  { index, changed, project, warnings }: ProjectResponse,
-): Answer {
+export function projectChanged(name: string, what: string, { index, changed, project }: ProjectResponse): Answer {
   const isOver = project?.resources.some(({ isLimited, used, limit }) => isLimited && used > limit) === true;
   return {
     json: { name, ...(project && projectJson(project)), index, changed },
     text: () => `project ${name} ${changed ? what : "has these limits already"}`,
-    notes: [
-      ...(isOver ? ["it uses more than a limit allows; its workloads run on, and cannot get more of that"] : []),
-      ...warnings.map((text) => `warning: ${text}`),
-    ],
+    notes: isOver ? ["it uses more than a limit allows; its workloads run on, and cannot get more of that"] : [],
   };
 }

@@ -46,7 +46,3 @@ export function parsePortRanges(text: string): string {
 export function includesPort(text: string, port: number): boolean {
   return portRangesIn(text)?.some(({ first, last }) => port >= first && port <= last) === true;
 }
-
-/** Browsers send a cookie to all ports of its host. */
-export const cookieWarning =
-  "a guest that serves HTTPS on a published port can receive the login cookie of the web console from every browser that opens this port under the host name of the console; give the console a host name of its own";

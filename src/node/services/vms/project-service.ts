@@ -2,7 +2,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
-import { cookieWarning, parsePortRanges } from "../../../machine/model/networks/port-ranges.ts";
+import { parsePortRanges } from "../../../machine/model/networks/port-ranges.ts";
 import { levelOf, projectIdLevel, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { type ProjectCommand, resources } from "../../../machine/model/access/project-record.ts";
@@ -29,12 +29,7 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
     const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
     const { machine } = groupMember;
     const project = machine.projects.has(name) ? viewOf(machine, name) : null;
-    return {
-      index,
-      changed: value.changed,
-      project,
-      warnings: kind !== "project-delete" && asked.ports ? [cookieWarning] : [],
-    };
+    return { index, changed: value.changed, project };
   };
   return {
     createProject: change("project-create"),
