@@ -18,7 +18,7 @@ import { UserError } from "../../base/errors.ts";
 import { placeRefusal } from "../../client/disks/volume-sending.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { clusterLevel, requireSettingLevels } from "../../client/cluster/cluster-level.ts";
-import { settingFlags } from "../../forms/setting-flags.ts";
+import { storedRule } from "../../machine/model/networks/firewall.ts";
 import type { Name } from "../../machine/model/records.ts";
 
 export default class VmImport extends DaemonCommand {
@@ -48,10 +48,12 @@ export default class VmImport extends DaemonCommand {
       helpValue: "NETWORK=BRIDGE",
       example: "vmbr0=br0",
     }),
-    allow: {
-      ...settingFlags.allow,
-      description: "Firewall rule, as for `vm create`. [default: `none` if the original has a firewall, else `all`]",
-    },
+    allow: Flags.custom<string>({ parse: async (text) => storedRule(text) })({
+      description: "Firewall rule, as for `vm create`. [default: none if the original has a firewall, otherwise all]",
+      helpValue: "RULE",
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
     "dry-run": Flags.boolean({ description: "Only show the settings of the new VM, and the unsupported ones." }),
   };
 
