@@ -55,6 +55,12 @@ export interface DiskRecords {
   trace(step: Destruction["kind"], ground: Ground): void;
 }
 
+/**
+ * Only a few calls of each lane use a pool at once. `files` waits for no other call. `stamps` may check a stamp, and so
+ * waits for `files`: in the same lane, enough such calls would block the pool for ever.
+ */
+export type PoolLane = "files" | "stamps";
+
 /** The pools of this machine, for one VM. A pool is named by its directory. Errors have the code `POOL_UNAVAILABLE`. */
 export interface PoolAccess {
   /** Returns the pool in which the files of the VM belong; null for the data directory. */
@@ -64,7 +70,7 @@ export interface PoolAccess {
   /** Checks the pool now. A read-only pool passes only for `read`. */
   confirm(pool: string, use?: "read" | "write"): Promise<void>;
   /** Runs a short `work` that uses the pool. Throws if the pool stalls meanwhile, so that the caller can go on. */
-  bounded<T>(pool: string, work: () => Promise<T>): Promise<T>;
+  bounded<T>(pool: string, work: () => Promise<T>, lane?: PoolLane): Promise<T>;
 }
 
 /** Whether a driver works on this machine. `reason` explains why it does not, or contains a note for users. */

@@ -400,6 +400,13 @@ describe.skipIf(lacksQemu)("with a replica", () => {
     await must("vm delete db --yes", ...waits);
   });
 
+  test("many requests for the status at once do not block the pool", async () => {
+    await createWithReplica();
+    const n2 = cluster.node("n2");
+    await Promise.all(Array.from({ length: 40 }, () => n2.ask((client) => client.vm.get({ name: "db" }))));
+    await must("vm start db --wait --timeout 2m");
+  });
+
   test("chmod and chown cost no comparison", async () => {
     await createWithReplica();
     await write("newer", 6, "n2", "n3");

@@ -266,7 +266,7 @@ export class LocalExecutor {
   serveCopy(request: LinkCopyRequest, signal: AbortSignal): ReturnType<CopyKeeper["serve"]> {
     const serve = () => this.#copyKeeper.serve(request, signal);
     const isRegular = ["check", "sync", "hash"].includes(request.step) && isUuid(request.uuid);
-    return isRegular ? unlessStalled(this.#options.runs.of(request.uuid), serve) : serve();
+    return isRegular ? unlessStalled(this.#options.runs.of(request.uuid), serve, "stamps") : serve();
   }
 
   /** Returns the information about a VM that only this node has. */

@@ -322,7 +322,9 @@ export class LocalVms {
     const { machine, self, runs } = this.#options;
     if (vm.owner !== self || vm.disk !== "made" || listCopies(machine(), vm.uuid).length === 0) return {};
     if (this.hasJob(vm.uuid, "adopt", "restore")) return { isChecking: true };
-    const check = unlessStalled(runs.of(vm.uuid), () => this.disks.ownFileOf(vm)).catch(fallBack(null, "UserError"));
+    const check = unlessStalled(runs.of(vm.uuid), () => this.disks.ownFileOf(vm), "stamps").catch(
+      fallBack(null, "UserError"),
+    );
     const ownFile = await within(dataLookMs, check, null);
     return ownFile === null ? { isChecking: true } : { ownFile };
   }

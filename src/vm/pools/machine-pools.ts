@@ -98,7 +98,7 @@ export class MachinePools {
         await watchAt(directory).check();
         watchAt(directory).require(use);
       },
-      bounded: (directory, work) => this.at(directory)?.watch.bounded(work) ?? work(),
+      bounded: (directory, work, lane) => this.at(directory)?.watch.bounded(work, lane) ?? work(),
     };
   }
 

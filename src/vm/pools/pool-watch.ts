@@ -6,6 +6,7 @@
 import { UserError } from "../../base/errors.ts";
 import { logUnexpected } from "../../system/expected-errors.ts";
 import { within } from "../../base/time-limits.ts";
+import type { PoolLane } from "../driver.ts";
 import { type PoolProblem, type PoolSpace, probePool } from "./pool-directory.ts";
 import { fileThreads } from "../../system/file-threads.ts";
 
@@ -22,6 +23,12 @@ export interface PoolWatchOptions {
   readonly stallMs?: number | undefined;
 }
 
+/** The running calls of `bounded`, and the queued ones. */
+interface Lane {
+  readonly calls: Set<Promise<unknown>>;
+  readonly queued: (() => void)[];
+}
+
 export class PoolWatch {
   readonly #options: PoolWatchOptions;
   #problem: PoolProblem | null = unchecked;
@@ -30,9 +37,10 @@ export class PoolWatch {
   #isRecovered = false;
   #check: Promise<void> = Promise.resolve();
   #nextCheck: Promise<void> | null = null;
-  /** The running calls of `bounded`, and the queued ones. */
-  readonly #calls = new Set<Promise<unknown>>();
-  readonly #queued: (() => void)[] = [];
+  readonly #lanes: Readonly<Record<PoolLane, Lane>> = {
+    files: { calls: new Set(), queued: [] },
+    stamps: { calls: new Set(), queued: [] },
+  };
   readonly #onStall = new Set<() => void>();
 
   constructor(options: PoolWatchOptions) {
@@ -79,22 +87,23 @@ export class PoolWatch {
   }
 
   /** Queues a short `work`. Throws if the pool stalls; the pool then counts as stalled until `work` has ended. */
-  bounded<T>(work: () => Promise<T>): Promise<T> {
+  bounded<T>(work: () => Promise<T>, lane: PoolLane = "files"): Promise<T> {
+    const { calls, queued } = this.#lanes[lane];
     return new Promise((resolve, reject) => {
       const giveUp = (): void => reject(this.#error());
       const begin = (): void => {
         const call = Promise.resolve().then(work);
-        this.#calls.add(call);
+        calls.add(call);
         void call.then(resolve, reject).then(() => {
           this.#onStall.delete(giveUp);
-          this.#calls.delete(call);
-          this.#queued.shift()?.();
+          calls.delete(call);
+          queued.shift()?.();
         });
       };
       this.#onStall.add(giveUp);
       // During a stall, start at once: `require` fails the work before it touches the pool.
-      if (this.#isStalled || this.#calls.size < mostCalls) begin();
-      else this.#queued.push(begin);
+      if (this.#isStalled || calls.size < mostCalls) begin();
+      else queued.push(begin);
     });
   }
 
@@ -123,8 +132,9 @@ export class PoolWatch {
     this.#problem = { kind: "away", text };
     for (const giveUp of this.#onStall) giveUp();
     this.#onStall.clear();
-    for (const begin of this.#queued.splice(0)) begin();
-    void Promise.allSettled([probing, ...this.#calls]).then(() => {
+    const lanes = Object.values(this.#lanes);
+    for (const begin of lanes.flatMap(({ queued }) => queued.splice(0))) begin();
+    void Promise.allSettled([probing, ...lanes.flatMap(({ calls }) => [...calls])]).then(() => {
       this.#isStalled = false;
       return this.check();
     });

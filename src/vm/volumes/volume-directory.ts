@@ -16,7 +16,7 @@ import { recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { firstDescriptor, type Inherited, inheritedPath } from "../confinement/confined-command.ts";
 import { confinedUser } from "../confinement/confined-directory.ts";
-import type { RunDir } from "../driver.ts";
+import type { PoolLane, RunDir } from "../driver.ts";
 import { type Permit, removeLinkedTree, removeTemporary } from "../permits/destructive-calls.ts";
 
 export const poolLink = "pool";
@@ -71,9 +71,9 @@ export async function confirmPool(dir: RunDir): Promise<void> {
 }
 
 /** Runs a short `work` on the volume directory, which other VMs may wait for. Throws if the pool stalls meanwhile. */
-export function unlessStalled<T>(dir: RunDir, work: () => Promise<T>): Promise<T> {
+export function unlessStalled<T>(dir: RunDir, work: () => Promise<T>, lane?: PoolLane): Promise<T> {
   const pool = poolOf(dir);
-  return pool === null || dir.pools === undefined ? work() : dir.pools.bounded(pool, work);
+  return pool === null || dir.pools === undefined ? work() : dir.pools.bounded(pool, work, lane);
 }
 
 /** Checks the pool that has the volume, or that will get it. */

@@ -116,7 +116,11 @@ export class DiskChecks {
       await this.report(uuid, mismatchDamage(verdict, volumePath(dir)));
     if (ownFileBy(verdict) === "damaged") return "damaged";
     // For a replica, this only keeps its layout note up to date. Its stamp shows a change.
-    const misfit = await unlessStalled(dir, () => (isOwner ? this.#findMisfit(uuid) : findMisfit(this.#options, uuid)));
+    const misfit = await unlessStalled(
+      dir,
+      () => (isOwner ? this.#findMisfit(uuid) : findMisfit(this.#options, uuid)),
+      "stamps",
+    );
     return isOwner && misfit !== null ? "damaged" : ownFileBy(verdict);
   }
 

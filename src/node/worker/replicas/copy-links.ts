@@ -368,7 +368,7 @@ export class CopyLinks {
     let reported: DiskFault | null = null;
     let ticks = 0;
     let isDamaged = false;
-    const find = () => unlessStalled(this.#options.runs.of(uuid), () => this.#vms.disks.find(uuid));
+    const find = () => unlessStalled(this.#options.runs.of(uuid), () => this.#vms.disks.find(uuid), "stamps");
     const inspect = async (): Promise<void> => void (isDamaged = (await find()) !== null);
     const timer = setInterval(() => {
       if (over.aborted || this.#vms.handleOf(uuid) !== handle) return clearInterval(timer);

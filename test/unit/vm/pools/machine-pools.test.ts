@@ -101,6 +101,13 @@ test("a pool that hangs refuses calls, releases those who wait, and returns afte
   closeSync(reader);
 });
 
+test("many checks of stamps at once leave room for the calls that they wait for", async () => {
+  const dir = (await TestPools.with(["fast"])).runDir("fast");
+  await makeRunDirectory(dir);
+  const check = () => unlessStalled(dir, () => findData(dir, { driver: "qemu" }), "stamps");
+  expect(await Promise.all(Array.from({ length: 40 }, check))).not.toContain(true);
+});
+
 test("pools outlive the daemon, and keep their size unless another one is given", async () => {
   const machine = await TestPools.with(["fast"]);
   await machine.add("fast", `${machine.path("fast")}/`, 7);
