@@ -14,7 +14,8 @@ import { cookieOf } from "./console-guard.ts";
 const bytesOf = (text: string): Buffer => Buffer.from(text, "base64url");
 
 function combined(one: string, other: string): string {
-  const [first, second] = [bytesOf(one), bytesOf(other)];
+  const first = bytesOf(one);
+  const second = bytesOf(other);
   if (first.length !== second.length) return "";
   return Buffer.from(first.map((byte, at) => byte ^ second.readUInt8(at))).toString("base64url");
 }
