@@ -374,6 +374,24 @@ describe("files", () => {
     expect(packed.map(({ path }) => path)).toEqual([]);
   });
 
+  test("a field of the model that sounds like a credential is marked as one, or is known to be none", () => {
+    const fields = sources
+      .filter(({ path }) => path.startsWith("machine/model/"))
+      .flatMap(({ path, text }) =>
+        [...text.matchAll(/readonly (\w*(?:secret|passw|webhook|token|accessKey|apiKey)\w*)\??: string/gi)].map(
+          ([, name]) => `${path.split("/").at(-1)} ${name}`,
+        ),
+      );
+    // These are hashes and ids of the cluster's own logins, or data of a guest.
+    expect([...new Set(fields)].sort()).toEqual([
+      "cloud-init.ts passwordHash",
+      "commands.ts tokenId",
+      "credential-record.ts password",
+      "records.ts tokenId",
+      "web-record.ts password",
+    ]);
+  });
+
   test("a line of a comment has at most 120 characters", () => {
     const wide = handwritten.flatMap(({ path, text }) =>
       text

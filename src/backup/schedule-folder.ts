@@ -8,6 +8,8 @@
  */
 
 import { randomUUID } from "node:crypto";
+import { UserError } from "../base/errors.ts";
+import { omitted } from "../machine/model/access/outside-credential.ts";
 import type { S3Access } from "../machine/model/disks/schedule-record.ts";
 import type { LogPosition } from "../schedule/backup-order.ts";
 import type { ArchiveHead } from "./archive-format.ts";
@@ -86,6 +88,10 @@ export async function headOf(store: FileStore, path: string): Promise<FileHead |
 
 /** Without `s3` the path is a directory. Only commands that use S3 load its client. */
 export async function storeFor(path: string, s3?: S3Access, options: StoreOptions = {}): Promise<FileStore> {
+  if (s3?.secretKey === omitted)
+    throw new UserError("WRONG_STATE", `the cluster lacks the S3 access key for ${path} since its restore`, {
+      next: "Repeat `blixard backup schedule` with BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY.",
+    });
   if (s3 === undefined) return directoryStore(options.beforeChange);
   const store = new (await import("./s3/s3-store.ts")).S3Store(path, s3, options);
   return options.readsVersions === true

@@ -6,6 +6,7 @@ import { connect, type Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { checkServerIdentity, createSecureContext } from "node:tls";
 import { isLoopback } from "../base/loopback-address.ts";
+import { omitted } from "../machine/model/access/outside-credential.ts";
 import type { MailSettings, TargetSettings } from "../machine/model/cluster/incident-record.ts";
 import type { WebhookFormat } from "../machine/model/cluster/webhook-format.ts";
 import { trustingContext } from "../system/authorities.ts";
@@ -44,6 +45,8 @@ const longestAnswer = 2_000;
 
 export async function deliver({ settings, message, only }: Delivery): Promise<Outcome> {
   const { webhook = "", format = "json", mail, authorities } = settings;
+  if ((mail?.login?.password ?? webhook) === omitted)
+    return { failure: `the cluster lacks its ${mail === undefined ? "webhook" : "password"} since a restore` };
   try {
     const trust = authorities && trustIn(authorities);
     if (mail === undefined) return { failure: await post(webhook, format, message, trust) };

@@ -1,5 +1,6 @@
 /** Chooses the format of a webhook for which none is given. */
 
+import { omitted } from "../machine/model/access/outside-credential.ts";
 import type { TargetSettings } from "../machine/model/cluster/incident-record.ts";
 import type { WebhookFormat } from "../machine/model/cluster/webhook-format.ts";
 
@@ -15,12 +16,14 @@ const addressPatterns: readonly (readonly [RegExp, WebhookFormat])[] = [
 
 /** Returns the format of the service that has this address, if the address tells. */
 export function formatOfAddress(webhook: string): WebhookFormat | undefined {
+  if (webhook === omitted) return undefined;
   const { hostname, pathname, search } = new URL(webhook);
   return addressPatterns.find(([pattern]) => pattern.test(`${hostname}${pathname}${search}`))?.[1];
 }
 
 /** A target keeps its format if its server is unchanged, because a program there may depend on that format. */
 export function defaultFormat(webhook: string, before: TargetSettings | undefined): WebhookFormat {
+  if (before?.webhook === omitted) return before.format ?? formatOfAddress(webhook) ?? "json";
   const keepsServer = before?.webhook !== undefined && new URL(before.webhook).origin === new URL(webhook).origin;
   return (keepsServer ? before.format : formatOfAddress(webhook)) ?? "json";
 }

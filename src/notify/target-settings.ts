@@ -6,6 +6,7 @@ import { either, flag, withFlags } from "../base/flagged-text.ts";
 import type { Phrase } from "../base/phrase.ts";
 import { certificatesIn } from "../base/pem-certificates.ts";
 import { hasUnescapedLogin } from "../base/url-login.ts";
+import { omitted } from "../machine/model/access/outside-credential.ts";
 import type { TargetSettings } from "../machine/model/cluster/incident-record.ts";
 import { type WebhookFormat, webhookFormats } from "../machine/model/cluster/webhook-format.ts";
 
@@ -67,5 +68,5 @@ const refusal = (message: string, next: string | Phrase): UserError =>
 
 /** Of a webhook, only the server is shown. */
 export function destinationOf({ webhook = "", mail }: TargetSettings): string {
-  return mail === undefined ? (urlIn(webhook)?.origin ?? "") : `${mail.to.join(", ")} by ${mail.server}`;
+  return mail === undefined ? (urlIn(webhook)?.origin ?? omitted) : `${mail.to.join(", ")} by ${mail.server}`;
 }

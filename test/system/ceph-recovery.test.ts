@@ -100,13 +100,21 @@ step("the restored cluster changes nothing in Ceph, whatever it is asked", async
   const before = await stateOfCeph();
   trial = await run.cluster(0);
   const node = await trial.make("r1");
-  succeeded(
-    await run.cli(["cluster", "restore", backup, "--data-dir", node.dataDir, "--id", "r1", "--address", node.address]),
-  );
+  const place = ["--data-dir", node.dataDir, "--id", "r1", "--address", node.address];
+  const restored = succeeded(await run.cli(["cluster", "restore", backup, ...place]));
+  expect(restored.stderr).toContain("the Ceph key of pool big");
   node.launchOptions = living.cluster.any.launchOptions;
   await node.start();
   await trial.leader();
   await trial.work("--cpus", "8", "--memory", "512");
+  // A backup in clear has no key.
+  const warnings = async () => (await node.json(["cluster", "health", "--members"])).warnings.join();
+  expect(await warnings()).toContain("lacks the Ceph key of pool big");
+  const confirmed = await node.cli(["pool", "confirm", "big"]);
+  expect([confirmed.status === 0, confirmed.stderr]).toEqual([false, expect.stringContaining("lacks its key")]);
+  expect([await stateOfCeph(), guestsIn(node.dataDir)]).toEqual([before, []]);
+  await expectSettingsWithoutTrial(trial);
+  expect(await warnings()).not.toContain("lacks the Ceph key");
   for (const name of ["db", "idle", "spare", "two", "old"])
     await until(`${name} is on r1`, async () => expect((await trial.vm(name)).ownerName).toBe("r1"));
   await give("vm delete spare --yes");
@@ -124,7 +132,6 @@ step("the restored cluster changes nothing in Ceph, whatever it is asked", async
     expect(status, line).not.toBe(0);
   }
   expect((await node.cli(["vm", "status", "db"])).stdout).toContain("blixard pool confirm big");
-  await expectSettingsWithoutTrial(trial);
   await draw(db, "   c");
   expect(await stateOfCeph()).toEqual(before);
   expect(guestsIn(node.dataDir)).toEqual([]);

@@ -108,9 +108,9 @@ test("S3 has no secret of an encrypted schedule, whose recovery key restores eve
   const all = { ...secrets, ...keySecrets(key) };
   expect(fs.readdirSync(join(server.bucket, "away"))).toHaveLength(4);
   expect(filesWith(join(server.bucket, "away"), all)).toEqual({});
-  // The same search finds all but the key in the files of the other schedule.
+  // The same search finds the data in the files of the other schedule, but neither key.
   const inClear = Object.values(filesWith(join(server.bucket, "clear"), all)).flat();
-  expect(new Set(inClear)).toEqual(new Set(Object.keys(secrets)));
+  expect(new Set(inClear)).toEqual(new Set(["disk", "settings", "store"]));
   const shown = await Promise.all([["events"], ["export"], ["backup", "list", "--json"]].map((args) => node.cli(args)));
   const texts = [...changes, ...shown].map(({ stdout, stderr }) => stdout + stderr);
   expect(secretsIn(Buffer.from(texts.join() + node.log), keySecrets(key))).toEqual([]);
@@ -137,6 +137,61 @@ test("S3 has no secret of an encrypted schedule, whose recovery key restores eve
   );
   await node.json(["backup", "remove", "clear"]);
   await Promise.all([restored.stop(), server.stop()]);
+});
+
+test("only an encrypted backup has credentials, and a restored cluster lists those that it lacks", async ({ skip }) => {
+  skip(missingS3Server() !== null, missingS3Server() ?? "");
+  const server = await startS3Server(folder("second-server"));
+  const source = (await run.cluster(1, steadyVms)).any;
+  const environment = { BLIXARD_S3_ACCESS_KEY: s3Key.accessKey, BLIXARD_S3_SECRET_KEY: s3Key.secretKey };
+  const target = ["--to", "s3://backups", "--endpoint", server.endpoint];
+  const schedule = ["backup", "schedule", "far", "--cluster", ...farOff, ...target, "--keep", "1"];
+  fs.writeFileSync(pathOf("password"), "s3cr3t-of-the-mail");
+  const login = ["--smtp-user", "blixard", "--password-file", pathOf("password")];
+  const mail = ["notify", "add", "ops", "--mail", "ops@example.org", "--smtp", "smtp://127.0.0.1:1", ...login];
+  const webhook = ["notify", "add", "chat", "--webhook", "http://127.0.0.1:1/s3cr3t-of-the-chat"];
+  const enterAll = async (into: TestNode): Promise<void> => {
+    for (const words of [schedule, mail, webhook]) succeeded(await run.cli([...words, "--addr", into.address], { environment }));
+  };
+  const lacks = async (one: TestNode): Promise<string[]> => {
+    const { warnings } = await one.json(["cluster", "health", "--members"]);
+    return warnings.flatMap((text: string) => /^the cluster lacks (.*) since its restore/.exec(text)?.[1] ?? []);
+  };
+  await source.json(["worker", "register"]);
+  await enterAll(source);
+  await source.json(["backup", "run", "far", "--wait"]);
+  const key = keyFile("whole.key", randomBytes(32));
+  await source.json(["cluster", "backup", pathOf("whole.backup"), ...key]);
+  const { stderr } = succeeded(await source.cli(["cluster", "backup", pathOf("bare.backup")]));
+  await source.stop();
+  expect(stderr).toContain("user data, variables and key-value data in clear");
+  const marks = { access: Buffer.from(s3Key.accessKey), s3: secrets.s3, others: Buffer.from("s3cr3t-of-the") };
+  expect([secretsIn(fs.readFileSync(pathOf("bare.backup")), marks), filesWith(server.bucket, marks)]).toEqual([[], {}]);
+
+  const whole = await restoredCluster("whole", pathOf("whole.backup"), ...key);
+  expect(await lacks(whole)).toEqual([]);
+  expect(await whole.ask((client) => client.cluster.readScheduleKey({ name: "far" }))).toMatchObject(s3Key);
+  await whole.stop();
+
+  const wanted = ["the S3 access key of schedule far", "the webhook of target chat", "the mail password of target ops"];
+  const place = ["--data-dir", pathOf("unused"), "--id", "unused", "--address", "127.0.0.1:1"];
+  const said = succeeded(await run.cli(["cluster", "restore", pathOf("bare.backup"), ...place])).stderr;
+  expect(said.replaceAll(/\s+/g, " ")).toMatch(new RegExp(`Enter these again: ${wanted.join(".*")}`));
+  const bare = await restoredCluster("bare", pathOf("bare.backup"));
+  await bare.json(["worker", "register"]);
+  expect(await lacks(bare)).toEqual(wanted);
+  const files = fs.readdirSync(join(server.bucket, "far"));
+  const failed = await bare.cli(["backup", "run", "far", "--resume", "--wait"]);
+  expect([failed.status, failed.stderr]).toEqual([1, expect.stringContaining("lacks the S3 access key")]);
+  expect(fs.readdirSync(join(server.bucket, "far"))).toEqual(files);
+  expectRefusal(await bare.cli(schedule), 2, "INVALID_ARGUMENT", /needs an S3 access key/);
+  expectRefusal(await bare.cli(["notify", "test", "chat"]), 1, "FAILED", /lacks its webhook/);
+  expectRefusal(await bare.cli(["notify", "test", "ops"]), 1, "FAILED", /lacks its password/);
+  expect((await bare.json(["notify", "list"])).targets).toHaveLength(2);
+  await enterAll(bare);
+  expect(await lacks(bare)).toEqual([]);
+  await bare.json(["backup", "run", "far", "--wait"]);
+  await Promise.all([bare.stop(), server.stop()]);
 });
 
 test("a schedule that gets a key keeps its files, and a backup in clear restores it without its key", async () => {

@@ -150,12 +150,13 @@ test(
     const dead = ["worker", "drain", other.name, "--dead", "--assert", "off", "--confirm", other.name];
     await eventually(() => r1.json(dead), waitMs, "the former worker has lost its lease");
     await r1.json(["vm", "delete", "c", "--wait"]);
-    // The restored state has the schedule with its key.
+    // The restored state has the schedule, but a backup in clear has no S3 access key.
+    expect((await r1.cli(["vm", "restore", "c", "--at", "latest"])).stderr).toContain("lacks the S3 access key");
+    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
     await r1.json(["vm", "restore", "c", "--at", "latest", "--node", "r1", "--start", "--wait"]);
     expect(await textOf(r1, "c")).toBe("crecious");
     await r1.json(["vm", "stop", "c", "--wait"]);
     // It deletes no file of the former cluster.
-    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
     await r1.json([
       "backup",
       "schedule",

@@ -58,3 +58,6 @@ export function unscheduledWarnings(vms: readonly string[]): readonly string[] {
   const names = `${vms.slice(0, mostWarnings).join(", ")}${vms.length > mostWarnings ? " and others" : ""}`;
   return [`no schedule backs up ${vms.length === 1 ? "VM" : "the VMs"} ${names}; ask an admin for one`];
 }
+
+export const clearStateNote =
+  "the backup of the state has user data, variables and key-value data in clear, and no credentials for other systems";

@@ -7,6 +7,7 @@ import type {
   GroupStatus,
   BlockedFailovers,
   DamagedDisks,
+  LackingCredential,
   MissingCopies,
   NotifyTargetView,
   Sharding,
@@ -43,6 +44,7 @@ export interface ClusterSurvey {
   readonly blockedFailovers?: BlockedFailovers | null;
   readonly damagedDisks?: DamagedDisks | null;
   readonly failingTargets?: readonly NotifyTargetView[];
+  readonly lackingCredentials?: readonly LackingCredential[];
 }
 
 /** The state in which all goals were reached. */
@@ -63,7 +65,8 @@ export async function surveyCluster(
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
   const status = await client.cluster.clusterStatus({ withCopies }, options);
   const { wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets } = status;
-  return { nodes, wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets };
+  const lacks = { missingCopies, damagedDisks, failingTargets, lackingCredentials: status.lackingCredentials };
+  return { nodes, wantedVoters, sharding, blockedFailovers, ...lacks };
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */

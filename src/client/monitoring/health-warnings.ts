@@ -26,6 +26,7 @@ export type WarningTopic =
   | "vms"
   | "nodes"
   | "certificates"
+  | "credentials"
   | "redundancy"
   | "failover"
   | "disks"
@@ -74,6 +75,9 @@ async function clusterWarnings(
   return {
     nodes: nodeWarnings(nodes),
     certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
+    credentials: (survey.lackingCredentials ?? []).map(
+      ({ what, command }) => `the cluster lacks ${what} since its restore; ${command}`,
+    ),
     redundancy: redundancyWarnings(survey),
     failover: failoverWarnings(survey),
     disks: [...slowDisks(nodes), ...poolWarnings((await daemon.read(listedPools)) ?? [])],

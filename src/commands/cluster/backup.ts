@@ -7,7 +7,7 @@ import { backedUp } from "../../cli/views/disks/archive-view.ts";
 export default class ClusterBackup extends DaemonCommand {
   static override summary = "Write the replicated state to a file.";
   static override description =
-    "The file contains the replicated state with the key-value data of all shards and a checksum, including all writes that were acknowledged before. Only you can read it, since values may be secrets. It has the keys of encrypted schedules only with --key-file. It contains no disks of VMs: `vm backup --all` writes them.";
+    "The file contains the replicated state with the key-value data of all shards and a checksum, including all writes that were acknowledged before. Only you can read it, since values may be secrets. Only with --key-file does it have the keys of encrypted schedules, and the credentials for S3, Ceph, mail, webhooks and OIDC. It contains no disks of VMs: `vm backup --all` writes them.";
   static override examples = [
     "<%= config.bin %> cluster backup monday.backup",
     "<%= config.bin %> cluster backup last.backup --stale",

@@ -8,6 +8,7 @@ import type { Member } from "../../raft/configuration.ts";
 import { pinnedTo } from "../../machine/decisions/failover/pinning.ts";
 import { mayHaveData } from "../../machine/decisions/disks/local-volume.ts";
 import { listVms, listWorkers } from "../../machine/state/query.ts";
+import { type LackingCredential, lackingCredentials } from "../../machine/state/omitted-credentials.ts";
 import { isOnCephPool, listCephPools } from "../../machine/state/ceph-volumes.ts";
 import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import { credentialLevel, lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
@@ -84,6 +85,8 @@ export interface Founded {
   readonly disks: readonly { readonly worker: string; readonly vms: readonly string[] }[];
   /** The Ceph pools, which stay unused until an admin confirms them. Only if there are some. */
   readonly unconfirmedPools?: readonly string[];
+  /** What a backup in clear has left out. Only if there is something. */
+  readonly lackingCredentials?: readonly LackingCredential[];
   /** Only if the cluster had shards. */
   readonly merged?: Merged;
 }
@@ -302,7 +305,12 @@ async function found(
   const formerWorkers = former.map((worker) => worker.name).sort();
   const unconfirmedPools = listCephPools(machine).map((pool) => pool.name);
   const done = { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers, disks };
-  return unconfirmedPools.length === 0 ? done : { ...done, unconfirmedPools };
+  const lacking = lackingCredentials(machine);
+  return {
+    ...done,
+    ...(unconfirmedPools.length > 0 && { unconfirmedPools }),
+    ...(lacking.length > 0 && { lackingCredentials: lacking }),
+  };
 }
 
 async function stage(storage: Storage, group: string, token: string, rows: Iterable<Row>): Promise<void> {

@@ -9,6 +9,7 @@ import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { omitted } from "../../machine/model/access/outside-credential.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 import { toolPath } from "../network/tools.ts";
@@ -20,6 +21,8 @@ const defaultTimeoutMs = 30_000;
 const longestRequestMs = 60_000;
 const configFile = "ceph.conf";
 const keyringFile = "keyring";
+/** Follows the name of a pool. */
+export const lacksKey = "lacks its key since the restore of the cluster";
 /** The exit status of `timeout` if it does not find the program. */
 const notFoundStatus = 127;
 const mostComplaintLength = 64 * 1024;
@@ -86,6 +89,10 @@ export class CephRunner {
 
   async #run(program: Program, args: readonly string[], options: RunOptions): Promise<string> {
     const { timeoutMs = defaultTimeoutMs, signal } = options;
+    if (this.access.key === omitted) {
+      const { name } = this.access;
+      throw new CephError("refused", null, `the pool ${name} ${lacksKey}`, `Repeat \`blixard pool add ${name}\`.`);
+    }
     await this.#writeFiles();
     signal?.throwIfAborted();
     const seconds = Math.ceil(Math.min(timeoutMs, longestRequestMs) / 1_000);

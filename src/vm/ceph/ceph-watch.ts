@@ -1,10 +1,11 @@
 /** Knows whether this machine can use one Ceph pool. Nobody waits for a check, and there is one at a time. */
 
+import { omitted } from "../../machine/model/access/outside-credential.ts";
 import type { PoolSpace } from "../pools/pool-directory.ts";
 import type { CephAccess } from "./ceph-files.ts";
 import { diagnose, fsidOf, fsidProblem, hasInactiveGroups, missingPackage, problemOf } from "./ceph-probe.ts";
 import { type CephHealth, probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./ceph-probe.ts";
-import type { CephRunner, RunOptions } from "./ceph-runner.ts";
+import { type CephRunner, lacksKey, type RunOptions } from "./ceph-runner.ts";
 
 const checkEveryMs = 10_000;
 /** Check interval while the pool has a problem, so that its recovery is noticed soon. */
@@ -67,7 +68,7 @@ export class CephWatch {
   }
 
   async #check(): Promise<string | null> {
-    const missing = await missingPackage();
+    const missing = this.ceph.access.key === omitted ? lacksKey : await missingPackage();
     if (missing !== null) {
       this.#diagnosed = undefined;
       return missing;

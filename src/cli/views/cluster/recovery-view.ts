@@ -196,6 +196,12 @@ function mergedNotes({ shards, keys, raisedLimitMib, sources = [] }: Merged): re
   ];
 }
 
+function credentialNotes({ lackingCredentials = [] }: Founded): readonly string[] {
+  if (lackingCredentials.length === 0) return [];
+  const lines = lackingCredentials.map(({ what, command }) => `  ${what}: ${command}`);
+  return [["a backup in clear has no credentials for other systems. Enter these again:", ...lines].join("\n")];
+}
+
 /** The answer after a recovery or a restore. */
 export function founded(done: Founded, verb: "recovered" | "restored", evidence: Evidence | null): Answer {
   const {
@@ -219,6 +225,7 @@ export function founded(done: Founded, verb: "recovered" | "restored", evidence:
     notes: [
       `start it with \`blixard node start --id ${name} --data-dir ${dataDir} …\`, then let other nodes join`,
       ...(merged === undefined ? [] : mergedNotes(merged)),
+      ...credentialNotes(done),
       ...disks.map(
         ({ worker, vms }) =>
           `the former ${worker} has the disks of ${vms.join(", ")}: if it has survived, run \`blixard join TOKEN --keep-disks\` there to keep them`,

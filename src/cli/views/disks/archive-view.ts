@@ -1,6 +1,7 @@
 /** Archives of VMs as answers. */
 
 import type { Answer } from "../../terminal/answer.ts";
+import { clearStateNote } from "../../../client/backups/schedule-notes.ts";
 import { formatBytes } from "../../../client/values/size.ts";
 import type { VmBackup } from "../../../backup/vm-backup.ts";
 import type { FailedBackup } from "../../../backup/vm-backup-all.ts";
@@ -47,7 +48,7 @@ export function backedUp(path: string, { head, rows, bytes }: WrittenBackup, key
     json: { file: path, clusterId, epoch, level, group, index, term, rows, bytes, ...(listed && { shards: listed }) },
     notes: [
       "the backup contains no disks of VMs; write them with `blixard vm backup --all DIRECTORY`",
-      ...(keyId === undefined ? [] : [keyFileNote(keyId)]),
+      keyId === undefined ? `${clearStateNote}; --key-file encrypts it` : keyFileNote(keyId),
     ],
     text: () => `${path}: ${rows} rows of group ${group} at index ${index}${more}, level ${level}, ${bytes} bytes`,
   };

@@ -23,6 +23,7 @@ import { type Cell, renderTable } from "../table.ts";
 import {
   lockWarning,
   recoveryKeyWarning,
+  clearStateNote,
   problemLine,
   unscheduledWarnings,
 } from "../../../client/backups/schedule-notes.ts";
@@ -76,11 +77,15 @@ function encryptionNotes(
   isKeyChosen: boolean,
 ): readonly string[] {
   if (schedule === null) return [];
-  const { encrypt, endpoint, keyId, encryptedSinceMs } = schedule;
+  const { encrypt, endpoint, cluster, keyId, encryptedSinceMs } = schedule;
+  if (!encrypt && !changed) return [];
   if (!encrypt)
-    return endpoint === "" || !changed
-      ? []
-      : ["whoever can read the bucket can read all disks and secrets in it; repeat the command with --encrypt"];
+    return [
+      ...(cluster ? [`${clearStateNote}; --encrypt encrypts it`] : []),
+      ...(endpoint === ""
+        ? []
+        : ["whoever can read the bucket can read all disks and secrets in it; repeat the command with --encrypt"]),
+    ];
   if (recoveryKey === "" && !isKeyChosen) return [`it stays encrypted with the key ${keyId}`, ...keyLine(schedule)];
   return [
     isKeyChosen ? keyFileNote(keyId) : recoveryKeyWarning,

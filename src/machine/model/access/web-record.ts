@@ -6,13 +6,14 @@
 import { isBoolean, isCount, isListOf, isMessage, isName, isOneOf, isSha256, isShape } from "../check-value.ts";
 import { type Check, type Shape, orNull, shape } from "../check-value.ts";
 import type { Name } from "../names.ts";
+import type { OutsideCredential } from "./outside-credential.ts";
 import { type Role, roles } from "./role.ts";
 import { areProjects, type Projects } from "./project-rights.ts";
 
 export interface OidcSettings {
   readonly issuer: string;
   readonly clientId: string;
-  readonly clientSecret?: string;
+  readonly clientSecret?: OutsideCredential;
   /** The claim that lists the groups of a user. */
   readonly groupsClaim: string;
   readonly roles: readonly { readonly group: string; readonly role: Role }[];

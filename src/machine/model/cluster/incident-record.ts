@@ -6,6 +6,7 @@
 
 import { isCount, isIdentifier, isListOf, isMessage, isName, isOneOf, isShape } from "../check-value.ts";
 import { type Shape, shape } from "../check-value.ts";
+import type { OutsideCredential } from "../access/outside-credential.ts";
 import type { Name } from "../names.ts";
 import { type WebhookFormat, webhookFormats } from "./webhook-format.ts";
 
@@ -14,12 +15,12 @@ export interface MailSettings {
   readonly from: string;
   /** `smtp://HOST:PORT`, or `smtps://HOST:PORT` for TLS from the first byte. */
   readonly server: string;
-  readonly login?: { readonly user: string; readonly password: string };
+  readonly login?: { readonly user: string; readonly password: OutsideCredential };
 }
 
 /** It has either `webhook` or `mail`. The URL of a webhook is a secret. */
 export interface TargetSettings {
-  readonly webhook?: string;
+  readonly webhook?: OutsideCredential;
   /** Absent: `json`. */
   readonly format?: Exclude<WebhookFormat, "json">;
   readonly mail?: MailSettings;

@@ -15,6 +15,7 @@ import {
   matches,
 } from "../check-value.ts";
 import { type Shape, shape } from "../check-value.ts";
+import type { OutsideCredential } from "../access/outside-credential.ts";
 import type { Name } from "../names.ts";
 
 export const mostCephPools = 16;
@@ -28,7 +29,7 @@ export interface CephPoolSettings {
   /** Without the prefix `client.`. */
   readonly user: string;
   /** The cephx key of `user`. No event, trace, export, list or refusal may contain it. */
-  readonly secretKey: string;
+  readonly secretKey: OutsideCredential;
   /** Settings of `ceph.conf`, such as `mon_host`. */
   readonly config: Readonly<Record<string, string>>;
   /** The capacity that placement may assign. */

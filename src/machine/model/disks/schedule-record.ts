@@ -15,6 +15,7 @@ import {
   shape,
   type Shape,
 } from "../check-value.ts";
+import type { OutsideCredential } from "../access/outside-credential.ts";
 import type { Name, NodeId } from "../records.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { scheduleLimits } from "./schedule-limits.ts";
@@ -25,8 +26,8 @@ export type KeepRule = { readonly [Period in "latest" | "days" | "weeks" | "mont
 export interface S3Access {
   readonly endpoint: string;
   readonly region: string;
-  readonly accessKey: string;
-  readonly secretKey: string;
+  readonly accessKey: OutsideCredential;
+  readonly secretKey: OutsideCredential;
 }
 
 export interface ScheduleSettings {

@@ -2,8 +2,8 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { levelOf } from "../../../machine/model/level.ts";
-import type { ScheduleRecord } from "../../../machine/model/disks/schedule-record.ts";
 import { shardOf, type Layout } from "../../../machine/model/kv/shard-layout.ts";
+import { withoutCredentials } from "../../../machine/state/omitted-credentials.ts";
 import type { BackupChunk, BackupRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -64,14 +64,6 @@ function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snaps
   };
 }
 
-/** Removes the backup key but keeps encryption on, so that a restored cluster writes no plaintext backups. */
-function withoutKey(value: string): string {
-  const record = JSON.parse(value) as ScheduleRecord;
-  if (record.encryption === undefined) return value;
-  const { key: _, ...encryption } = record.encryption;
-  return JSON.stringify({ ...record, encryption });
-}
-
 /** Leaves out the keys that the group has given away and not deleted yet. */
 async function* pagesOf(snapshot: GroupSnapshot, shard: number, layout: Layout | null, withKeys: boolean) {
   for (;;) {
@@ -81,7 +73,7 @@ async function* pagesOf(snapshot: GroupSnapshot, shard: number, layout: Layout |
     if (read.length === 0) return;
     const rows = read
       .filter(({ table, key }) => layout === null || table !== "kv" || shardOf(key, layout) === shard)
-      .map((row) => (row.table === "schedule" && !withKeys ? { ...row, value: withoutKey(row.value) } : row))
+      .map((row) => (withKeys ? row : { ...row, value: withoutCredentials(row.table, row.value) }))
       .map(({ table, key, value }): BackupRow => (shard === 0 ? [table, key, value] : [table, key, value, shard]));
     if (rows.length > 0) yield { rows: Buffer.from(JSON.stringify(rows)), last: false };
     // The reader holds megabytes of rows, and returns them without a turn of the event loop.

@@ -15,6 +15,7 @@ import {
   scheduleGuardLevel,
   singleBackupLevel,
 } from "../../../machine/model/level.ts";
+import { omitted } from "../../../machine/model/access/outside-credential.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type {
   BackupCommand,
@@ -196,7 +197,7 @@ function offerOf({ schedule, recoveryKey }: SetScheduleRequest): OfferedKey | un
 /** Stored credentials are never sent to another endpoint. */
 function accessOf(asked: SetScheduleRequest, endpoint: string, stored: S3Access | undefined) {
   const { accessKey = "", secretKey = "" } = (stored?.endpoint === endpoint ? stored : asked.key) ?? {};
-  if (accessKey !== "" || secretKey !== "") return { accessKey, secretKey };
+  if (accessKey + secretKey !== "" && secretKey !== omitted) return { accessKey, secretKey };
   throw new UserError("INVALID_ARGUMENT", `schedule ${asked.name} needs an S3 access key for its endpoint`, {
     next: "Set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY, or send `key`.",
   });

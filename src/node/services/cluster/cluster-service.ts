@@ -51,6 +51,7 @@ import { missingCopies } from "../disks/replica-view.ts";
 import { groupStatus } from "../views.ts";
 import type { ProjectHandlers } from "../vms/project-service.ts";
 import type { NetworkHandlers } from "../networks/network-service.ts";
+import { lackingCredentials } from "../../../machine/state/omitted-credentials.ts";
 import { type NotifyHandlers, targetViews } from "../monitoring/notify-service.ts";
 import { preferLeader } from "./region-service.ts";
 import { shardingOf, type ShardHandlers } from "../kv/shard-service.ts";
@@ -161,7 +162,14 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
         damagedDisks(groupMember.machine),
       ]);
       const blocked = await failoverSurveys.view(groupMember.machine);
-      return { ...status, failingTargets, blockedFailovers: blocked, missingCopies: missing, damagedDisks: damaged };
+      return {
+        ...status,
+        failingTargets,
+        blockedFailovers: blocked,
+        missingCopies: missing,
+        damagedDisks: damaged,
+        lackingCredentials: lackingCredentials(groupMember.machine),
+      };
     },
 
     ...traceChecks(parts),

@@ -6,6 +6,7 @@ import { UserError } from "../../../base/errors.ts";
 import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
 import { type Role, roles } from "../../../machine/model/access/role.ts";
+import { omitted } from "../../../machine/model/access/outside-credential.ts";
 import type { OidcSettings } from "../../../machine/model/access/web-record.ts";
 import { mostProjects, type Projects, sortedProjects } from "../../../machine/model/access/project-rights.ts";
 import { isClientRefusal, secretProof, withFormFallback } from "./oidc-client-secret.ts";
@@ -106,6 +107,10 @@ export class OidcProvider {
 }
 
 async function discover({ issuer, clientId, clientSecret }: OidcSettings): Promise<Configuration> {
+  if (clientSecret === omitted)
+    throw new UserError("WRONG_STATE", `the cluster lacks its client secret for ${issuer} since a restore`, {
+      next: withFlags`An admin gives it to \`blixard cluster web\` with ${flag("oidc-secret-file")}.`,
+    });
   const client = await library();
   const url = new URL(issuer);
   const execute = [
