@@ -90,6 +90,7 @@ test.each([
       "vm/pools/volume-relocation.ts",
       "vm/snapshots/view-copy.ts",
       "vm/snapshots/view-reading.ts",
+      "vm/volumes/file-volume.ts",
       "vm/volumes/incoming-volume.ts",
     ],
   ],

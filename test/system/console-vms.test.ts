@@ -220,7 +220,8 @@ step("is offered a live move only while the cluster would accept it", async () =
   await tab.sees(/vm migrate web --to n\d --live/, "dialog");
   await tab.press("Cancel");
   await tab.press("Change");
-  await tab.fill("Ports", "0.0.0.0:27880:80");
+  // The running QEMU lacks the right to listen below 1024.
+  await tab.fill("Ports", "127.0.0.1:880:80");
   await tab.sees("From its next start on: Ports", "dialog");
   await tab.press("Change");
   await tab.closed();

@@ -77,10 +77,15 @@ const noAdvice: Readonly<Record<string, string>> = {
   "stop and delete the VM": "The title of a step in which `blixard demo` deletes its own VM.",
   "delete …": "What a user types on the web page to confirm the deletion of several VMs.",
   ...Object.fromEntries(
-    ['element … …_guest { "…" }', "chain … …_…", "set … …_…", "chain … pass", "table …"].map((object) => [
-      `delete ${object}`,
-      "A command for nft, which removes firewall rules.",
-    ]),
+    [
+      'element … …_guest { "…" }',
+      "chain … …_…",
+      "set … …_…",
+      "chain … pass",
+      "table …",
+      'element … … { "…" }',
+      "chain … …",
+    ].map((object) => [`delete ${object}`, "A command for nft, which removes firewall rules."]),
   ),
 };
 

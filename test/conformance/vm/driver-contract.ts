@@ -80,7 +80,8 @@ function describeLifecycle(fixture: Fixture): void {
       generation: expect.any(Number),
     });
 
-    // No record says that the VM is deleted.
+    // No record says that the VM is deleted, and its disk has data.
+    writeFileSync(join(vm.dir.path, "disk.raw"), "data", { flag: "r+" });
     await expect(driver.remove(vm.dir)).rejects.toMatchObject({ code: "CONFLICT" });
     await driver.remove(withRecords(vm.dir));
     await driver.remove(withRecords(vm.dir));

@@ -3,6 +3,7 @@
 import { dirname } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { InvariantViolation } from "../../../src/base/assert.ts";
+import { stateFromRows } from "../../../src/machine/state/state.ts";
 import type { ExecutorOptions } from "../../../src/node/worker/executor-options.ts";
 import { LocalVms, type VmWorker } from "../../../src/node/worker/local-vms.ts";
 import { JobGrants } from "../../../src/shell/job-grants.ts";
@@ -25,7 +26,8 @@ function carelessGrants(times: number): JobGrants {
 test.each(["is being launched", "runs"])("nothing starts or replaces a VM that %s", async (stage) => {
   const { uuid, dir, spec } = fixture.vm();
   const runs = { of: (uuid: string) => runDirectory(dirname(dir.path), uuid) };
-  const options = { drivers: new Map([["process", fixture.driver()]]), runs } as unknown as ExecutorOptions;
+  const machine = () => stateFromRows([]);
+  const options = { drivers: new Map([["process", fixture.driver()]]), runs, machine } as unknown as ExecutorOptions;
   const vms = new LocalVms(options, () => ({ grants: carelessGrants(1) }) as VmWorker);
   const launch = { kind: "launch", uuid, spec, generation: 1, leaseUntilMs: undefined, waits: false } as const;
   const launched = vms.perform(launch);

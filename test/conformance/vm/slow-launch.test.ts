@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { stateFromRows } from "../../../src/machine/state/state.ts";
 import type { ExecutorOptions } from "../../../src/node/worker/executor-options.ts";
 import { LocalVms } from "../../../src/node/worker/local-vms.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
@@ -22,7 +23,12 @@ test.each(["waits for its network", "is with the driver"])("a renewal reaches a 
   const runs = { of: (uuid: string) => runDirectory(dirname(dir.path), uuid) };
   let proceed = (): void => undefined;
   const networks = { prepare: () => new Promise<void>((go) => (proceed = go)), connect: () => undefined };
-  const options = { drivers: new Map([["process", fixture.driver()]]), runs, networks };
+  const options = {
+    drivers: new Map([["process", fixture.driver()]]),
+    runs,
+    networks,
+    machine: () => stateFromRows([]),
+  };
   const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined as never);
   const spec = stage === "is with the driver" ? vm.spec : ({ ...vm.spec, nics: [{ network: "lan" }] } as never);
 

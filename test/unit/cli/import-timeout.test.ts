@@ -25,7 +25,8 @@ test.for([
   ["the hash of a disk", "image", "import", at("vast.raw"), "--name", "a"],
   ["the comparison with a checksum", "image", "import", at("vast.raw"), "--name", "a", "--sha256", "0".repeat(64)],
   ["the conversion of an image", "image", "import", at("packed.gz"), "--name", "a"],
-  ["the conversion of the disk of a VM", "vm", "import", at("100.conf")],
+  // Without --dry-run, it would first ask the daemon whether the VM is admitted.
+  ["the conversion of the disk of a VM", "vm", "import", at("100.conf"), "--dry-run"],
 ])("it ends %s, and no file remains", async ([, ...command]) => {
   vi.stubEnv("PATH", `${scratch}:${process.env["PATH"]}`);
   vi.stubEnv("TMPDIR", at("tmp"));

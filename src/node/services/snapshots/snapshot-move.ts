@@ -30,7 +30,7 @@ export async function refuseLostSnapshots(
   const names = found.filter((one) => one.node === node && !isSafe(one)).map((one) => one.name);
   if (names.length > 0)
     throw phrasedError("WRONG_STATE", phrase("copy-has-snapshots", name, worker, names.join(", ")), {
-      next: `Nothing was deleted. \`blixard volume forget ${name} ${worker}\` moves them to the worker of the VM first.`,
+      next: "Nothing was deleted. First move them to the worker of the VM, with the action `move` of ChangeSnapshot. The command line does that by itself.",
     });
   const silent = unreachable.find((one) => one.node === node);
   if (silent === undefined) return;
