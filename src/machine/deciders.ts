@@ -36,6 +36,7 @@ import { decideBatch, decideOperation } from "./decisions/kv/tree.ts";
 import { decideLiveMigration } from "./decisions/migrations/live-migration.ts";
 import { decideMigrate, decideSwitch } from "./decisions/migrations/migration.ts";
 import { withOrigins } from "./decisions/migrations/origin.ts";
+import { decideGuestAccess } from "./decisions/networks/guest-access.ts";
 import { decideNetwork } from "./decisions/networks/network.ts";
 import { decidePreempt } from "./decisions/placement/preemption.ts";
 import { decideAdmit } from "./decisions/placement/waiting.ts";
@@ -207,6 +208,8 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "backup-run": decideBackup,
   "backup-advance": decideBackup,
   "backup-report": decideBackup,
+  "guest-access": decideGuestAccess,
+  "node-addresses": decideGuestAccess,
   "network-create": decideNetwork,
   "network-delete": decideNetwork,
   "notify-set": decideNotify,

@@ -28,6 +28,7 @@ import type { BackupDuty } from "./worker/backups/backup-duty.ts";
 import type { BroughtDisks } from "./worker/disks/brought-disks.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import type { LocalImages } from "./worker/local-images.ts";
+import type { GuestWall } from "./worker/networks/guest-wall.ts";
 import type { LocalNetworks } from "./worker/networks/local-networks.ts";
 import type { LocalOverlay } from "./worker/networks/local-overlay.ts";
 import type { LocalQemu } from "./worker/local-qemu.ts";
@@ -55,6 +56,7 @@ export interface RunningParts {
   readonly qemu: LocalQemu;
   readonly networks: LocalNetworks;
   readonly overlay: LocalOverlay;
+  readonly wall: GuestWall;
   readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly network: Network;
@@ -149,6 +151,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     polled("the order of mounts", parts.mountOrder),
     polled("the record of QEMU", parts.qemu),
     polled("the record of tunnels", parts.overlay),
+    polled("the record of its addresses", parts.wall),
     {
       ...polled("the backups", backupDuty),
       start: () => backupDuty.start(network.bound),

@@ -57,6 +57,7 @@ import { BroughtDisks } from "./worker/disks/brought-disks.ts";
 import { Encryption } from "./worker/networks/encryption.ts";
 import { LocalExecutor } from "./worker/local-executor.ts";
 import { LocalImages } from "./worker/local-images.ts";
+import { GuestWall } from "./worker/networks/guest-wall.ts";
 import { LocalNetworks } from "./worker/networks/local-networks.ts";
 import { LocalOverlay } from "./worker/networks/local-overlay.ts";
 import { LocalQemu } from "./worker/local-qemu.ts";
@@ -163,7 +164,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), firewallObstacle, log: log.for("qemu") });
   const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
-  const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools }, confines, log.for("qemu"));
+  const wall = new GuestWall({ ...node, requests, takenPorts: () => networking.networks.takenPorts() });
+  const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools, wall }, confines, log.for("qemu"));
   const pools = await openPools(config, (): RunDirectories => runs, log.for("disks"));
   const cephVolumes: CephVolumes = new CephVolumes({
     ...node,
@@ -228,6 +230,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     ...parts,
     network,
     maintenance,
+    wall,
     backupDuty: new BackupDuty(parts),
     mountOrder: openMountOrder(config, pools, log.for("disks")),
     notifier: new Notifier({
@@ -369,7 +372,7 @@ function networksOf(node: LoadedNode, requests: Requests, confines: () => boolea
 
 async function probedDrivers(
   config: DaemonConfig,
-  { images, qemu, cephPools }: { images: LocalImages; qemu: LocalQemu; cephPools: CephPools },
+  { images, qemu, cephPools, wall }: { images: LocalImages; qemu: LocalQemu; cephPools: CephPools; wall: GuestWall },
   confines: () => boolean,
   log: Log,
 ) {
@@ -379,6 +382,7 @@ async function probedDrivers(
     models: qemu.modelFor.bind(qemu),
     extras: qemu.extrasFor.bind(qemu),
     isServedHere: (uuid) => cephPools.servesHere(uuid),
+    wallPlan: () => wall.plan(),
     admitsCeph: () => cephPools.passesFilter,
     warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
     confines,

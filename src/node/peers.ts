@@ -63,6 +63,8 @@ export interface VmHere {
   readonly diskStall?: string;
   /** See `VmHandle`. */
   readonly lateBoot?: string;
+  /** See `VmHandle`. */
+  readonly reachedNodes?: string;
   /** Why the worker cannot confirm a change of the access. */
   readonly accessProblem?: string;
   /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
@@ -197,6 +199,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "steady-report",
   "stop-report",
   "access-report",
+  "node-addresses",
   "boot-report",
   "address-report",
   "survivor-report",

@@ -17,6 +17,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "cluster:backup": () => import("../commands/cluster/backup.ts"),
   "cluster:balance": () => import("../commands/cluster/balance.ts"),
   "cluster:failover": () => import("../commands/cluster/failover.ts"),
+  "cluster:guest-access": () => import("../commands/cluster/guest-access.ts"),
   "cluster:health": () => import("../commands/cluster/health.ts"),
   "cluster:init": () => import("../commands/cluster/init.ts"),
   "cluster:join": () => import("../commands/cluster/join.ts"),

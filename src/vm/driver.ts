@@ -411,6 +411,8 @@ export interface VmHandle {
   readonly blocked?: string | null | undefined;
   /** Set while disk requests of the guest have hung for a minute; for people. The guest is not paused by that. */
   readonly diskStall?: string | null | undefined;
+  /** The services of nodes that the guest has reached, although they are not open to it; for people. */
+  readonly reachedNodes?: string | undefined;
   /** Set from a missed boot deadline until the guest is up: the last sign of the guest, for people. */
   readonly lateBoot?: string | null | undefined;
   /** The commands that its QEMU refuses again and again, each with the reason. */

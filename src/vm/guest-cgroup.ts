@@ -7,7 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 
-import { cgroupDirectory, cgroupOf, guestCgroupPrefix, removeGuestCgroup } from "../system/cgroups.ts";
+import { cgroupDirectory, cgroupOf, guestCgroupOf, guestCgroupPrefix, removeGuestCgroup } from "../system/cgroups.ts";
 import { fallBack, ignore, tryOr } from "../system/expected-errors.ts";
 import type { VmIdentity } from "./driver.ts";
 
@@ -20,12 +20,17 @@ export class GuestCgroup {
     this.#pid = pid;
   }
 
-  /** Makes the cgroup, and leaves the process where it is. Returns null if this daemon cannot have a freezer. */
+  /** Makes the cgroup unless it exists, and leaves the process where it is. Null: this daemon cannot have a freezer. */
   static async make({ pid, uuid }: Pick<VmIdentity, "pid" | "uuid">): Promise<GuestCgroup | null> {
+    const own = guestCgroupOf(pid);
+    if (own?.endsWith(`${uuid}-${pid}`) === true) return new GuestCgroup(own, pid);
     const parent = cgroupDirectory(cgroupOf(pid));
     if (parent === null) return null;
     const path = join(parent, `${guestCgroupPrefix}${uuid}-${pid}`);
-    const isMade = await mkdir(path).then(() => true, fallBack(false, "absent", "denied", "EROFS", "EAGAIN"));
+    const isMade = await mkdir(path, { recursive: true }).then(
+      () => true,
+      fallBack(false, "absent", "denied", "EROFS", "EAGAIN"),
+    );
     if (!isMade) return null;
     // Linux has the freezer from version 5.2 on.
     if (existsSync(join(path, "cgroup.freeze"))) return new GuestCgroup(path, pid);

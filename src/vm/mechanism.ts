@@ -67,6 +67,8 @@ export interface VmControl {
   readonly refusals?: readonly string[];
   /** See `VmHandle.diskStall`. */
   readonly diskStall?: string | null;
+  /** See `VmHandle.reachedNodes`. */
+  readonly reachedNodes?: string | undefined;
   /** See `VmHandle.diskFault`. */
   readonly diskFault?: DiskFault | null;
   /** See `VmHandle.guest`. */

@@ -159,6 +159,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.refusals;
   }
 
+  get reachedNodes(): string | undefined {
+    return this.#control.reachedNodes;
+  }
+
   get diskStall(): VmHandle["diskStall"] {
     return this.#control.diskStall;
   }

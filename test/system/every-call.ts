@@ -201,6 +201,8 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.ReadScheduleKey", () => cluster.readScheduleKey({ name }));
   await row("Cluster.RemoveSchedule", () => cluster.removeSchedule({ ...newId(), name }));
   await row("Cluster.GetFailover", () => cluster.getFailover({}));
+  await row("Cluster.GetGuestAccess", () => cluster.getGuestAccess({}));
+  await row("Cluster.SetGuestAccess", () => cluster.setGuestAccess({ ...newId(), allow: ["9100"] }));
   await row("Cluster.SetFailover", () => cluster.setFailover({ ...newId(), afterMs: 0 }));
   await row("Cluster.PlanMaintenance", () => cluster.planMaintenance({ reboot: true }));
   await row("Cluster.StartMaintenance", () =>

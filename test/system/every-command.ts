@@ -255,6 +255,7 @@ const snapshotChanges = ["create", "restore", "delete"].map((verb) => `snapshot 
 
 const maintenanceCommands = [
   ["cluster failover", { afterMs: null }],
+  ["cluster guest-access", { allowed: [] }],
   ["cluster maintain --status", { state: "none" }],
   ["cluster validate", { checks: expect.any(Array) }],
   ["cluster shutdown --yes", { phase: "stopped", count: 0 }],

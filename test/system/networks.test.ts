@@ -85,7 +85,9 @@ function settingsOf(one: SmallMachine): string {
   const all =
     one.do(`nft list ruleset; ip route show table all; ip rule; ip -brief -4 address; ip -brief link | cut -c 1-15
     grep -rs . /proc/sys/net/ipv4 /proc/sys/net/ipv6/conf /proc/sys/net/bridge | grep -v _key: || true`);
-  return all.replace(/^table inet blixard_(guests|networks) \{\n[^]*?^\}\n/gm, "").replace(/^.*fe80::.*\n/gm, "");
+  return all
+    .replace(/^table inet blixard_(guests|networks|nodes_\w+) \{\n[^]*?^\}\n/gm, "")
+    .replace(/^.*fe80::.*\n/gm, "");
 }
 
 /** Returns the processes and devices of the networks on a machine. New ones have other numbers. */

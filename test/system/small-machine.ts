@@ -32,6 +32,8 @@ export class SmallMachine {
   checkAfter = "1h";
   /** Further variables for its daemon. */
   environment: Readonly<Record<string, string>> = {};
+  /** The directory of a former build. Default: this checkout. */
+  program: string | undefined;
   readonly #network: string;
   readonly #directory: string;
   #init: ChildProcess | null = null;
@@ -83,6 +85,7 @@ export class SmallMachine {
     const started = await blixard(["node", "start", ...nodeFlags, "--daemon", "--json", ...flags], {
       under: this.under,
       environment,
+      ...this.#release,
     });
     this.#daemon = String(succeeded(started).json.pid);
   }
@@ -92,7 +95,11 @@ export class SmallMachine {
   }
 
   cli(...args: readonly string[]): Promise<Outcome> {
-    return blixard(args, { under: this.under, environment: { BLIXARD_ADDR: this.address } });
+    return blixard(args, { under: this.under, environment: { BLIXARD_ADDR: this.address }, ...this.#release });
+  }
+
+  get #release(): { readonly program?: string } {
+    return this.program === undefined ? {} : { program: this.program };
   }
 
   async json(...args: readonly string[]): Promise<Json> {

@@ -51,6 +51,8 @@ type CommandKind = Exclude<
   | "terms-set"
   | "stop-report"
   | "access-report"
+  | "guest-access"
+  | "node-addresses"
   | `validation-${string}`
   | (LaterCommand | MaintenanceCommand)["kind"]
 >;

@@ -33,6 +33,7 @@ import type {
 import type { BackupCommand } from "./disks/schedule-record.ts";
 import type { ProjectCommand } from "./access/project-record.ts";
 import type { NetworkCommand } from "./networks/network-record.ts";
+import type { GuestAccessCommand } from "./networks/guest-access.ts";
 import type { SettingCommand } from "./cluster/cluster-settings.ts";
 import type { BatchRow, BatchStep, Vote } from "./kv/batch-record.ts";
 import type { ShardCommand } from "./kv/shard-record.ts";
@@ -437,6 +438,7 @@ export type Command =
   | SurvivorReport
   | ClusterCommand
   | SettingCommand
+  | GuestAccessCommand
   | ImageCommand
   | CredentialCommand
   | WebCommand

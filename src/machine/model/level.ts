@@ -373,8 +373,8 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   10: {
     summary:
-      "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, and ports and links change at once",
-    commands: ["volume-swap", "volume-withdraw", "access-report"],
+      "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, ports and links change at once, and after a week guests reach no service of a node",
+    commands: ["volume-swap", "volume-withdraw", "access-report", "node-addresses", "guest-access"],
     fields: [
       ...settingsAddedBy(10),
       "vm-create.spec.isPinChosen",
@@ -382,7 +382,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-create.spec.nicSlots",
       "backup-run.resumes",
     ],
-    tables: [],
+    tables: ["node-address"],
     entryKinds: [],
   },
 };
@@ -425,6 +425,9 @@ export const pinningLevel = 5;
 
 /** From this level on, a VM records whether a user has chosen its pin (`pin-choice.ts`). */
 export const pinChoiceLevel = 10;
+
+/** From this level on, guests on the user network are kept from all nodes (`guest-access.ts`). */
+export const guestWallLevel = 10;
 
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;

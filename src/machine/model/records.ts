@@ -13,6 +13,7 @@ import type { WorkerSnapshots } from "./disks/snapshot-record.ts";
 import type { StampRecord } from "./disks/stamp-record.ts";
 import type { PcSettings } from "./vms/pc-settings.ts";
 import type { TestGuestMarker, Trial, ValidationRecord } from "./cluster/validation-record.ts";
+import type { GuestAccessRecord } from "./networks/guest-access.ts";
 import type { ShutdownRecord } from "./cluster/shutdown-record.ts";
 
 export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement/placement-record.ts";
@@ -446,6 +447,7 @@ export interface ClusterRecord {
   readonly failoverAfterMs?: number;
   /** Absent: guests are killed at the end of their lease. */
   readonly onLeaseLoss?: "freeze";
+  readonly guestAccess?: GuestAccessRecord;
   /** Present from `cluster shutdown` until the end of the startup. */
   readonly shutdown?: ShutdownRecord;
   readonly validation?: ValidationRecord;

@@ -201,6 +201,7 @@ function changeState(
     changes.push(store.former.set(node, { node, removedIndex: index }));
     const subject = nodeSubject(node);
     if (store.credentials.has(subject)) changes.push(store.credentials.delete(subject));
+    if (store.nodeAddresses.has(node)) changes.push(store.nodeAddresses.delete(node));
   }
   keepEvents(store, happened, moment, changes);
   store.lastIndex = index;

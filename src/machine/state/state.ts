@@ -45,6 +45,7 @@ import type { NetworkRecord } from "../model/networks/network-record.ts";
 import type { RoundRecord } from "../model/cluster/round-record.ts";
 import type { BatchRecord } from "../model/commands.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/kv/shard-record.ts";
+import type { NodeAddressRecord } from "../model/networks/guest-access.ts";
 import type { CephPoolRecord } from "../model/disks/ceph-pool-record.ts";
 import type { CephVolumeRecord } from "../model/disks/ceph-volume-record.ts";
 import { viewCephVolume } from "./ceph-views.ts";
@@ -72,6 +73,8 @@ export interface MachineState {
   readonly cephVolumes: ReadableTable<CephVolumeRecord>;
   readonly projects: ReadableTable<ProjectRecord>;
   readonly networks: ReadableTable<NetworkRecord>;
+  /** By the id of the node. */
+  readonly nodeAddresses: ReadableTable<NodeAddressRecord>;
   /** By subject, such as `node/UUID`. */
   readonly credentials: ReadableTable<CredentialRecord>;
   /** By the SHA-256 of the public key. */
@@ -180,6 +183,7 @@ export interface Store extends MachineState {
   readonly cephVolumes: Table<CephVolumeRecord>;
   readonly projects: Table<ProjectRecord>;
   readonly networks: Table<NetworkRecord>;
+  readonly nodeAddresses: Table<NodeAddressRecord>;
   readonly credentials: Table<CredentialRecord>;
   readonly authorities: Table<AuthorityRecord>;
   readonly web: Table<WebRecord>;
@@ -360,6 +364,7 @@ function emptyStore(): Store {
     cephPools: new Table("shared-pool", json<CephPoolRecord>(), sum),
     cephVolumes: new Table("shared-volume", json<CephVolumeRecord>(), sum),
     networks: new Table("network", json<NetworkRecord>(), sum),
+    nodeAddresses: new Table("node-address", json<NodeAddressRecord>(), sum),
     projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
     authorities: new Table("authority", json<AuthorityRecord>(), sum),

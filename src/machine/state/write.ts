@@ -106,6 +106,7 @@ const plainTables = {
   worker: "workers",
   image: "images",
   network: "networks",
+  "node-address": "nodeAddresses",
   project: "projects",
   token: "tokens",
   credential: "credentials",

@@ -60,6 +60,9 @@ export const networkWordings = {
   "not-a-host": (address: string, range: string) => `${address} is not the address of a host in the range ${range}`,
   "pool-reversed": (first: string, last: string) => `the pool ends before it begins; write ${last}-${first}`,
   "gateway-in-pool": (gateway: string) => `the pool contains the gateway ${gateway}; choose a pool without it`,
+  "guest-exception-missing": (exception: string) =>
+    `guests have no exception ${exception}; \`blixard cluster guest-access\` lists them`,
+  "too-many-guest-exceptions": (most: number) => `guests can have at most ${most} exceptions; use ranges of ports`,
   "overlay-unknown": () => "has not reported yet whether it can take part in networks",
   "without-overlay": (reason: string) => `cannot take part in networks: ${reason}`,
   "without-encryption": (reason: string) => `cannot take part in encrypted networks: ${reason}`,

@@ -38,6 +38,7 @@ export interface WatchedGuest {
   readonly blocked?: string | null | undefined;
   readonly diskStall?: string | null | undefined;
   readonly lateBoot?: string | null | undefined;
+  readonly reachedNodes?: string | undefined;
   readonly freezer?: { readonly isFrozen: boolean } | undefined;
 }
 
@@ -207,20 +208,21 @@ export class MemberReports {
 
   #ownGuests(): Guests {
     const guests: Record<string, GuestFacts> = {};
-    for (const [uuid, { blocked, diskStall, lateBoot, freezer }] of this.#parts.executor.handles()) {
+    for (const [uuid, { blocked, diskStall, lateBoot, reachedNodes, freezer }] of this.#parts.executor.handles()) {
       const cutOff = this.#cutOff.get(uuid);
       if (freezer?.isFrozen === true) {
         guests[uuid] = { isFrozen: true };
         continue;
       }
       const firewallProblem = shortened(this.#firewallProblems.get(uuid));
-      if ((blocked ?? diskStall ?? lateBoot ?? cutOff ?? firewallProblem) === undefined) continue;
+      if ((blocked ?? diskStall ?? lateBoot ?? cutOff ?? firewallProblem ?? reachedNodes) === undefined) continue;
       guests[uuid] = {
         blocked: shortened(blocked),
         diskStall: shortened(diskStall),
         lateBoot: shortened(lateBoot),
         cutOff: shortened(cutOff),
         firewallProblem,
+        reachedNodes: shortened(reachedNodes),
       };
     }
     return guests;

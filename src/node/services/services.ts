@@ -20,6 +20,7 @@ import { apiTokenHandlers } from "./logins/api-token-service.ts";
 import { importVolume } from "./disks/volume-import.ts";
 import { clusterService } from "./cluster/cluster-service.ts";
 import { kvService } from "./kv/kv-service.ts";
+import { guestAccessHandlers } from "./networks/guest-access-service.ts";
 import { failoverHandlers } from "./workers/failover-service.ts";
 import { maintenanceHandlers } from "./workers/maintenance-service.ts";
 import { imageService } from "./disks/image-service.ts";
@@ -145,6 +146,7 @@ function unlimitedHandlers(parts: DaemonParts): ServiceHandlers {
       ...scheduleHandlers(parts),
       ...restoreHandlers({ ...parts, resolveNode }),
       ...failoverHandlers(parts),
+      ...guestAccessHandlers(parts),
       ...notifyHandlers(parts),
       ...maintenanceHandlers({ ...parts, resolveNode }),
       ...shutdownHandlers(parts),

@@ -177,7 +177,7 @@ function findingsIn(
   machine: MachineState,
   vm: VmRecord,
   { observed, obstacle, poolLack }: ShownState,
-  { diskStall, lateBoot, cutOff, firewallProblem, accessProblem }: Process,
+  { diskStall, lateBoot, cutOff, firewallProblem, accessProblem, reachedNodes }: Process,
   secondCopy: VmFacts["secondCopy"],
 ): readonly Finding[] {
   if (kindOf(vm.spec.name) === "task") return [];
@@ -193,6 +193,7 @@ function findingsIn(
     lateBoot: lateBoot !== undefined && outlivesBootDeadline(machine, vm.spec) ? lateBoot : undefined,
     cutOff,
     firewallProblem,
+    reachedNodes,
     notInForce: vm.unconfirmed && verdictOn(vm.spec.name, notInForceIn(vm, accessProblem)).trouble,
     poolProblem: poolLack ?? undefined,
     hasData: mayHaveData(vm),

@@ -300,6 +300,7 @@ export class LocalExecutor {
       ...(leaseLoss && { leaseLoss }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
       ...(handle?.lateBoot == null ? {} : { lateBoot: handle.lateBoot }),
+      ...(handle?.reachedNodes === undefined ? {} : { reachedNodes: handle.reachedNodes }),
       ...(handle?.diskStall == null ? {} : { diskStall: handle.diskStall }),
       ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),
       ...(this.isGone(uuid) ? { isGone: true } : {}),

@@ -112,7 +112,15 @@ export function replyRules(plans: readonly NetworkPlan[]): Rules | null {
   );
 }
 
-function rulesOf(table: string, body: (mark: string) => string): Rules {
+/** Returns a match for each family that has some of these addresses. */
+export function addressMatches(addresses: readonly string[], field: "saddr" | "daddr" = "daddr"): readonly string[] {
+  return ["ip", "ip6"].flatMap((header) => {
+    const own = addresses.filter((address) => address.includes(":") === (header === "ip6"));
+    return own.length === 0 ? [] : `${header} ${field} { ${own.join(", ")} }`;
+  });
+}
+
+export function rulesOf(table: string, body: (mark: string) => string): Rules {
   const mark = createHash("sha256").update(body("")).digest("hex").slice(0, 32);
   return { mark, script: `${deletionOf(table)}table ${table} {${body(mark)}\n}\n` };
 }

@@ -69,6 +69,7 @@ export type CdPaths = (name: string | undefined) => Promise<string | null>;
 export class QemuControl implements VmControl {
   readonly #dir: RunDir;
   readonly #pid: number;
+  readonly #reachedNodes: () => string | undefined;
   readonly #connection: QmpConnection;
   readonly #ask: AskQemu;
   readonly #qmp: Qmp;
@@ -104,7 +105,9 @@ export class QemuControl implements VmControl {
     identity: Pick<VmIdentity, "pid" | "startTime">,
     cds: CdPaths = async () => null,
     bitmaps: AnchoredBitmaps | null = null,
+    reachedNodes: () => string | undefined = () => undefined,
   ) {
+    this.#reachedNodes = reachedNodes;
     const { pid } = identity;
     this.#cds = cds;
     this.#dir = dir;
@@ -227,6 +230,10 @@ export class QemuControl implements VmControl {
   get blocked(): string | null {
     if (this.diskFault === "failed") return "its disk fails on its worker";
     return this.link.hasFailed ? "the replica of its disk has failed, and is being excluded" : this.#diskErrors.reason;
+  }
+
+  get reachedNodes(): string | undefined {
+    return this.#reachedNodes();
   }
 
   get diskStall(): string | null {

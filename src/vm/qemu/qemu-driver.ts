@@ -49,6 +49,8 @@ import { guestNics, needsSeed } from "../../machine/model/vms/guest-identity.ts"
 import { seedFile, seedImage } from "./guests/seed.ts";
 import { readText, volumeName, wantedIsolation, writeIsolation } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./network/tap.ts";
+import type { WallPlan } from "../../machine/model/networks/guest-access.ts";
+import { releaseEgress } from "./network/guest-egress.ts";
 import { type Access as NetworkAccess, UserNetwork } from "./network/user-network.ts";
 import { setMarksCeph } from "./network/ceph-connections.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
@@ -88,6 +90,8 @@ export interface QemuDriverOptions {
   readonly qemu?: string;
   /** Guests on the user network may reach other machines. Default: they are isolated. */
   readonly guestAccess?: boolean;
+  /** What they reach of the other nodes. Default: everything. */
+  readonly wallPlan?: () => WallPlan | null;
   /** Whether a Ceph server of this VM's volume has an address of this machine. Default: no. */
   readonly isServedHere?: (uuid: string) => Promise<boolean>;
   /** Whether every daemon that may adopt a VM that starts now lets its QEMU reach such a server. Default: no. */
@@ -103,7 +107,7 @@ export interface QemuDriverOptions {
 }
 
 export function qemuDriver(options: QemuDriverOptions): VmDriver {
-  const userNetwork = new UserNetwork();
+  const userNetwork = new UserNetwork({ owner: options.cacheDirectory, plan: () => options.wallPlan?.() ?? null });
   /** The dirty bitmaps for backups that starting VMs inherit, by run directory. */
   const bitmaps = new Map<string, AnchoredBitmaps>();
   return localDriver({
@@ -125,10 +129,17 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       if (disk !== undefined) await ownDisk(spec, disk, dir);
     },
     control(identity, dir, hint) {
-      userNetwork.guard(dir.path, identity.pid);
+      userNetwork.guard(dir.path, identity.pid, volumeOf(dir).isInCeph);
       const taken = bitmaps.get(dir.path);
       bitmaps.delete(dir.path);
-      return new QemuControl(dir, hint, identity, (name) => cdPath(options, dir, name), taken);
+      return new QemuControl(
+        dir,
+        hint,
+        identity,
+        (name) => cdPath(options, dir, name),
+        taken,
+        () => userNetwork.reachedNodes(dir.path),
+      );
     },
     exitRecord: (dir) => readExitRecord(dir),
     awaitingLink,
@@ -138,6 +149,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       await endLink(dir).catch(ignore("POOL_UNAVAILABLE")); // the next start compares the copy
       await releaseDirectory(dir);
       await userNetwork.leave(dir.path, options.guestAccess === true);
+      await releaseEgress(dir);
       await removeTaps(dir);
       // A QEMU that has waited in vain for a live migration leaves these.
       for (const socket of [memorySocket, mirrorSocket]) await removeTemporary(join(dir.path, socket));

@@ -167,6 +167,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(notAboutVms, "validation-begin", "validation-renew", "validation-end", "validation-clear"),
   ...row("it is refused for every VM but a test guest", "validation-fence", "validation-measure"),
   ...row(notAboutVms, "tree-limit", "region-prefer", "failover-set", "freeze-set", "terms-set"),
+  ...row(notAboutVms, "guest-access", "node-addresses"),
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),
   ...row(notAboutVms, "backup-schedule", "backup-remove", "backup-run", "backup-advance", "backup-report"),
   ...row(notAboutVms, "authority-add", "authority-remove", "credential-set"),

@@ -4,12 +4,13 @@ import { present } from "../../../base/assert.ts";
 import type { ClusterAnswered, ClusterCommand, LevelAnswered, TokenCreated } from "../../model/commands.ts";
 import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
 import { recordEvent } from "../../state/events.ts";
-import { checkLevel, freezeDefaultLevel, treeLimitLevel, levelOf } from "../../model/level.ts";
+import { checkLevel, freezeDefaultLevel, guestWallLevel, treeLimitLevel, levelOf } from "../../model/level.ts";
 import type { TokenRecord } from "../../model/records.ts";
 import { type CredentialCommand, nodeSubject } from "../../model/access/credential-record.ts";
 import { clusterKey, type MachineState } from "../../state/state.ts";
 import { decideCredential, keyWrite } from "../access/credential.ts";
 import { freezeDefaultWrites } from "../failover/lease-terms.ts";
+import { withGuestTrial } from "../networks/guest-access.ts";
 import type { Moment } from "../../model/moment.ts";
 import type { VoterCommand } from "../../model/cluster/cluster-settings.ts";
 
@@ -29,7 +30,7 @@ export function decideCluster(
     case "cluster-init":
       return decideInit(state, command, moment.index, newest);
     case "cluster-level":
-      return decideLevel(state, command, newest);
+      return decideLevel(state, command, moment, newest);
     case "token-create":
       return decideTokenCreate(state, command, moment);
     case "token-use":
@@ -58,12 +59,13 @@ function decideInit(state: MachineState, command: Command<"cluster-init">, index
  * Decides to raise the level. The present level is accepted as well, because the reply to an earlier request may have
  * been lost.
  */
-function decideLevel(state: MachineState, { level }: Command<"cluster-level">, newest: number): Decision {
+function decideLevel(state: MachineState, { level }: Command<"cluster-level">, at: Moment, newest: number): Decision {
   const now = levelOf(state);
   if (level === now) return accept({ level, changed: false } satisfies LevelAnswered);
   if (level !== now + 1) return refuse("CONFLICT", "level-not-next", now, level);
   if (level > newest) return refuse("INVALID_ARGUMENT", "level-unknown", level, newest);
   const event = recordEvent({ kind: "cluster", what: "level-raised", subject: `level ${level}`, node: null, text: "" });
+  const defaults = level === freezeDefaultLevel ? freezeDefaultWrites(state) : [];
   return accept(
     { level, changed: true } satisfies LevelAnswered,
     { table: "mark", key: "level", record: level },
@@ -72,7 +74,7 @@ function decideLevel(state: MachineState, { level }: Command<"cluster-level">, n
     // An upgrade sets no KV size limit, which might refuse writes of programs that have worked so far.
     ...(level === treeLimitLevel ? [{ table: "mark", key: "treeLimitMib", record: 0 } as const] : []),
     event,
-    ...(level === freezeDefaultLevel ? freezeDefaultWrites(state) : []),
+    ...(level === guestWallLevel ? withGuestTrial(state, defaults, at.dateMs) : defaults),
   );
 }
 

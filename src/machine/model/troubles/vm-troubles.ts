@@ -15,6 +15,8 @@ export interface GuestFacts {
   readonly cutOff?: string | undefined;
   /** Why its worker could not set its firewall rules. */
   readonly firewallProblem?: string | undefined;
+  /** The services of nodes that it has reached, although they are not open to it. */
+  readonly reachedNodes?: string | undefined;
 }
 
 /** The names are those of the view of a VM and of its details. */
@@ -158,6 +160,13 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     severity: "warning",
     predicate: ["does not have its firewall rules", "do not have their firewall rules"],
     find: (facts) => (hasProcess(facts) ? facts.firewallProblem : undefined),
+  },
+  "reaches-nodes": {
+    label: "reaches nodes",
+    severity: "warning",
+    predicate: ["uses services of nodes that will be closed", "use services of nodes that will be closed"],
+    find: ({ reachedNodes }) =>
+      reachedNodes && `${reachedNodes}; allow what it needs with \`blixard cluster guest-access\``,
   },
   "no-replica": {
     label: "no replica",

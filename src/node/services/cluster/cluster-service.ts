@@ -36,6 +36,7 @@ import { StopNotice } from "./stop-notice.ts";
 import { storedFileHandlers } from "../traces/stored-file-service.ts";
 import type { TraceReading } from "../traces/trace-reading.ts";
 import { readCheckpoint, recordCheckpoint, setCheck } from "../traces/trace-service.ts";
+import type { GuestAccessHandlers } from "../networks/guest-access-service.ts";
 import type { FailoverHandlers } from "../workers/failover-service.ts";
 import type { MaintenanceHandlers } from "../workers/maintenance-service.ts";
 import type { RestoreHandlers } from "../backups/restore-service.ts";
@@ -83,6 +84,7 @@ type ClusterHandlers = Omit<
   | keyof ScheduleHandlers
   | keyof RestoreHandlers
   | keyof FailoverHandlers
+  | keyof GuestAccessHandlers
   | keyof NotifyHandlers
   | keyof MaintenanceHandlers
   | keyof ShutdownHandlers

@@ -73,6 +73,8 @@ export class LocalNetworks {
   #isStopped = false;
   /** The taps that a QEMU is about to make, each with the time until which it is watched for. */
   readonly #awaited = new Map<string, number>();
+  /** The ports that the process of each network could not open. */
+  readonly #closed = new Map<string, readonly ClosedPort[]>();
   /** What was logged last, by subject. */
   readonly #logged = new Map<string, string>();
 
@@ -198,6 +200,15 @@ export class LocalNetworks {
     return { pid: joined.pid, closed, unconnected, probes: await joined.process.probe(plan) };
   }
 
+  /** Returns the published ports that lead to no guest here, such as `tcp 22`. */
+  takenPorts(): readonly string[] {
+    const ports = [...this.#applied].flatMap(([name, { plan, joined, withheld }]) => [
+      ...withheld,
+      ...(joined === null ? plan.ports : (this.#closed.get(name) ?? [])),
+    ]);
+    return [...new Set(ports.map(({ protocol, port }) => `${protocol} ${port}`))].sort();
+  }
+
   /** Returns a process in the namespace of each network. */
   pids(): readonly number[] {
     return [...this.#applied.values()].flatMap(({ joined }) => joined?.pid || []);
@@ -284,12 +295,10 @@ export class LocalNetworks {
   }
 
   async #updateProcess(joined: JoinedNetwork, plan: NetworkPlan): Promise<void> {
-    const problem = await joined.process
-      .update(plan)
-      .then(
-        ({ closed }) => closed.map(({ protocol, port, error }) => `${protocol} port ${port}: ${error}`).join(", "),
-        messageOf,
-      );
+    const problem = await joined.process.update(plan).then(({ closed }) => {
+      this.#closed.set(plan.name, closed);
+      return closed.map(({ protocol, port, error }) => `${protocol} port ${port}: ${error}`).join(", ");
+    }, messageOf);
     this.#log(`${plan.name} process`, problem);
   }
 

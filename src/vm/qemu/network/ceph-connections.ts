@@ -21,6 +21,7 @@ const leastOrdinaryBytes = 2 ** (16 + largestScale);
 const bufferBytes = 1_000_000;
 
 export const cephMark = "0x626c7872";
+export const cephOpening = `tcp flags & (syn | ack) == syn tcp option window count <= ${largestScale}`;
 const markedFile = "marks-ceph";
 
 /** Records whether the QEMU that starts next in this directory marks its connections to Ceph. */
@@ -44,7 +45,7 @@ export type CephPassage = "none" | "existing" | "all";
 /** Each SYN is examined, because a connection of the guest may get the ports and the mark of a closed one. */
 export function cephRules(passage: CephPassage): readonly string[] {
   const existing = `tcp flags & syn == 0 ct mark ${cephMark} accept`;
-  const opening = `tcp flags & (syn | ack) == syn tcp option window count <= ${largestScale} ct mark set ${cephMark} accept`;
+  const opening = `${cephOpening} ct mark set ${cephMark} accept`;
   return { none: [], existing: [existing], all: [existing, opening] }[passage];
 }
 

@@ -1,13 +1,15 @@
 /**
  * Lets guests on QEMU's user network reach other machines, but no service of this one. QEMU itself opens the
  * connections of such a guest, so they would reach everything that a local program reaches. Therefore it runs with a
- * group of its own, and a table of nftables rejects what this group sends to this machine.
+ * group of its own, and a table of nftables rejects what this group sends to this machine. From level 10 on, a second
+ * table does the same for the other nodes (`node-wall.ts`), and both fail closed (`guest-egress.ts`).
  */
 
 import { execFile } from "node:child_process";
 import { statSync } from "node:fs";
 import { readFile, readdir, readlink, stat } from "node:fs/promises";
 import { isIP } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { resolversHere } from "../../../system/resolv-conf.ts";
 import { fallBack, ignore, logUnexpected } from "../../../system/expected-errors.ts";
@@ -15,7 +17,13 @@ import { fallBack, ignore, logUnexpected } from "../../../system/expected-errors
 import { hangMs } from "../../../base/time-limits.ts";
 import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
 import { reachesLoopback } from "./filter-trial.ts";
-import { ToolError } from "../../network/tools.ts";
+import type { WallPlan } from "../../../machine/model/networks/guest-access.ts";
+import { encryptedPort, plainPort } from "../../../machine/model/networks/nic.ts";
+import { deletionOf, sourcePorts } from "../../network/filter-rules.ts";
+import { KeptTable } from "../../network/kept-table.ts";
+import { runTool, ToolError } from "../../network/tools.ts";
+import { closeEgress } from "./guest-egress.ts";
+import { passedIn, wallPrefix, wallRules, wallTable } from "./node-wall.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */
 const guestGroup = 65525;
@@ -43,21 +51,51 @@ const linkMark = "0x626c7863";
 /** Bits of `CapEff` in `/proc/self/status`. Without the last one, the process of another group cannot be examined. */
 const capabilities = { CAP_SETGID: 6, CAP_NET_ADMIN: 12, CAP_SYS_PTRACE: 19 } as const;
 
+/** How often a process that has just started is checked for the group of guests. */
+const groupPollMs = 20;
+const mostNamed = 8;
+
+export interface WallSource {
+  /** Tells the daemons of one machine apart. */
+  readonly owner: string;
+  /** Null: the guests get no wall. */
+  readonly plan: () => WallPlan | null;
+}
+
+interface Guest {
+  readonly group: number;
+  /** Absent until its QEMU has the group. */
+  readonly process?: { readonly pid: number; readonly user: number; readonly isInCeph: boolean };
+  /** Whether `closeEgress` was tried. */
+  isClosed?: true;
+}
+
 /** All daemons of a network namespace share the table. */
 export class UserNetwork {
-  /** The groups of the VMs that need the table, by their run directories. */
-  readonly #users = new Map<string, number>();
+  /** The VMs that need the table, by their run directories. */
+  readonly #users = new Map<string, Guest>();
+  readonly #wall: WallSource;
+  readonly #wallName: string;
+  readonly #wallTable: KeptTable;
+  /** By the user of a QEMU; see `passedIn`. */
+  #passed: ReadonlyMap<number, readonly string[]> = new Map();
   #hasTidied = false;
   #timer: NodeJS.Timeout | undefined;
   readonly #queue = new SerialQueue();
   /** The rules that were wanted last, and how nftables lists those that are set. */
   #set: { readonly rules: string; readonly listed: string; readonly cephObstacle: string | null } | null = null;
 
+  constructor(wall: WallSource = { owner: "", plan: () => null }) {
+    this.#wall = wall;
+    this.#wallName = wallTable(wall.owner);
+    this.#wallTable = new KeptTable(this.#wallName);
+  }
+
   /** Makes sure that the table exists. Returns the group for QEMU, or why the guest must be isolated. */
   async open(directory: string): Promise<Access> {
     const missing = missingCapabilities(await readText("/proc/self/status"));
     if (missing.length > 0) return { isolated: `the daemon lacks ${missing.join(", ")}` };
-    this.#users.set(directory, guestGroup);
+    this.#users.set(directory, { group: guestGroup });
     try {
       await this.#queue.run(() => this.#ensure());
       return { group: guestGroup, cephObstacle: this.#set?.cephObstacle ?? null };
@@ -68,15 +106,31 @@ export class UserNetwork {
   }
 
   /** Keeps the table in place while the VM of this directory runs, if the rules apply to its process. */
-  guard(directory: string, pid: number): void {
-    const group = statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.gid;
-    if (group !== guestGroup && group !== formerGroup) return;
-    this.#users.set(directory, group);
+  guard(directory: string, pid: number, isInCeph = false): void {
+    const { gid: group, uid: user = 0 } = statSync(`/proc/${pid}`, { throwIfNoEntry: false }) ?? {};
+    if (group !== guestGroup && group !== formerGroup) {
+      // A process that has just started gets its group a moment later.
+      const opened = this.#users.get(directory);
+      if (group === undefined || opened === undefined || opened.process !== undefined) return;
+      const again = (): void => void (this.#users.get(directory) === opened && this.guard(directory, pid, isInCeph));
+      return void delay(groupPollMs, undefined, { ref: false }).then(again);
+    }
+    this.#users.set(directory, { group, process: { pid, user, isInCeph } });
     // If nft fails, the next attempt follows.
     const check = (): void => void this.#queue.run(() => this.#ensure()).catch(logUnexpected);
     this.#timer ??= setInterval(check, checkMs).unref();
     // Another daemon may have deleted the table before this process began.
     check();
+  }
+
+  /** Returns the services of nodes that the guest has reached, and that the wall would refuse. */
+  reachedNodes(directory: string): string | undefined {
+    const user = this.#users.get(directory)?.process?.user;
+    const passed = user === undefined ? undefined : this.#passed.get(user);
+    if (passed === undefined) return undefined;
+    const isAlone = [...this.#users.values()].filter(({ process }) => process?.user === user).length === 1;
+    const more = passed.length > mostNamed ? ` and ${passed.length - mostNamed} more` : "";
+    return `${isAlone ? "it" : "it or another unconfined guest"} has reached ${passed.slice(0, mostNamed).join(", ")}${more}`;
   }
 
   /**
@@ -97,10 +151,32 @@ export class UserNetwork {
     if (this.#users.size === 0) return;
     const listed = await list();
     const hasFormer =
-      [...this.#users.values()].includes(formerGroup) ||
+      [...this.#users.values()].some(({ group }) => group === formerGroup) ||
       (listed.includes(String(formerGroup)) && (await runningGroups()).has(formerGroup));
     const hasCeph = listed.includes(cephMark) || [...this.#users.keys()].some((path) => marksCeph({ path }));
     await this.#write(listed, hasFormer, hasCeph);
+    const plan = this.#wall.plan();
+    if (plan === null) return;
+    await this.#keepWall(plan, hasFormer, hasCeph && this.#set?.cephObstacle === null);
+    for (const [path, guest] of this.#users) {
+      if (guest.process === undefined || guest.isClosed) continue;
+      guest.isClosed = true;
+      await closeEgress({ path }, guest.process.pid).catch(({ message }: Error) =>
+        logUnexpected(`after a reload of the firewall, the guest in ${path} is unfiltered for a moment: ${message}`),
+      );
+    }
+  }
+
+  async #keepWall(plan: WallPlan, hasFormer: boolean, admitsCeph: boolean): Promise<void> {
+    const exemptUsers = [...this.#users].flatMap(([path, { process }]) =>
+      process?.isInCeph === true && !(admitsCeph && marksCeph({ path })) ? process.user : [],
+    );
+    const resolverRules = dnsRules(await resolversHere());
+    const parts = { groups: groupsOf(hasFormer), linkMark, resolverRules, admitsCeph, exemptUsers };
+    const listed = await runTool(["nft", "list", "table", ...this.#wallName.split(" ")]).catch(fallBack("", ToolError));
+    await this.#wallTable.keep(wallRules(this.#wallName, plan, parts), listed, runTool);
+    const passed = [...passedIn(listed, plan)].filter(([user]) => !plan.isEnforced || exemptUsers.includes(user));
+    this.#passed = new Map(passed);
   }
 
   async #write(before: string, hasFormer: boolean, hasCeph: boolean): Promise<void> {
@@ -121,7 +197,8 @@ export class UserNetwork {
 
   async #deleteUnused(): Promise<void> {
     if (this.#users.size > 0 || (await list()) === "" || (await runningGroups()).size > 0) return;
-    await nft(["delete", "table", ...table.split(" ")]);
+    const walls = (await nft(["list", "tables", "inet"])).match(new RegExp(`inet ${wallPrefix}\\w+`, "g")) ?? [];
+    await nft(["-f", "-"], [table, ...walls].map(deletionOf).join(""));
     // Another daemon may have started a guest meanwhile.
     const groups = await runningGroups();
     if (groups.size > 0) await this.#write("", groups.has(formerGroup), false);
@@ -148,7 +225,8 @@ export async function whileAllowed<T>(
   port: number,
   connect: () => Promise<T>,
 ): Promise<T> {
-  if (statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.gid !== guestGroup) return connect();
+  const group = statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.gid;
+  if (group !== guestGroup && group !== formerGroup) return connect();
   const own = `inet blixard_link_${pid}`;
   const target = `ip${isIP(address) === 6 ? "6" : ""} daddr ${address} tcp dport @ports`;
   const rules = `table ${own} {}
@@ -156,8 +234,8 @@ delete table ${own}
 table ${own} {
   set ports { type inet_service; flags timeout; elements = { ${port} timeout 60s }; }
   chain out {
-    type filter hook output priority filter - 1; policy accept;
-    meta skgid ${guestGroup} ${target} ct mark set ${linkMark}
+    type filter hook output priority filter - 2; policy accept;
+    meta skgid ${group} ${target} ct mark set ${linkMark}
   }
 }
 `;
@@ -186,16 +264,13 @@ async function runningGroups(): Promise<ReadonlySet<number>> {
  * `hasFormer`: guests of an older version run.
  */
 export function guestRules(resolvers: readonly string[], hasFormer = false, ceph: CephPassage = "none"): string {
-  const dns = resolvers
-    .map((address) => address.replace(/%.*/, ""))
-    .map(
-      (address) => `ip${isIP(address) === 6 ? "6" : ""} daddr ${address} meta l4proto { tcp, udp } th dport 53 accept`,
-    );
   const rules = [
+    // A guest sends from the ports that it publishes, and the tunnels of private networks trust these.
+    `udp sport ${sourcePorts.first}-${sourcePorts.last} udp dport { ${plainPort}, ${encryptedPort} } reject`,
     "ct direction reply accept",
     `ct mark ${linkMark} accept`,
     ...cephRules(ceph),
-    ...dns,
+    ...dnsRules(resolvers),
     // TCP ignores an ICMP error on an open connection. One that has lost its mark would hang for a quarter of an hour.
     'oifname "lo" reject with tcp reset',
     'oifname "lo" reject',
@@ -205,7 +280,6 @@ export function guestRules(resolvers: readonly string[], hasFormer = false, ceph
     `ip daddr { ${metadataServices.ipv4.join(", ")} } reject`,
     `ip6 daddr { ${metadataServices.ipv6.join(", ")} } reject`,
   ];
-  const groups = hasFormer ? `{ ${formerGroup}, ${guestGroup} }` : guestGroup;
   return `table ${table} {}
 delete table ${table}
 table ${table} {
@@ -214,10 +288,22 @@ table ${table} {
   }
   chain out {
     type filter hook output priority filter; policy accept;
-    meta skgid ${groups} jump guests
+    meta skgid ${groupsOf(hasFormer)} jump guests
   }
 }
 `;
+}
+
+function groupsOf(hasFormer: boolean): string {
+  return hasFormer ? `{ ${formerGroup}, ${guestGroup} }` : String(guestGroup);
+}
+
+function dnsRules(resolvers: readonly string[]): readonly string[] {
+  return resolvers
+    .map((address) => address.replace(/%.*/, ""))
+    .map(
+      (address) => `ip${isIP(address) === 6 ? "6" : ""} daddr ${address} meta l4proto { tcp, udp } th dport 53 accept`,
+    );
 }
 
 export function missingCapabilities(status: string): readonly string[] {
