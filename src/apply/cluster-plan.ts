@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
+import type { BackupKey } from "../system/backup-key.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type ShownChange, titleOfItem } from "./planned-change.ts";
 import { type Change, changesFor, makeChange, type Wanted } from "./workload-changes.ts";
@@ -91,6 +92,7 @@ export async function applyPlan(
   daemon: DaemonSession,
   plan: ClusterPlan,
   notify: Notify,
+  newKey?: BackupKey,
 ): Promise<readonly ShownChange[]> {
   const steps = new Steps(changesIn(plan).filter(isOpen).length);
   for (const change of plan.foundations.filter(isOpen)) await steps.make(change, () => change.make(notify));
@@ -106,7 +108,7 @@ export async function applyPlan(
   const made: Change[] = [];
   for (const change of prepared)
     made.push(isOpen(change) ? await steps.make(change, () => makeChange(daemon, change)) : change);
-  for (const change of plan.schedules.filter(isOpen)) await steps.make(change, () => change.make(notify));
+  for (const change of plan.schedules.filter(isOpen)) await steps.make(change, () => change.make(notify, newKey));
   return changesIn({ ...plan, workloads: made });
 }
 

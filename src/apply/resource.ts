@@ -2,6 +2,7 @@
 
 import type { Interfaces } from "@oclif/core";
 import { type ErrorCode, UserError } from "../base/errors.ts";
+import type { BackupKey } from "../system/backup-key.ts";
 import type { Words } from "../forms/setting-forms.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type ShownChange, type ShownDifference, titleOfItem } from "./planned-change.ts";
@@ -21,7 +22,9 @@ export interface ResourceKind {
 }
 
 export interface ResourceChange extends ShownChange {
-  readonly make: (notify: (line: string) => void) => Promise<unknown>;
+  /** `newKey` serves for a change that `makesKey`. Without it, the cluster makes one, and `notify` gets it. */
+  readonly make: (notify: (line: string) => void, newKey?: BackupKey) => Promise<unknown>;
+  readonly makesKey?: boolean;
   /** The role of the user does not suffice for it. */
   readonly isForbidden?: boolean;
 }

@@ -78,8 +78,9 @@ async function planned(
   const schedule = { ...given, encrypt: given.encrypt || chosen !== undefined || view?.encrypt === true };
   await requireScheduleLevel(daemon, schedule);
   const { key, differences } = await accessOf(daemon, item, schedule, view, isAdmin);
-  const change = changeOf(item, view && wordsOf(view), wordsOf(schedule), async (notify) => {
-    const recoveryKey = chosen?.recoveryKey;
+  const makesKey = schedule.encrypt && chosen === undefined && view?.encrypt !== true;
+  const change = changeOf(item, view && wordsOf(view), wordsOf(schedule), async (notify, newKey) => {
+    const recoveryKey = (makesKey ? newKey : chosen)?.recoveryKey;
     const answer = await daemon.write((client, request, options) =>
       client.cluster.setSchedule({ request, name, schedule, key, recoveryKey }, options),
     );
@@ -94,7 +95,7 @@ async function planned(
     ...keptNote(item),
     ...(schedule.lockDays > (view?.lockDays ?? 0) ? [lockWarning(schedule.lockDays)] : []),
   ];
-  return { ...change, ...(all.length > 0 && { action: "change", differences: all }), notes };
+  return { ...change, ...(all.length > 0 && { action: "change", differences: all }), notes, makesKey };
 }
 
 function givenSchedule(item: WantedItem, view: ScheduleView | undefined): Settings {

@@ -45,7 +45,7 @@ export function wordOf(secret: Secret | undefined): string | undefined {
   return (secret && documentOf(secret))?.replace(/\n$/, "");
 }
 
-/** Returns the references that `export --all` writes for these secrets of an object. */
+/** Returns the references that `export` writes for these secrets of an object. */
 export function secretWords(section: string, name: string, secrets: readonly string[]): object {
   const references = secrets.map((secret) => [secret, `file:secrets/${section}/${name}/${secret}`]);
   return secrets.length === 0 ? {} : { secrets: Object.fromEntries(references) };

@@ -55,11 +55,7 @@ export function wholeWorkloads(
         ...secretWords("vms", view.name, hidden),
       };
     }),
-    services: byNames(services, ({ name }) => {
-      const { env = [], ...words } = plain.services[name] ?? {};
-      const variables = (env as readonly string[]).map((variable) => variable.slice(0, variable.indexOf("=")));
-      return { ...words, ...secretWords("services", name, variables) };
-    }),
+    services: plain.services,
   };
 }
 

@@ -8,6 +8,7 @@ import { patched, type SettingName, settingNames, settingValue } from "../machin
 import { comesFromFile, type Words, wordsOf } from "../forms/setting-forms.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { exceedsLimits, unlimited, unlimitedLine } from "./file-limits.ts";
+import { secretWords } from "./secret-reference.ts";
 
 export interface ExportedCluster {
   readonly vms: Readonly<Record<string, Words>>;
@@ -71,9 +72,11 @@ function vmWords(view: VmView, complete?: Complete): Words {
   return { ...wordsBut(defaults, view, complete), ...(start === null ? {} : { start }) };
 }
 
+/** Any variable may be a secret, so the file has only references to them. */
 function serviceWords(view: VmView): Words {
-  const words = wordsBut({ ...defaults, driver: "process", cpus: 0 }, view);
-  return { ...words, restart: words["restart"] ?? "never" };
+  const { env = [], ...words } = wordsBut({ ...defaults, driver: "process", cpus: 0 }, view);
+  const variables = (env as readonly string[]).map((variable) => variable.slice(0, variable.indexOf("=")));
+  return { ...words, restart: words["restart"] ?? "never", ...secretWords("services", view.name, variables) };
 }
 
 function wordsBut(omitted: Words, view: VmView, complete: Complete = (spec) => spec): Words {

@@ -1,5 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { applyPlan, changesIn, planCluster, requireRole } from "../apply/cluster-plan.ts";
+import { keyInFile, requireKeyReader } from "../apply/new-key.ts";
 import { resourceKinds } from "../apply/resource-kinds.ts";
 import { scheduleSecrets } from "../apply/schedules.ts";
 import { authorizedKeys } from "../apply/workloads.ts";
@@ -32,6 +33,11 @@ export default class Apply extends DaemonCommand {
   static override args = { file: Args.string({ required: true, description: "YAML file; see `blixard export`." }) };
   static override flags = {
     "dry-run": Flags.boolean({ description: "Only show the differences." }),
+    "new-key-file": Flags.string({
+      description:
+        "Write the recovery key of newly encrypted schedules to this file, and do not print it. If the file exists, its key is used.",
+      helpValue: "FILE",
+    }),
     yes: yesFlag,
   };
 
@@ -48,9 +54,13 @@ export default class Apply extends DaemonCommand {
       return flags["dry-run"] ? undefined : requireInForce(changes);
     }
     requireRole(plan);
+    const keyFile = flags["new-key-file"];
+    requireKeyReader(plan, keyFile, process.stderr.isTTY === true);
     const shown = changesMade(changes, false).text(plain);
     await confirmAtTerminal(flags, "apply", `these changes are made:\n${shown}\n`);
-    const made = await applyPlan(daemon, plan, notify);
+    const newKey = keyInFile(plan, keyFile);
+    if (newKey !== undefined) notify(`${keyFile} has the recovery key ${newKey.id}; keep a copy outside the cluster`);
+    const made = await applyPlan(daemon, plan, notify, newKey);
     await this.print(flags, changesMade(made, true));
     requireInForce(made);
   }

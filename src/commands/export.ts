@@ -2,14 +2,13 @@ import { Flags } from "@oclif/core";
 import { exportWhole } from "../apply/whole-export.ts";
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
-import { hidden, secretsIn } from "../machine/model/access/hidden-secret.ts";
 import { clusterJson, clusterYaml, exportCluster, omissionsOf } from "../apply/workload-export.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 
 export default class Export extends DaemonCommand {
   static override summary = "Print the VMs and services, or the whole cluster, as YAML for `apply`.";
   static override description =
-    "Contains the settings, not the disks (see `vm backup`). Without --all, it lacks the files for the first boot of a guest: SSH keys, password, user data. A comment says which of them each VM has.";
+    "Contains the settings, not the disks (see `vm backup`). Without --all, it lacks the files for the first boot of a guest: SSH keys, password, user data. A comment says which of them each VM has. The variables of services are references to files, and `apply` keeps their values.";
   static override examples = ["<%= config.bin %> export > vms.yaml", "<%= config.bin %> export --all > cluster.yaml"];
   static override flags = {
     all: Flags.boolean({
@@ -27,8 +26,6 @@ export default class Export extends DaemonCommand {
     const { cluster, omittedImages } = flags.all
       ? await exportWhole(daemon, { vms, services }, flags.consistent)
       : { cluster: exportCluster(vms, services), omittedImages: [] };
-    if (secretsIn(cluster).includes(hidden))
-      this.notify(`viewers cannot read secrets: replace each ${hidden} by its value before you apply this file`);
     const omissions = omissionsOf(vms, flags.all);
     const omitted = [...new Set([...omissions.values()].flat())].join(", ");
     const count = omissions.size === 1 ? `VM ${[...omissions.keys()].join()}` : `${omissions.size} VMs`;

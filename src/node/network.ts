@@ -231,6 +231,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     followers: new Followers(requests, monotonicClock),
     acquireLease: (timeoutMs) => promiseOf(leases.worker.acquire(timeoutMs)),
     leaseLeftMs: () => leases.worker.leftMs(),
+    onLeaseLoss: (vm) => parts.executor.onLeaseLoss(vm),
     prepareRestart: () => leases.prepareRestart(),
     health: leases.duties.health,
     membership: () => network().membership,

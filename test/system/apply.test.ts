@@ -136,11 +136,15 @@ step("a schedule keeps its keys and its encryption, whatever else changes", asyn
   expect(await keysOf("nightly")).toEqual({ ...before, secretKey: "my-new" });
 });
 
-step("a key that the cluster makes is printed once", async () => {
+step("a new key is written only to the file that the user names", async () => {
   const file = { schedules: { state: { cluster: true, at: "3am", to: run.directory, local: true, encrypt: true } } };
-  const { stderr } = succeeded(await apply(file));
+  const before = await exported();
+  expectRefusal(await apply({ ...file, projects: { early: {} } }), 2, "INVALID_ARGUMENT", /printed into a log/);
+  expect(await exported()).toBe(before);
+  const { stdout, stderr } = succeeded(await apply(file, "--yes --new-key-file state.key"));
   const { recoveryKey } = await keysOf("state");
-  expect(stderr).toContain(recoveryKey);
+  expect(stdout + stderr).not.toContain(recoveryKey);
+  expect(readFileSync(join(run.directory, "state.key"), "utf8")).toBe(`${recoveryKey}\n`);
   expect(succeeded(await apply(file))).toMatchObject({ stdout: asFileSays, stderr: "" });
   write("secrets/schedules/state/recovery-key", `${recoveryKey}\n`);
 });

@@ -7,10 +7,12 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { fullAnswers, mostAnswers } from "../../src/machine/model/networks/firewall.ts";
 import { allowIn } from "../../src/vm/network/firewall-listing.ts";
 import { filterHandle } from "../../src/vm/network/firewall-scripts.ts";
 import { TapFirewall } from "../../src/vm/network/tap-firewall.ts";
 import { runTool } from "../../src/vm/network/tools.ts";
+import { TunnelShield } from "../../src/vm/network/tunnel-shield.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { makeNetwork } from "./machine-network.ts";
 import { missingForSmallMachines } from "./small-machine.ts";
@@ -161,6 +163,42 @@ describe.skipIf(reason !== null)("the firewall of a tap", () => {
     const answers = ["v4(17, udp(40000, 53))", "v6(17, udp(40000, 53))"];
     const others = ["v4(17, udp(40001, 53))", 'v4(17, udp(40000, 53), "10.7.0.3")', "v4(17, udp(123))"];
     expect(await arriving([...answers, ...others])).toEqual(answers);
+  });
+
+  test("a busy resolver gets its answers, and a full set is reported", async () => {
+    const keep = () => firewall.keep(() => new Map([[tap, { allow: ["none"] }]]));
+    const ask = (peers: number) => String.raw`
+import time
+for number in range(${peers}):
+    sent = v4(17, udp(1 + number // 60000, 1024 + number % 60000), "10.7.0.2", "10.7.0.1")
+    link.send(sent[6:12] + sent[:6] + sent[12:])
+    if number % 500 == 0: time.sleep(0.002)`;
+    await allow("none");
+    await once(python(guest, ask(50_000)), "exit");
+    const answer = `v4(17, udp(${1024 + 49_999}, 1))`;
+    expect([await arriving([answer]), await keep()]).toEqual([[answer], new Map()]);
+    await once(python(guest, ask(mostAnswers + 20_000)), "exit");
+    expect(await keep()).toEqual(new Map([[tap, fullAnswers]]));
+    sh(host, "nft flush set bridge blixard_firewall full");
+  }, 300_000);
+
+  test("a guest on a bridge sends nothing into the tunnels of the nodes", async () => {
+    const passing = ['v4(17, udp(7100, 900), "10.7.0.8", "10.7.0.9")', "v4(17, udp(7102, 900))", "v4(6, tcp(7100))"];
+    const inner = "v4(17, udp(7100, 900))";
+    const tags = (...ids: string[]) => `(lambda f: f[:12] + bytes.fromhex("${ids.join("")}") + f[12:])(${inner})`;
+    const dropped = [inner, 'v4(17, udp(7101, 900), "10.7.0.3", "10.7.0.255")', "v6(17, udp(7100, 900))"]
+      .concat(["v6(60, bytes([17, 0, 1, 4, 0, 0, 0, 0]) + udp(7100, 900))"])
+      .concat([tags("81000000"), tags("81000000", "81000000"), tags("88a80000")]);
+    const all = [...passing, ...dropped];
+    expect(await arriving(all)).toEqual(all);
+    // Here the client stands for the guest.
+    sh(host, "ip link set port0 down name blxport; ip link set blxport up");
+    const shield = new TunnelShield(inHost);
+    await shield.keep(["10.7.0.2", "10.7.0.3", "fd07::2"]);
+    const seen = await arriving(all);
+    await shield.keep([]);
+    sh(host, "ip link set blxport down name port0; ip link set port0 up");
+    expect([seen, sh(host, "nft list tables")]).toEqual([passing, expect.not.stringContaining("tunnels")]);
   });
 
   test("while the rules change, an allowed port is never closed, and a closed one never open", async () => {

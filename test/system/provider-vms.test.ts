@@ -57,10 +57,11 @@ step("apply creates VMs, and the second plan is empty", async () => {
   describeVms();
   expect(await project.apply()).toContain("2 added, 0 changed, 0 destroyed");
   expect(await exported()).toMatchObject({
-    db: { memory: "64MiB", disk: "16MiB", description: "--the\ndata", failover: "never" },
+    db: { memory: "64MiB", disk: "16MiB", description: "--the\ndata" },
     web: { label: ["app=web", "tier=front"], restart: "always", health: "process" },
   });
-  const { uuid } = await status("db");
+  const { uuid, failover } = await status("db");
+  expect(failover).toBe("never");
   expect(project.state["blixard_vm.db"]).toMatchObject({
     id: uuid,
     worker: "n1",

@@ -16,7 +16,8 @@ test("a leader transfers its leadership and stops, and a second node may stop on
   const stopped = succeeded(await leader.cli(["node", "stop", "--safely", "--json"]));
   expect(stopped.json).toMatchObject({ name: leader.name, stopped: true, leaseLeftMs: expect.any(Number) });
   expect(stopped.json.leaseLeftMs).toBeGreaterThan(10_000);
-  expect(stopped.stderr).toMatch(/its VMs keep running for 1\d s/);
+  expect(stopped.stderr).toMatch(/its VMs keep running for 1\d s.* these are (frozen|killed): web\./);
+  expect([...stopped.json.frozen, ...stopped.json.killed]).toEqual(["web"]);
   await leader.ended;
   const next = await cluster.leader();
   // The leadership was transferred without an election timeout: the next term already has a leader.

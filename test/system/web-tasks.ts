@@ -130,6 +130,8 @@ export async function useGuest({ n2 }: WebCluster, tab: Tab, word: string): Prom
     patienceMs,
     "the screen shows the BIOS",
   );
+  // A call that is recorded needs a quorum, so a node that is cut off shows no screen to a removed user.
+  expect((await n2.cli(["events", "--kind", "access"])).stdout).toContain("vm-vnc");
   await tab.press("Type");
   await hasFocus();
   await keyboard.type(`key${word}`, { delay: 30 });

@@ -44,6 +44,7 @@ export interface ClusterSurvey {
   readonly blockedFailovers?: BlockedFailovers | null;
   readonly damagedDisks?: DamagedDisks | null;
   readonly failingTargets?: readonly NotifyTargetView[];
+  readonly isCheckUnchosen?: boolean;
   readonly lackingCredentials?: readonly LackingCredential[];
 }
 
@@ -66,7 +67,7 @@ export async function surveyCluster(
   const status = await client.cluster.clusterStatus({ withCopies }, options);
   const { wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets } = status;
   const lacks = { missingCopies, damagedDisks, failingTargets, lackingCredentials: status.lackingCredentials };
-  return { nodes, wantedVoters, sharding, blockedFailovers, ...lacks };
+  return { nodes, wantedVoters, sharding, blockedFailovers, isCheckUnchosen: status.isCheckUnchosen, ...lacks };
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */

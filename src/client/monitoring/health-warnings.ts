@@ -45,6 +45,9 @@ export interface HealthWarning {
   readonly phrase?: Phrase;
 }
 
+const unchosenCheck =
+  "nobody verifies the traces since an upgrade; choose with `blixard cluster verify --on`, which also lets nodes delete old traces, or with `blixard cluster verify --off`";
+
 /** `survey` must be one `withCopies`. Without `troubled`, the general warnings about single VMs are left out. */
 export async function healthWarnings(
   daemon: DaemonSession,
@@ -82,7 +85,7 @@ async function clusterWarnings(
     failover: failoverWarnings(survey),
     disks: [...slowDisks(nodes), ...poolWarnings((await daemon.read(listedPools)) ?? [])],
     keys: keyWarnings(survey),
-    traces: retentionWarnings(nodes),
+    traces: [...(survey.isCheckUnchosen === true ? [unchosenCheck] : []), ...retentionWarnings(nodes)],
     regions: regionWarnings(leader?.groups[0]),
     notifications: failureWarnings(survey.failingTargets ?? []),
     console: webProblems(nodes.flatMap(({ status }) => status?.web ?? [])),

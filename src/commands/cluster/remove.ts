@@ -37,6 +37,7 @@ export default class ClusterRemove extends DaemonCommand {
       (daemon, options) => daemon.cluster.removeMember({ node, keepDisks }, options),
       await prepareExit(this.daemon(flags), [node]),
     );
-    await this.print(flags, { ...removed(node, answer), notes });
+    const shown = removed(node, answer);
+    await this.print(flags, { ...shown, notes: [...notes, ...(shown.notes ?? [])] });
   }
 }

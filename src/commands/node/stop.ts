@@ -3,9 +3,9 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { stopNode } from "../../cli/work/machine/node-stop.ts";
 
 export default class NodeStop extends DaemonCommand {
-  static override summary = "Stop a daemon and wait until it has ended. Its VMs continue to run.";
+  static override summary = "Stop a daemon and wait until it has ended. Its VMs run on until its lease ends.";
   static override description =
-    "The VMs continue to run until the lease of the worker ends; the command prints how long that is. With --safely, the node hands over leadership and stops only if the other voters have a quorum and have caught up, also in each of its shards.";
+    "The command prints how long that is, and which VMs are then frozen or killed. Pinned VMs keep running. With --safely, the node hands over leadership and stops only if the other voters have a quorum and have caught up, also in each of its shards.";
   static override examples = [
     "<%= config.bin %> node stop",
     "<%= config.bin %> node stop --safely --addr 127.0.0.1:7102",

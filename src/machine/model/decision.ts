@@ -79,7 +79,7 @@ export type Write =
   | { readonly table: "mark"; readonly key: "network"; readonly record: number }
   /** The limit for the size of the tree; 0: none. */
   | { readonly table: "mark"; readonly key: "treeLimitMib"; readonly record: number }
-  /** 1: continuous verification of the traces is off. */
+  /** Not 0: continuous verification of the traces is off. */
   | { readonly table: "mark"; readonly key: "checkOff"; readonly record: number }
   /** The epoch that the last recovery has ended. */
   | { readonly table: "mark"; readonly key: "lostEpoch"; readonly record: number }

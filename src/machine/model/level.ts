@@ -429,6 +429,9 @@ export const pinChoiceLevel = 10;
 /** From this level on, guests on the user network are kept from all nodes (`guest-access.ts`). */
 export const guestWallLevel = 10;
 
+/** From this level on, the state records whether an admin has switched the check of traces off. */
+export const checkChoiceLevel = 10;
+
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;
 

@@ -78,10 +78,11 @@ function withOmitted(value: unknown, path: readonly string[]): unknown {
   return isObject(value) && name in value ? { ...value, [name]: withOmitted(Reflect.get(value, name), rest) } : value;
 }
 
-function hasOmitted(value: unknown, path: readonly string[]): boolean {
+function valuesAt(value: unknown, path: readonly string[]): readonly unknown[] {
   const [name, ...rest] = path;
-  if (Array.isArray(value)) return value.some((element) => hasOmitted(element, path));
-  return name === undefined ? value === omitted : isObject(value) && hasOmitted(Reflect.get(value, name), rest);
+  if (Array.isArray(value)) return value.flatMap((element) => valuesAt(element, path));
+  if (name === undefined) return [value];
+  return isObject(value) && name in value ? valuesAt(Reflect.get(value, name), rest) : [];
 }
 
 /** Encryption stays on, so that a restored cluster writes no backups in clear. */
@@ -99,18 +100,28 @@ export function withoutCredentials(table: string, json: string): string {
   return JSON.stringify(table === "schedule" ? withoutBackupKey(record as ScheduleRecord) : record);
 }
 
-/** Returns what an admin must enter again after a restore from a backup in clear. */
-export function lackingCredentials(state: MachineState): readonly LackingCredential[] {
+/** Returns the credentials whose value passes the test. */
+function credentialsWith(state: MachineState, isWanted: (value: unknown) => boolean): readonly LackingCredential[] {
   const found = fields.flatMap(({ table, path, lacking }) =>
-    state[table].keys().flatMap((name) => (hasOmitted(state[table].get(name), path) ? lacking(name) : [])),
+    state[table].keys().flatMap((name) => (valuesAt(state[table].get(name), path).some(isWanted) ? lacking(name) : [])),
   );
   const backupKeys = state.schedules.keys().flatMap((name) => {
     const { encryption } = state.schedules.get(name) ?? {};
-    if (encryption === undefined || encryption.key !== undefined) return [];
+    if (encryption === undefined || !isWanted(encryption.key ?? omitted)) return [];
     return {
       what: `the recovery key ${encryption.keyId} of schedule ${name}`,
       command: `repeat \`blixard backup schedule ${name}\` with --key-file`,
     };
   });
   return [...new Map([...backupKeys, ...found].map((one) => [one.what, one])).values()];
+}
+
+/** Returns what an admin must enter again after a restore from a backup in clear. */
+export function lackingCredentials(state: MachineState): readonly LackingCredential[] {
+  return credentialsWith(state, (value) => value === omitted);
+}
+
+/** Describes the credentials that each data directory has. */
+export function heldCredentials(state: MachineState): readonly string[] {
+  return credentialsWith(state, (value) => value !== omitted && value !== "").map(({ what }) => what);
 }

@@ -54,7 +54,7 @@ export function wantedVoters(state: MachineState): VoterSetting {
 
 /** Returns whether the members should check the traces of the cluster. */
 export function isCheckOn(state: MachineState): boolean {
-  return levelOf(state) >= checkLevel && state.scalars.peek("checkOff") !== 1;
+  return levelOf(state) >= checkLevel && (state.scalars.peek("checkOff") ?? 0) === 0;
 }
 
 /** An authority with its pin. */

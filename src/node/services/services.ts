@@ -80,6 +80,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   /** Acquires the lease that a worker needs to run VMs. */
   readonly acquireLease: (timeoutMs: number) => Promise<void>;
   readonly leaseLeftMs: () => number | null;
+  readonly onLeaseLoss: (vm: VmRecord) => string | undefined;
   readonly prepareRestart: () => Promise<void>;
   /** Health of a worker as this node sees it. Valid only on the leader. */
   readonly health: (node: NodeId) => { readonly health: string; readonly silentMs: number };

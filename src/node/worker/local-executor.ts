@@ -269,6 +269,10 @@ export class LocalExecutor {
     return isRegular ? unlessStalled(this.#options.runs.of(request.uuid), serve, "stamps") : serve();
   }
 
+  onLeaseLoss(vm: VmRecord): string | undefined {
+    return this.#executor.leaseLossOf(vm)?.onLeaseLoss;
+  }
+
   /** Returns the information about a VM that only this node has. */
   async localInfoOf(uuid: string): Promise<VmHere & JobsHere> {
     const files = await this.#vms.filesOf(uuid);

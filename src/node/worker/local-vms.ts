@@ -5,7 +5,7 @@ import { addAbortSignal } from "node:stream";
 import { assert } from "../../base/assert.ts";
 import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
-import { isFiltered, opensPort } from "../../machine/model/networks/firewall.ts";
+import { fullAnswers, isFiltered, opensPort } from "../../machine/model/networks/firewall.ts";
 import { getVmByUuid, listCopies } from "../../machine/state/query.ts";
 import type { DriverName, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
@@ -303,7 +303,7 @@ export class LocalVms {
   /** Returns why the rules or the published ports of a running guest are not those of its VM. */
   async #readAccess({ uuid, spec, unconfirmed }: VmRecord, handle: VmHandle): Promise<string | undefined> {
     const { networks, runs } = this.#options;
-    const problem = this.firewallProblemOf(uuid);
+    const problem = [this.firewallProblemOf(uuid)].find((text) => text !== fullAnswers);
     if (unconfirmed?.settings.includes("allow") === true) {
       const found = await firewallHere(spec, { handle, dir: runs.of(uuid), networks, problem });
       const wrong = found.networks.find((network) => network.problem !== undefined);

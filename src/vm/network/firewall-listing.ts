@@ -16,6 +16,8 @@ export interface FoundFilter {
   readonly hasMarkFilter: boolean;
   /** Whether it has that filter with any program, such as the one of an earlier release. */
   readonly hasAnyFilter: boolean;
+  /** Whether its set of UDP answers has been full in the last minutes. */
+  readonly isFull: boolean;
 }
 
 export interface FoundFirewall {
@@ -35,6 +37,7 @@ export async function readFirewall(taps: readonly string[], run: typeof runTool)
   const script = `
     nft --terse list table ${firewallTable} && nft list map ${firewallTable} to_guest &&
       nft list map ${firewallTable} from_guest || nft list tables >/dev/null && tc -V >/dev/null && echo readable
+    nft list set ${firewallTable} full 2>/dev/null
     tc -force -batch -
     true`;
   const asked = taps.map((tap) => `filter show dev ${tap} egress\n`).join("");
@@ -52,6 +55,7 @@ export async function readFirewall(taps: readonly string[], run: typeof runTool)
       listing: isWhole ? passed.join("") : null,
       hasParts: text.includes(`_${tap} {`),
       hasMarkFilter: new RegExp(`handle ${filterHandle(tap)} direct-action .*'${markProgram}'`).test(text),
+      isFull: new RegExp(`"${tap}" (?:timeout|expires) `).test(text),
       hasAnyFilter: text.includes(`handle ${filterHandle(tap)} `),
     };
   };

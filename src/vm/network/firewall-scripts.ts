@@ -15,7 +15,7 @@
 import { createHash } from "node:crypto";
 
 import { assert } from "../../base/assert.ts";
-import { type Allow, rulesIn } from "../../machine/model/networks/firewall.ts";
+import { type Allow, mostAnswers, rulesIn } from "../../machine/model/networks/firewall.ts";
 import { type FirewallRule, portsText, ruleText, subnetText } from "../../machine/model/networks/firewall-rule.ts";
 
 /** All daemons of a network namespace share it. */
@@ -33,7 +33,7 @@ export interface TapRules {
 }
 
 const replySet = (addressType: string): string =>
-  `{ type ${addressType} . inet_service . inet_service; flags dynamic, timeout; timeout 3m; size 16384; }`;
+  `{ type ${addressType} . inet_service . inet_service; flags dynamic, timeout; timeout 3m; size ${mostAnswers}; }`;
 
 /** What every guest needs, in the order in which it is tested. Most frames are of open TCP connections. */
 const basicRules = [
@@ -58,6 +58,7 @@ const basicRules = [
 export const sharedScript = lines(
   `add table ${firewallTable}`,
   ...["to_guest", "from_guest"].map((map) => `add map ${firewallTable} ${map} { type ifname : verdict; }`),
+  `add set ${firewallTable} full { type ifname; flags dynamic, timeout; timeout 3m; size 4096; }`,
   ...chain("pass", [`meta mark set ${passedMark} accept`]),
   ...chain("prerouting", ["iifname vmap @from_guest"], hook("prerouting", 0)),
   // Late, so that no chain of the host replaces the mark.
@@ -81,8 +82,12 @@ export function tapScript(tap: string, { allow, daemonAddress }: TapRules): stri
     ...rules.flatMap(({ traffic, from }) =>
       traffic.kind === "udp" ? [`${addressMatch(from, "daddr")}udp sport ${portsText(traffic)} accept`] : [],
     ),
-    `meta l4proto udp update @udp4_${tap} { ip daddr . udp dport . udp sport }`,
-    `meta l4proto udp update @udp6_${tap} { ip6 daddr . udp dport . udp sport }`,
+    `meta l4proto udp update @udp4_${tap} { ip daddr . udp dport . udp sport } accept`,
+    `meta l4proto udp update @udp6_${tap} { ip6 daddr . udp dport . udp sport } accept`,
+    // An update fails if its set is full. A later fragment has no ports.
+    "ip frag-off & 0x1fff != 0 accept",
+    "frag frag-off != 0 accept",
+    "update @full { iifname }",
   ];
   return lines(...objectsOf(tap), ...chain(`to_${tap}`, toGuest), ...chain(`from_${tap}`, fromGuest));
 }

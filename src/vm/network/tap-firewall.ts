@@ -1,6 +1,7 @@
 /** Keeps the firewall rules of the taps of one network namespace in the kernel (`firewall-scripts.ts`). */
 
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { fullAnswers } from "../../machine/model/networks/firewall.ts";
 import { type FoundFilter, readFirewall } from "./firewall-listing.ts";
 import { markFilter, markFilterDeletion, sharedScript, tapDeletion, type TapRules } from "./firewall-scripts.ts";
 import { strayDeletion, strayFlush, tapScript, unusedTableDeletion } from "./firewall-scripts.ts";
@@ -30,9 +31,9 @@ export class TapFirewall {
   }
 
   /**
-   * Changes what differs, and reads the result back. Returns why taps lack their rules, by tap. The taps must exist,
-   * unless they are to be open. `wanted` is called when it is the turn of this call. The rules of another tap are
-   * deleted if `isAbandoned` says so; they may be those of another daemon, or have returned with a saved ruleset.
+   * Changes what differs, and reads the result back. Returns why taps lack their rules, or `fullAnswers`. The taps
+   * must exist, unless they are to be open. `wanted` is called when it is the turn of this call. The rules of another
+   * tap are deleted if `isAbandoned` says so; they may be of another daemon, or have returned with a saved ruleset.
    */
   keep(wanted: () => WantedRules, isAbandoned: TapTest = () => false): Promise<ReadonlyMap<string, string>> {
     return this.#queue.run(() => this.#keep(wanted(), isAbandoned));
@@ -58,7 +59,9 @@ export class TapFirewall {
     const flushes = strayFlush(strays);
     const isUnused = hasTable && scripts.size === 0 && tapsInTable.every((tap) => leftOver.includes(tap));
     const changes = outdated.length + unguarded.length + opening.length + leftOver.length + flushes.length;
-    if (changes === 0 && !isUnused) return unreadIn(filters);
+    const full = [...scripts.keys()].filter((tap) => filters.get(tap)?.isFull === true);
+    if (changes === 0 && !isUnused)
+      return new Map([...full.map((tap) => [tap, fullAnswers] as const), ...unreadIn(filters)]);
 
     const rulesError = await this.#nft([...flushes, ...outdated.map(([, script]) => script)]);
     // Also after that error: a guest without its rules is cut off, not open.

@@ -13,12 +13,18 @@ const table = "bridge blixard_tunnels";
 
 export class TunnelShield {
   readonly #table = new KeptTable(table);
+  readonly #run: typeof runTool;
   #isSet = false;
+
+  /** `run` runs a program in the network namespace of the bridges. */
+  constructor(run = runTool) {
+    this.#run = run;
+  }
 
   /** `addresses` are those of all nodes; none if no tunnel needs the table. */
   async keep(addresses: readonly string[]): Promise<void> {
     if (addresses.length === 0) {
-      if (this.#isSet) await runTool(["nft", "-f", "-"], deletionOf(table));
+      if (this.#isSet) await this.#run(["nft", "-f", "-"], deletionOf(table));
       return void (this.#isSet = false);
     }
     const ends = [...addressMatches(addresses, "saddr"), ...addressMatches(addresses, "daddr")];
@@ -35,8 +41,8 @@ export class TunnelShield {
     ${drops.join("\n    ")}
   }`,
     );
-    const listed = await runTool(["nft", "list", "table", ...table.split(" ")]).catch(fallBack("", ToolError));
-    await this.#table.keep(rules, listed, runTool);
+    const listed = await this.#run(["nft", "list", "table", ...table.split(" ")]).catch(fallBack("", ToolError));
+    await this.#table.keep(rules, listed, this.#run);
     this.#isSet = true;
   }
 }

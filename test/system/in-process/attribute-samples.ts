@@ -101,7 +101,6 @@ const vm: Readonly<Record<string, Sample>> = {
       ["28053:53/udp", "28080:80"],
     ],
     usual: [[]],
-    waits: true,
   },
   offline: { ...on, unknown: ["addresses"], waits: true },
   share: {

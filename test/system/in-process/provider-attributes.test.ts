@@ -134,7 +134,8 @@ describe.skipIf(reason !== null)("the plan for a running VM", () => {
     const resource = stage.resource("blixard_vm");
     let running: Values = { ...base, name: "running", start: true };
     for (const [name, sample] of Object.entries(samples).filter(([, { needsOwnVm }]) => needsOwnVm !== true)) {
-      const mayWait = sample.waits === true || name.startsWith("health");
+      // Only the worker knows whether its QEMU may open a port.
+      const mayWait = sample.waits === true || name.startsWith("health") || name === "publish";
       const once = {
         ...sample,
         to: sample.to.slice(0, 1),

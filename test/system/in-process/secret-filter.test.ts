@@ -142,12 +142,14 @@ test("a viewer cannot test a guess by a plan, but can plan a new service", async
   expect(JSON.parse(plan)).toMatchObject({ fits: true });
 });
 
-test("the export of a viewer says that it has hidden values, and cannot be applied", async () => {
-  const { stdout, stderr } = await blixard("export", "--context", "viewer");
-  expect(stdout).toContain("PASSWORD=(hidden)");
-  expect(stderr).toContain("viewers cannot read secrets");
+test("an export has no value of a variable, and a hidden value cannot be applied", async () => {
+  const { stdout } = await blixard("export", "--context", "viewer");
+  expect(stdout).toContain("PASSWORD: file:secrets/services/db/PASSWORD");
+  expect((await blixard("export", "--addr", daemon.address)).stdout).toBe(stdout);
   const file = join(root, "cluster.yaml");
-  writeFileSync(file, stdout.replaceAll("db:", "copy:"));
+  writeFileSync(file, stdout);
+  expect((await blixard("apply", file, "--addr", daemon.address)).stdout).toContain("the cluster is as the file says");
+  writeFileSync(file, JSON.stringify({ services: { copy: { command: argv, env: ["PASSWORD=(hidden)"] } } }));
   const applied = await blixard("apply", file, "--yes", "--addr", daemon.address);
   expect(applied.stderr).toContain("service copy: the file has (hidden) in place of a secret");
   expect(applied.exit).toBe(2);

@@ -55,9 +55,13 @@ export function joined(answer: JoinClusterResponse, isStandby: boolean): Answer 
   };
 }
 
-export function removed(node: string, { nodeId, configurationIndex }: RemoveMemberResponse): Answer {
+export function removed(node: string, { nodeId, configurationIndex, credentials }: RemoveMemberResponse): Answer {
+  const others = credentials.length === 0 ? "" : `, and replace ${credentials.join(", ")}`;
   return {
-    json: { nodeId, configurationIndex },
+    json: { nodeId, configurationIndex, credentials },
+    notes: [
+      `its data directory keeps the secrets of the cluster and of its VMs. If an outsider may get it, run \`blixard cluster rotate-ca\`${others}`,
+    ],
     text: () => `node ${node} removed from the cluster`,
   };
 }

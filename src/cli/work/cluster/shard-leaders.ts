@@ -20,6 +20,19 @@ export async function transferShard(daemon: DaemonSession, group: string, node: 
     client.cluster.transferLeadership({ node, group }, options),
   );
   const name = (id: string): string => nameIn(cluster.group?.members ?? [], id);
+  // The former leader reports only that it has stepped down.
+  const winner = await daemon.wait<string>(
+    async (client, options) => {
+      const { groups } = await client.cluster.nodeStatus({ nodeId: leaderId }, options);
+      const value = groups.find((own) => own.group === group)?.leaderId ?? "";
+      return value === "" ? { done: false, state: "it has no leader" } : { done: true, value };
+    },
+    `${name(leaderId)} to lead ${group}`,
+  );
+  if (winner !== leaderId)
+    throw new UserError("FAILED", `${name(leaderId)} has not become the leader of ${group}; ${name(winner)} leads`, {
+      next: "See `blixard cluster health`, then try again.",
+    });
   const preferredId = cluster.sharding?.shards.find((shard) => shard.group === group)?.preferredId ?? "";
   const lasts = preferredId === "" || preferredId === leaderId;
   const instead = `blixard cluster prefer ${name(leaderId) || "NODE"} --group ${group}`;

@@ -29,18 +29,24 @@ export async function stopNode(daemon: DaemonSession, safely = false, forRestart
   }, `node ${name} to end`);
   const leaseMs = stopping === false ? null : stopping.leaseMs;
   const leftMs = leaseMs === null ? null : Math.max(0, Math.round(leaseMs - (realClock.now() - answeredMs)));
-  const bound = stopping === false ? [] : stopping.bound;
+  const { bound = [], frozen = [], killed = [] } = stopping || {};
   return {
-    json: { nodeId, name, pid, stopped: true, leaseLeftMs: leftMs },
+    json: { nodeId, name, pid, stopped: true, leaseLeftMs: leftMs, frozen, killed, pinned: bound },
     text: () => `node ${name} stopped`,
-    notes: [...(leftMs === null ? [] : [leaseNote(leftMs)]), ...(bound.length === 0 ? [] : [pinningNote(bound)])],
+    notes: [
+      ...(leftMs === null ? [] : [leaseNote(leftMs, frozen, killed)]),
+      ...(bound.length === 0 ? [] : [pinningNote(bound)]),
+    ],
   };
 }
 
 /** The daemon renews the lease until it ends, so a little more time may be left. */
-function leaseNote(leftMs: number): string {
+function leaseNote(leftMs: number, frozen: readonly string[], killed: readonly string[]): string {
+  const fates = Object.entries({ frozen, killed }).flatMap(([fate, vms]) =>
+    vms.length === 0 ? [] : `these are ${fate}: ${vms.join(", ")}`,
+  );
   const seconds = Math.floor(leftMs / 1000);
-  return `its VMs keep running for ${seconds} s: start the node within that time, or they are frozen or killed, and those that can fail over start on other workers`;
+  return `its VMs keep running for ${seconds} s: start the node within that time. Otherwise ${fates.join("; ") || "they are frozen or killed"}. Those that can fail over then start on other workers`;
 }
 
 function pinningNote(vms: readonly string[]): string {

@@ -3,8 +3,8 @@
 import type { TraceCommand } from "../../model/commands.ts";
 import { checkpointKey, keptCheckpoints } from "../../model/cluster/checkpoint-record.ts";
 import { accept, type Decision, type Write } from "../../model/decision.ts";
-import { recordEvent } from "../../state/events.ts";
-import { isCheckOn } from "../../state/query.ts";
+import { isRecorded, recordEvent } from "../../state/events.ts";
+import { checkChoiceLevel, levelOf } from "../../model/level.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
@@ -21,9 +21,22 @@ export function decideTrace(state: MachineState, command: TraceCommand, index: n
   return accept({}, ...writes, { table: "checkpoint", key: checkpointKey(index), record: { hash, nodes } });
 }
 
+/** The values of the mark `checkOff`. Below `checkChoiceLevel`, the choice of an admin is stored as `byUpgrade`. */
+const checkOff = { no: 0, byUpgrade: 1, byAdmin: 2 } as const;
+
+const checkEvent = (what: string) =>
+  ({ kind: "cluster", what, subject: "check of traces", node: null, text: "" }) as const;
+
+/** Whether the check is off only because an upgrade has left it so. */
+export function isCheckUnchosen(state: MachineState): boolean {
+  if (levelOf(state) < checkChoiceLevel || state.scalars.peek("checkOff") !== checkOff.byUpgrade) return false;
+  return !isRecorded(state, checkEvent("switched-off"));
+}
+
 function decideCheck(state: MachineState, isOn: boolean): Decision {
-  if (isOn === isCheckOn(state)) return accept({ changed: false });
-  const what = isOn ? "switched-on" : "switched-off";
-  const event = recordEvent({ kind: "cluster", what, subject: "check of traces", node: null, text: "" });
-  return accept({ changed: true }, { table: "mark", key: "checkOff", record: isOn ? 0 : 1 }, event);
+  const off = levelOf(state) < checkChoiceLevel ? checkOff.byUpgrade : checkOff.byAdmin;
+  const record = isOn ? checkOff.no : off;
+  if (record === (state.scalars.peek("checkOff") ?? checkOff.no)) return accept({ changed: false });
+  const event = recordEvent(checkEvent(isOn ? "switched-on" : "switched-off"));
+  return accept({ changed: true }, { table: "mark", key: "checkOff", record }, event);
 }

@@ -10,12 +10,16 @@ import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { type Check, isListOf } from "../check-value.ts";
 import type { PublishedPort, VmSpec, WorkerRecord } from "../records.ts";
-import { type FirewallRule, parseRule, ruleText } from "./firewall-rule.ts";
+import { type FirewallRule, parseRule, ruleText, subnetText } from "./firewall-rule.ts";
 import { isOnUserNetwork, nicsOf } from "./nic.ts";
 
 /** From this level on, VMs can have rules, and workers report whether they can filter. */
 export const firewallLevel = 9;
 export const ruleLimit = 64;
+
+/** How many UDP peers of a guest can answer at a time, for IPv4 and IPv6 each. */
+export const mostAnswers = 262_144;
+export const fullAnswers = `it has sent to more than ${mostAnswers} UDP ports within three minutes, so further answers are dropped; allow them with a rule for udp`;
 
 export const allowAll = "all";
 export const allowNone = "none";
@@ -25,11 +29,18 @@ type GuestPort = Pick<PublishedPort, "protocol" | "guestPort">;
 
 const isExtreme = (text: unknown): boolean => text === allowAll || text === allowNone;
 
+/** No packet of a client comes from the address 0. Rows of earlier releases may have such a rule. */
+function withSender(rule: FirewallRule | string): FirewallRule | string {
+  const from = typeof rule === "string" ? undefined : rule.from;
+  if (from === undefined || from.value !== 0n || subnetText(from).includes("/")) return rule;
+  return `${subnetText(from)} is one address; write from=${subnetText(from)}/0 for all addresses`;
+}
+
 /** Returns a rule or a word as rows store it. Throws `INVALID_ARGUMENT` for any other text. */
 export function storedRule(text: string): string {
   const word = text.trim().toLowerCase();
   if (isExtreme(word)) return word;
-  const rule = parseRule(text);
+  const rule = withSender(parseRule(text));
   if (typeof rule !== "string") return ruleText(rule);
   throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 100))} is not a firewall rule: ${rule}`, {
     next: "Examples: tcp:443, udp:5000-5099, tcp:22,from=10.0.0.0/24, ping, none.",

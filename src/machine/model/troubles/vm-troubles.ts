@@ -1,5 +1,6 @@
 /** How a VM or a service is (`trouble.ts`). A task has no troubles: it may wait, and its failure is its result. */
 
+import { fullAnswers } from "../networks/firewall.ts";
 import type { Occurrence, TroubleTable } from "./trouble.ts";
 
 /** What only the worker of a guest knows. */
@@ -159,7 +160,13 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     label: "firewall failed",
     severity: "warning",
     predicate: ["does not have its firewall rules", "do not have their firewall rules"],
-    find: (facts) => (hasProcess(facts) ? facts.firewallProblem : undefined),
+    find: (facts) => (hasProcess(facts) && facts.firewallProblem !== fullAnswers ? facts.firewallProblem : undefined),
+  },
+  "firewall-full": {
+    label: "firewall full",
+    severity: "warning",
+    predicate: ["loses UDP answers", "lose UDP answers"],
+    find: (facts) => (hasProcess(facts) && facts.firewallProblem === fullAnswers ? fullAnswers : undefined),
   },
   "reaches-nodes": {
     label: "reaches nodes",

@@ -26,12 +26,15 @@ import type { Levels } from "../../membership/levels.ts";
 import type { Membership } from "../../membership/membership.ts";
 import type { Command, Envelope } from "../../../machine/model/commands.ts";
 import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../machine/model/level.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
 import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
+import { isCheckUnchosen } from "../../../machine/decisions/cluster/trace.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
 import { executeAsked, hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import { backUp, type BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
+import { confirmedTransfer } from "./leader-transfer.ts";
 import { StopNotice } from "./stop-notice.ts";
 import { storedFileHandlers } from "../traces/stored-file-service.ts";
 import type { TraceReading } from "../traces/trace-reading.ts";
@@ -52,7 +55,7 @@ import { missingCopies } from "../disks/replica-view.ts";
 import { groupStatus } from "../views.ts";
 import type { ProjectHandlers } from "../vms/project-service.ts";
 import type { NetworkHandlers } from "../networks/network-service.ts";
-import { lackingCredentials } from "../../../machine/state/omitted-credentials.ts";
+import { heldCredentials, lackingCredentials } from "../../../machine/state/omitted-credentials.ts";
 import { type NotifyHandlers, targetViews } from "../monitoring/notify-service.ts";
 import { preferLeader } from "./region-service.ts";
 import { shardingOf, type ShardHandlers } from "../kv/shard-service.ts";
@@ -75,6 +78,8 @@ export interface ClusterServiceParts extends BackupParts, AddressParts, JoinPart
   readonly reload: Reload;
   /** Milliseconds until the lease of this worker ends; null: no VMs run here. */
   readonly leaseLeftMs: () => number | null;
+  /** What the end of the lease does to a VM here; undefined if it has no process with a deadline. */
+  readonly onLeaseLoss: (vm: VmRecord) => string | undefined;
   /** Gets the lease for a restart of this daemon, if it can. */
   readonly prepareRestart: () => Promise<void>;
 }
@@ -151,7 +156,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       await recordAccess(parts, context, "cluster-remove", node);
       const { changes } = parts.membership();
       const { id, index } = await changes.remove(node, timeoutOf(context), keepDisks, parts.checkDuty.archive);
-      return { nodeId: id, configurationIndex: index };
+      return { nodeId: id, configurationIndex: index, credentials: heldCredentials(groupMember.machine) };
     },
     ...memberChanges(parts),
     ...orders(parts),
@@ -171,6 +176,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
         missingCopies: missing,
         damagedDisks: damaged,
         lackingCredentials: lackingCredentials(groupMember.machine),
+        isCheckUnchosen: isCheckUnchosen(groupMember.machine),
       };
     },
 
@@ -233,7 +239,7 @@ function clusterStreams(
 function orders(
   parts: ClusterServiceParts,
 ): Pick<ServiceHandlers["cluster"], "raiseLevel" | "secure" | "rotateCa" | "transferLeadership"> {
-  const { requests, groupMember, self } = parts;
+  const { requests } = parts;
   return {
     async secure(_request, context) {
       requireCluster(parts);
@@ -264,15 +270,7 @@ function orders(
       if (isShardName(group)) return transferInShard(parts, group, member, context);
       const to = member?.id ?? null;
       await recordAccess(parts, context, "cluster-transfer", node || "cluster");
-      await requests.transfer(to, timeoutOf(context));
-      const former = self.id;
-      const deadline = Date.now() + timeoutOf(context);
-      // The former leader reports only that it has stepped down. The new leader is known when this node receives a
-      // message from it.
-      const settled = (): boolean =>
-        groupMember.raft.leader !== null && (to === null || groupMember.raft.leader === to);
-      while (Date.now() < deadline && !settled()) await requests.nextChange(50);
-      return { leaderId: groupMember.raft.leader ?? (to === former ? former : "") };
+      return { leaderId: await confirmedTransfer(parts, to, 0.9 * timeoutOf(context)) };
     },
   };
 }
@@ -317,8 +315,14 @@ function daemonItself(
       await recordAccess(parts, context, "node-stop", parts.self.name, true);
       if (forRestart) await parts.prepareRestart();
       parts.stopSoon("asked to stop");
-      const bound = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => isPinned(vm) && !hasNoProcess(vm));
-      return { leaseMs: parts.leaseLeftMs(), bound: bound.map(({ spec }) => spec.name) };
+      const vms = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => !hasNoProcess(vm));
+      const namesOf = (wanted: readonly VmRecord[]) => wanted.map(({ spec }) => spec.name);
+      return {
+        leaseMs: parts.leaseLeftMs(),
+        bound: namesOf(vms.filter(isPinned)),
+        frozen: namesOf(vms.filter((vm) => parts.onLeaseLoss(vm) === "freeze")),
+        killed: namesOf(vms.filter((vm) => parts.onLeaseLoss(vm) === "kill")),
+      };
     },
   };
 }

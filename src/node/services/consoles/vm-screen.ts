@@ -7,6 +7,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { relayedStream } from "./relayed-stream.ts";
+import { recordAccess } from "../logins/access-record.ts";
 import { requireCluster } from "../service-parts.ts";
 import { adoptedVm, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
@@ -31,5 +32,9 @@ export async function* screenOf(
       node: parts.self,
       next: `Only VMs that run and boot from a disk image have one. For others: \`blixard vm console ${request.name}\`.`,
     });
+  await recordAccess(parts, context, "vm-vnc", vm.spec.name).catch((error: unknown) => {
+    screen.destroy();
+    throw error;
+  });
   yield* relayedStream(inputs, session, screen, context.signal);
 }

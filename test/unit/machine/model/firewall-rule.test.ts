@@ -30,6 +30,8 @@ test.each([
   ["tcp:80,443", /one rule for each/],
   ["tcp:22,from=10.0.0.1,from=10.0.0.2", /one rule for each/],
   ["tcp:22,from=10.0.0.5/24", /from=10.0.0.0\/24 for the subnet, or from=10.0.0.5 for one machine/],
+  ["tcp:22,from=0.0.0.0", /write from=0.0.0.0\/0 for all/],
+  ["tcp:22,from=::", /write from=::\/0 for all/],
   ["tcp:22,from=10.0.0.0/33", /an address or a subnet/],
   ["tcp:22,from=10.0.0.0/", /an address or a subnet/],
   ["tcp:22,from=example.test", /an address or a subnet/],

@@ -1,7 +1,8 @@
 /** Checkpoints of traces, and reports about their budget, in the replicated state (row T4). */
 
 import { expect, test } from "vitest";
-import { checkLevel, traceLevel } from "../../../../../src/machine/model/level.ts";
+import { isCheckUnchosen } from "../../../../../src/machine/decisions/cluster/trace.ts";
+import { checkChoiceLevel, checkLevel, traceLevel } from "../../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { isCheckOn, listCheckpoints } from "../../../../../src/machine/state/query.ts";
 import { MachineLog, name } from "../../machine-log.ts";
@@ -44,4 +45,13 @@ test("the permanent check is on in a new cluster, and off after an upgrade, unti
     subject: "check of traces",
     what: "switched-on",
   });
+});
+
+test.each([true, false])("after an upgrade, the check counts as unchosen until an admin chooses %s", (isOn) => {
+  const log = MachineLog.started(checkLevel - 1);
+  for (let level = checkLevel; level <= checkChoiceLevel; level++) log.accept({ kind: "cluster-level", level });
+  expect([isCheckOn(log.state), isCheckUnchosen(log.state)]).toEqual([false, true]);
+  expect([1, 2].map(() => log.accept({ kind: "check-set", isOn }))).toEqual([{ changed: true }, { changed: false }]);
+  const { state } = MachineLog.restarted(log);
+  expect([isCheckOn(state), isCheckUnchosen(state)]).toEqual([isOn, false]);
 });
