@@ -56,7 +56,7 @@ const fetched = (vm: string, ...addresses: readonly string[]): Promise<string> =
   inGuest(vm, `echo $(for at in ${addresses.join(" ")}; do timeout 6 wget -q -O - http://$at/ || echo -; echo; done)`);
 
 const gets = (vm: string, addresses: readonly string[], wanted: string) =>
-  eventually(async () => expect(await fetched(vm, ...addresses)).toBe(wanted), waitMs, `${vm} gets ${wanted}`);
+  eventually(async () => (expect(await fetched(vm, ...addresses)).toBe(wanted), true), waitMs, `${vm} gets ${wanted}`);
 
 const troubleOf = async (vm: string): Promise<string> =>
   (await n2.json("vm", "status", vm)).troubles?.find(({ kind }: Json) => kind === "reaches-nodes")?.reason ?? "";
@@ -89,7 +89,7 @@ describe.skipIf(reason !== null)("guests and the services of nodes", () => {
 
   step("an upgraded cluster names the connections that it would refuse", async () => {
     for (const node of [n2, n1]) {
-      await node.json("node", "stop", "--force");
+      await node.json("node", "stop");
       node.program = undefined;
       await node.startDaemon(flags);
     }
@@ -99,6 +99,7 @@ describe.skipIf(reason !== null)("guests and the services of nodes", () => {
     const named = async () => {
       expect(await fetched("old", ...services)).toBe("- n2 n2 world");
       expect(await troubleOf("old")).toContain(`it has reached ${secondAddress}:9100/tcp, ${n2.host}:9100/tcp; allow`);
+      return true;
     };
     await eventually(named, waitMs, "the trouble names both addresses of n2, and not the replica");
   });
@@ -130,10 +131,19 @@ describe.skipIf(reason !== null)("guests and the services of nodes", () => {
     await n1.json("vm", "delete", "team", "--wait");
   });
 
-  step("QEMU opens a new link to its replica", async () => {
+  step("QEMU opens a new link to its replica, also through a tunnel between the nodes", async () => {
+    for (const [node, peer] of [
+      [n1, n2],
+      [n2, n1],
+    ] as const)
+      node.do(`ip link add wrap type vxlan id 7 remote ${peer.host} dstport 4789; ip link set wrap up
+        echo 0 >/proc/sys/net/ipv4/conf/all/rp_filter; echo 0 >/proc/sys/net/ipv4/conf/wrap/rp_filter
+        ip route add default dev wrap table 7
+        ip rule add ipproto tcp dport 7200-7299 table 7; ip rule add ipproto tcp sport 7200-7299 table 7`);
     await n1.json("vm", "restart", "old", "--force", ...patience);
     await inSync();
     expect((await n1.json("vm", "status", "old")).troubles ?? []).toEqual([]);
+    expect(Number(JSON.parse(n1.do("ip -j -s link show wrap"))[0].stats64.tx.packets)).toBeGreaterThan(20);
   });
 
   step("without a daemon, a flush closes everything, and a saved ruleset loads", async () => {

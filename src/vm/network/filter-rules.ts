@@ -16,6 +16,9 @@ export const replyTable = "ip blixard_replies";
  */
 export const sourcePorts = { first: 896, last: 1023 } as const;
 
+/** Tags a packet that a filter of guests has passed (`node-wall.ts`). No usual queue acts on this priority. */
+export const checkedPriority = "6200:0";
+
 /** A script that replaces a table in one step. The listing of the table contains `mark` while it has these rules. */
 export interface Rules {
   readonly script: string;
@@ -52,6 +55,7 @@ export function networkRules({ guests, self, serviceAddress, workerRange }: Netw
     type filter hook postrouting priority 0; policy accept;
     oifname "${tapPrefix}*" ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00 oifname . ether daddr != @macs drop
     oifname != "vx" accept
+    meta priority set ${checkedPriority}
     arp daddr ip ${serviceAddress} drop
     arp saddr ip ${serviceAddress} drop
     ether type ip udp dport { 67, 68 } drop

@@ -5,12 +5,17 @@
  * It runs before the table of `user-network.ts`, and marks what it opens, so that an exception or a published port also
  * works on the guest's own worker. A connection that it would refuse, but lets pass, is noted in a set. Its last chain
  * approves the packets of guests for `guest-egress.ts`.
+ *
+ * A tunnel keeps the socket of the packet that it wraps, so the tunnel's own packets to another node look like those of
+ * a guest. They pass if they have a protocol that QEMU cannot send, belong to an established flow, as with WireGuard,
+ * or have `checkedPriority`, which VXLAN keeps.
  */
 
 import { createHash } from "node:crypto";
 
 import { isOpened, type WallPlan } from "../../../machine/model/networks/guest-access.ts";
-import { addressMatches, type Rules } from "../../network/filter-rules.ts";
+import { encryptedPort, plainPort } from "../../../machine/model/networks/nic.ts";
+import { addressMatches, checkedPriority, type Rules, sourcePorts } from "../../network/filter-rules.ts";
 import { cephOpening } from "./ceph-connections.ts";
 import { approvalBit } from "./guest-egress.ts";
 
@@ -66,7 +71,12 @@ export function wallRules(table: string, plan: WallPlan, parts: WallParts): Rule
     nodes: nodeRules(plan, parts),
     guests: [
       "tcp flags & (syn | ack) != syn accept",
+      `meta priority ${checkedPriority} accept`,
+      "meta l4proto != { tcp, udp, icmp, ipv6-icmp } accept",
+      // A guest sends from the ports that it publishes, and the tunnels of private networks trust these.
+      `udp sport ${sourcePorts.first}-${sourcePorts.last} udp dport { ${plainPort}, ${encryptedPort} } reject`,
       "ct direction reply accept",
+      "meta l4proto udp ct state established accept",
       ...addressMatches(plan.addresses).map((to) => `${to} goto nodes`),
     ],
     out: ["type filter hook output priority filter - 1; policy accept;", `meta skgid ${parts.groups} goto guests`],
@@ -80,6 +90,7 @@ export function wallRules(table: string, plan: WallPlan, parts: WallParts): Rule
   const approval = `  chain approve {
     type filter hook postrouting priority 100000; policy accept;
     meta skgid ${parts.groups} meta mark set meta mark | ${approvalBit} comment "${mark}"
+    meta skgid ${parts.groups} meta priority none meta priority set ${checkedPriority}
   }\n`;
   const whole = [...sets, ...body, approval].join("");
   return { mark, script: `table ${table} {}\nflush table ${table}\ntable ${table} {\n${whole}}\n` };

@@ -18,8 +18,7 @@ import { hangMs } from "../../../base/time-limits.ts";
 import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
 import { reachesLoopback } from "./filter-trial.ts";
 import type { WallPlan } from "../../../machine/model/networks/guest-access.ts";
-import { encryptedPort, plainPort } from "../../../machine/model/networks/nic.ts";
-import { deletionOf, sourcePorts } from "../../network/filter-rules.ts";
+import { deletionOf } from "../../network/filter-rules.ts";
 import { KeptTable } from "../../network/kept-table.ts";
 import { runTool, ToolError } from "../../network/tools.ts";
 import { closeEgress } from "./guest-egress.ts";
@@ -265,8 +264,6 @@ async function runningGroups(): Promise<ReadonlySet<number>> {
  */
 export function guestRules(resolvers: readonly string[], hasFormer = false, ceph: CephPassage = "none"): string {
   const rules = [
-    // A guest sends from the ports that it publishes, and the tunnels of private networks trust these.
-    `udp sport ${sourcePorts.first}-${sourcePorts.last} udp dport { ${plainPort}, ${encryptedPort} } reject`,
     "ct direction reply accept",
     `ct mark ${linkMark} accept`,
     ...cephRules(ceph),
