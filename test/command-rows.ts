@@ -42,6 +42,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "cluster:backup": { badDay: harmless },
   "cluster:balance": { badDay: delegates },
   "cluster:failover": { badDay: harmless },
+  "cluster:guest-access": { badDay: harmless },
   "cluster:health": { badDay: harmless },
   "cluster:init": { badDay: creates },
   "cluster:join": { badDay: played },

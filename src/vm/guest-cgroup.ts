@@ -8,7 +8,7 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 
 import { cgroupDirectory, cgroupOf, guestCgroupOf, guestCgroupPrefix, removeGuestCgroup } from "../system/cgroups.ts";
-import { fallBack, ignore, tryOr } from "../system/expected-errors.ts";
+import { fallBack, ignore, recover, tryOr } from "../system/expected-errors.ts";
 import type { VmIdentity } from "./driver.ts";
 
 export class GuestCgroup {
@@ -27,10 +27,9 @@ export class GuestCgroup {
     const parent = cgroupDirectory(cgroupOf(pid));
     if (parent === null) return null;
     const path = join(parent, `${guestCgroupPrefix}${uuid}-${pid}`);
-    const isMade = await mkdir(path, { recursive: true }).then(
-      () => true,
-      fallBack(false, "absent", "denied", "EROFS", "EAGAIN"),
-    );
+    const isMade = await mkdir(path)
+      .catch(recover(undefined, "EEXIST"))
+      .then(() => true, fallBack(false, "absent", "denied", "EROFS", "EAGAIN"));
     if (!isMade) return null;
     // Linux has the freezer from version 5.2 on.
     if (existsSync(join(path, "cgroup.freeze"))) return new GuestCgroup(path, pid);
