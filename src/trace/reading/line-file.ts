@@ -36,11 +36,14 @@ export class LineFile {
   #at = 0;
   #returned = 0;
   readonly #grows: boolean;
+  /** How many bytes may still be read. */
+  #left: number;
 
   /** A file that `grows` stays open at its end: `next` returns undefined until there is another complete line. */
-  constructor(path: string, grows = false) {
+  constructor(path: string, grows = false, mostBytes = Infinity) {
     this.#file = new TraceBytes(path);
     this.#grows = grows;
+    this.#left = mostBytes;
   }
 
   get path(): string {
@@ -139,6 +142,12 @@ export class LineFile {
   }
 
   #read(): number {
+    const read = Math.min(this.#left, this.#readChunk());
+    this.#left -= read;
+    return read;
+  }
+
+  #readChunk(): number {
     if (this.beginning.length > 0)
       return this.#file.read(this.#bytes, this.#carried, this.#bytes.length - this.#carried);
     this.beginning = Buffer.from(this.#file.fill(this.#bytes.subarray(0, beginningBytes)));

@@ -49,11 +49,13 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
       afterGaps === undefined
         ? found
         : found.map((node) => afterLastGap(node, [...gaps, ...afterGaps], period !== undefined));
-    const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
-    const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity, period?.lastClock ?? Infinity);
+    const present = options.allowGrowth === true ? traceEnds(nodes) : [];
+    // What a node appends later may depend on lines of a node whose end has been read by then.
+    const ends = new Map(present.map(({ path, bytes }) => [path, bytes]));
+    const lastClock = Math.min(commonClock(present), options.lastClock ?? Infinity, period?.lastClock ?? Infinity);
     return {
       nodes,
-      lines: readLines(nodes, { ...options, lastClock, gaps }, damage),
+      lines: readLines(nodes, { ...options, lastClock, gaps, ends }, damage),
       isPartial: lastClock < Infinity,
       gaps,
       damage,

@@ -30,6 +30,8 @@ export interface ReaderOptions {
   readonly allowLoss?: boolean;
   /** Clock after which lines are ignored. Default: none. */
   readonly lastClock?: number;
+  /** By path: the size at which a file ends, although its node may append to it. */
+  readonly ends?: ReadonlyMap<string, number>;
   /** Lines that are known to be missing between files. They need `allowRemoved`. Default: none. */
   readonly gaps?: readonly TraceGap[];
 }
@@ -113,7 +115,7 @@ export class NodeReader implements LineSource {
     const next = this.#trace.files[this.#nextFile];
     if (next === undefined) return false;
     this.#nextFile++;
-    this.#file = openFile(next.path);
+    this.#file = openFile(next.path, this.#options.ends?.get(next.path));
     return true;
   }
 
@@ -131,9 +133,9 @@ export class NodeReader implements LineSource {
   }
 }
 
-function openFile(path: string): LineFile {
+function openFile(path: string, mostBytes: number | undefined): LineFile {
   try {
-    return new LineFile(path);
+    return new LineFile(path, false, mostBytes);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     const what = "the file was removed while the trace was being read";

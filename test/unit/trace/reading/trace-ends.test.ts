@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { openRun } from "../../../../src/trace/reading/merge.ts";
 import { commonClock, traceEnds } from "../../../../src/trace/reading/trace-ends.ts";
 import { findRuns, groupByNode } from "../../../../src/trace/reading/trace-files.ts";
 import { openTraceWriter } from "../../../../src/trace/writing/writer.ts";
@@ -49,4 +50,15 @@ test("a trace that continues in another file counts as growing", () => {
   const ends = traceEnds(groupByNode(findRuns([root])[0]!, false, () => {}));
   write(0, 3);
   expect(commonClock(ends)).toBe(4);
+});
+
+test("lines that are appended during a check are left out", () => {
+  for (const index of [0, 1, 2]) write(index, 1);
+  const options = { schema: true, allowTorn: false, allowGrowth: true, warn: () => {} };
+  const { lines } = openRun(findRuns([root])[0]!, options);
+  write(1, 1);
+  expect([...lines].map(({ line }) => `${line.node} ${line.seq}`).filter((text) => text.startsWith("n2"))).toEqual([
+    "n2 1",
+    "n2 2",
+  ]);
 });
