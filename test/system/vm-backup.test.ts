@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
+import { keeperTools } from "../../src/vm/guard.ts";
 import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -199,10 +200,11 @@ test.skipIf(missingForQemu("qemu-nbd") !== null)(
 test("--timeout ends commands that copy disks or follow output, and with them the work of the worker", async () => {
   const { nodes } = await run.cluster(2, steadyVms);
   const [n1, n2] = nodes as [TestNode, TestNode];
-  // Without Perl, this worker reads all holes, which takes minutes.
+  // The search for holes fails, so this worker reads them all, which takes minutes.
   const bin = join(run.directory, "bin");
   mkdirSync(bin);
-  writeFileSync(join(bin, "perl"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+  const blindPerl = `#!/bin/sh\n[ "$1" = -e ] && exit 1\nexec ${keeperTools().perl} "$@"\n`;
+  writeFileSync(join(bin, "perl"), blindPerl, { mode: 0o755 });
   n2.launchOptions = { ...n2.launchOptions, environment: { PATH: `${bin}:${process.env["PATH"]}` } };
   await n2.restart();
   await n2.json(["worker", "register", "--disk", "8000GiB"]);

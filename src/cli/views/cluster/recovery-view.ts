@@ -199,7 +199,7 @@ function mergedNotes({ shards, keys, raisedLimitMib, sources = [] }: Merged): re
 function credentialNotes({ lackingCredentials = [] }: Founded): readonly string[] {
   if (lackingCredentials.length === 0) return [];
   const lines = lackingCredentials.map(({ what, command }) => `  ${what}: ${command}`);
-  return [["a backup in clear has no credentials for other systems. Enter these again:", ...lines].join("\n")];
+  return ["a backup in clear has no credentials for other systems. Enter these again:", ...lines];
 }
 
 /** The answer after a recovery or a restore. */
