@@ -151,7 +151,8 @@ test("only an encrypted backup has credentials, and a restored cluster lists tho
   const mail = ["notify", "add", "ops", "--mail", "ops@example.org", "--smtp", "smtp://127.0.0.1:1", ...login];
   const webhook = ["notify", "add", "chat", "--webhook", "http://127.0.0.1:1/s3cr3t-of-the-chat"];
   const enterAll = async (into: TestNode): Promise<void> => {
-    for (const words of [schedule, mail, webhook]) succeeded(await run.cli([...words, "--addr", into.address], { environment }));
+    for (const words of [schedule, mail, webhook])
+      succeeded(await run.cli([...words, "--addr", into.address], { environment }));
   };
   const lacks = async (one: TestNode): Promise<string[]> => {
     const { warnings } = await one.json(["cluster", "health", "--members"]);
