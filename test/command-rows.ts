@@ -42,7 +42,10 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "cluster:backup": { badDay: harmless },
   "cluster:balance": { badDay: delegates },
   "cluster:failover": { badDay: harmless },
-  "cluster:guest-access": { badDay: harmless },
+  "cluster:guest-access": {
+    badDay: harmless,
+    notInWeek: "Its rule needs nodes with addresses of their own, which node-wall.test.ts gives them.",
+  },
   "cluster:health": { badDay: harmless },
   "cluster:init": { badDay: creates },
   "cluster:join": { badDay: played },

@@ -82,7 +82,7 @@ function describeLifecycle(fixture: Fixture): void {
 
     // No record says that the VM is deleted, and its disk has data.
     writeFileSync(join(vm.dir.path, "disk.raw"), "data", { flag: "r+" });
-    await expect(driver.remove(vm.dir)).rejects.toMatchObject({ code: "CONFLICT" });
+    await expect(driver.remove({ ...vm.dir, records: undefined })).rejects.toMatchObject({ code: "CONFLICT" });
     await driver.remove(withRecords(vm.dir));
     await driver.remove(withRecords(vm.dir));
     expect(existsSync(vm.dir.path)).toBe(false);

@@ -94,7 +94,9 @@ test("whatever is typed into a rule, it is refused, or only numbers of it reach 
   const line = new RegExp(`^add rule \\w+ \\w+ \\w+ ${sender}${match} (accept|goto pass comment "[\\w:,=./-]+")$`);
   fc.assert(
     fc.property(typed, (text) => {
-      if (typeof parseRule(text) === "string") return void expect(() => storedRule(text)).toThrow(/firewall rule/);
+      const parsed = parseRule(text);
+      if (typeof parsed === "string" || /from=(0\.0\.0\.0|::)(,|$)/.test(ruleText(parsed)))
+        return void expect(() => storedRule(text)).toThrow(/firewall rule/);
       const lines = tapScript("tap0", { allow: [storedRule(text)] }).split("\n");
       const added = lines.filter((one) => !usual.includes(one));
       expect(added).not.toEqual([]);
