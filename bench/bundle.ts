@@ -27,7 +27,7 @@ export async function bundleForNode(first: string, ...others: readonly string[])
     platform: "node",
     format: "esm",
     packages: "external",
-    target: "node20",
+    target: "node26",
     logLevel: "error",
   });
   cpSync(join(root, "src/trace/trace.schema.json"), join(built, "trace.schema.json"));

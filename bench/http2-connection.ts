@@ -92,7 +92,7 @@ export class Http2Connection {
     this.first = firstHeaders(path, `127.0.0.1:${port}`);
     this.over = over;
     this.socket = open(port);
-    this.socket.on("data", (bytes) => this.receive(bytes));
+    this.socket.on("data", (bytes: Buffer) => this.receive(bytes));
     this.socket.on("error", (error) => over(error.message));
     this.socket.on("close", () => over("the server closed the connection"));
     this.write(preface);

@@ -25,7 +25,7 @@ const options = {
   bundle: true,
   platform: "node",
   format: "cjs",
-  target: "node20",
+  target: "node26",
   charset: "ascii",
   // Names and line breaks are kept, so that stack traces are readable.
   minifySyntax: true,
@@ -71,7 +71,7 @@ function bundleThread(build, root, dist, schema) {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     charset: "ascii",
     minifySyntax: true,
     legalComments: "none",

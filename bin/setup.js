@@ -5,9 +5,8 @@ import { ensurePackages } from "./npm.js";
 import { ensureSqlite } from "./sqlite.js";
 
 function checkNode() {
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  if (major > 20 || (major === 20 && minor >= 19)) return;
-  throw new BuildError(`Node ${process.versions.node} is too old: blixard needs 20.19 or newer.`);
+  if (Number.parseInt(process.versions.node, 10) >= 26) return;
+  throw new BuildError(`Node ${process.versions.node} is too old: blixard needs 26 or newer.`);
 }
 
 async function setup() {

@@ -30,7 +30,7 @@ export async function bundledScript(script: string): Promise<string> {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     packages: "external",
     plugins: [locations],
     write: false,

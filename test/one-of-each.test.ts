@@ -104,7 +104,7 @@ const rules: readonly Rule[] = [
     rule: "items are grouped by `groupBy`",
     pattern: /if \((\w+) === undefined\) \w+\.set\(.*, \[(\w+)\]\);\s*else \1\.push\(\2\);\s*\}\s*return/,
     samples: ["if (own === undefined) keys.set(key, [item]);\nelse own.push(item);\n}\nreturn keys;"],
-    except: ["base/lists.ts"],
+    except: [],
   },
 ];
 

@@ -1,6 +1,6 @@
 /** Vitest runs this before each test file. It gives the seed of `seeds.ts` to all that draws by itself. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach } from "vitest";
 import { restartSamples, seed } from "./seeds.ts";
 

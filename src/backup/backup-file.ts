@@ -118,7 +118,7 @@ export async function readBackup(path: string, store?: FileStore): Promise<Backu
   return { head, rows, shards };
 }
 
-/** A buffer of Node.js 20 holds less than 4 GiB. */
+/** The file is read into memory as a whole. */
 const backupLimitMib = 4_095;
 const pipeLimitMib = 2_048;
 

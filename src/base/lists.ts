@@ -1,16 +1,10 @@
-/** Operations on lists that Node.js 20 lacks. */
+/** Operations on lists. */
 
-/** Like `Map.groupBy`: the groups and their items keep the order of `items`. */
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, [Item, ...Item[]]> {
-  const groups = new Map<Key, [Item, ...Item[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
-}
+/** `Map.groupBy`, with a type which says that no group is empty. */
+export const groupBy = Map.groupBy as unknown as <Item, Key>(
+  items: Iterable<Item>,
+  keyOf: (item: Item) => Key,
+) => Map<Key, [Item, ...Item[]]>;
 
 export function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, number) => total + number, 0);

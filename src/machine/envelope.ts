@@ -202,7 +202,7 @@ function unpack(passage: Passage, unread: boolean, hashed: boolean): Envelope | 
 
 /** Accepts only text that UTF-8 preserves. */
 function isText(value: unknown): value is string {
-  return typeof value === "string" && (value as unknown as { isWellFormed(): boolean }).isWellFormed();
+  return typeof value === "string" && value.isWellFormed();
 }
 
 function isNumber(value: unknown): value is number {

@@ -139,8 +139,9 @@ function openSocket(url: URL, options: buildConnector.BuildOptions, tunnel?: Soc
   });
 }
 
+/** Offers only HTTP/1.1: a tunnel needs a socket of its own, and so does a download that is given up. */
 function tlsOptionsFor({ protocol }: URL): buildConnector.BuildOptions {
-  return protocol === "https:" ? { secureContext: trustingContext() } : {};
+  return protocol === "https:" ? { secureContext: trustingContext(), allowH2: false } : {};
 }
 
 const portOf = ({ port, protocol }: URL): string => port || (protocol === "https:" ? "443" : "80");

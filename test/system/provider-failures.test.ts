@@ -41,7 +41,8 @@ beforeAll(async () => {
   await cluster.work("--cpus", "32");
   reachable = cluster.live;
   user = new TofuUser(run.directory);
-  await Promise.all([user.blixard("provider", "install"), user.login(await cluster.leader(), "prod", "admin")]);
+  const leader = await cluster.leader();
+  await Promise.all([user.blixard("provider", "install"), user.login(leader, "prod", "admin")]);
   project = await user.project();
 });
 

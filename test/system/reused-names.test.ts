@@ -6,7 +6,7 @@
 
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
@@ -61,10 +61,11 @@ class World {
   readonly #admin: Connection;
   readonly #vms = new Map<string, Vm>();
   readonly #schedules = new Map<string, Schedule>();
-  readonly #numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: steps * 8 });
+  readonly #numbers: number[];
   #count = 0;
 
-  constructor(site: OneDaemonSite, admin: Connection) {
+  constructor(site: OneDaemonSite, admin: Connection, numbers: number[]) {
+    this.#numbers = numbers;
     this.#site = site;
     this.#admin = admin;
   }
@@ -317,7 +318,7 @@ describe.skipIf(missingForQemu() !== null)("reused names", () => {
   test("no marker of one team reaches the other", { timeout: 1_200_000 }, async ({ onTestFinished }) => {
     const admin = connectClient(site.address, { timeoutMs: site.waitMs });
     onTestFinished(() => admin.close());
-    const world = new World(site, admin);
+    const world = new World(site, admin, await fc.sample(fc.noBias(fc.nat()), { seed, numRuns: steps * 8 }));
     await world.newImage();
     for (const project of ["red", "blue"]) await world.found(project);
     for (let count = 1; count <= steps; count++) {

@@ -1,7 +1,7 @@
 /** Defines `recordEntry` (see `recording.config.ts`) and fixes the seed of random tests. */
 
 import { appendFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect } from "vitest";
 import type { PlacedMember } from "../../src/machine/state/group-events.ts";
 import type { At, Step } from "./golden-log.ts";

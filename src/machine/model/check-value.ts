@@ -23,14 +23,6 @@ const keyBytesLimit = 512;
 export const valueBytesLimit = 512 * 1024;
 const failureLimit = 4_096;
 
-/**
- * Detects lone surrogates, which would come back from the disk as another character. `isWellFormed` is ES2024; Node 20
- * has it.
- */
-function isWellFormed(text: string): boolean {
-  return (text as unknown as { isWellFormed(): boolean }).isWellFormed();
-}
-
 /** A UTF-16 unit takes at most three bytes in UTF-8, so the bytes of short texts need not be counted. */
 export function fitsBytes(text: string, limit: number): boolean {
   return text.length * 3 <= limit || (text.length <= limit && Buffer.byteLength(text) <= limit);
@@ -69,7 +61,7 @@ export function isKey(value: unknown): string | null {
   if (typeof value !== "string") return "must be text";
   if (value.charCodeAt(0) !== slash) return "must begin with '/'";
   if (!fitsBytes(value, keyBytesLimit)) return `must not be longer than ${keyBytesLimit} bytes`;
-  if (!isWellFormed(value)) return "must be well-formed Unicode";
+  if (!value.isWellFormed()) return "must be well-formed Unicode";
   let previous = 0;
   for (let at = 0; at < value.length; at += 1) {
     const unit = value.charCodeAt(at);
@@ -86,14 +78,14 @@ const slash = 0x2f;
 export function isValue(value: unknown): string | null {
   if (typeof value !== "string") return "must be text";
   if (!fitsBytes(value, valueBytesLimit)) return `must not be longer than ${valueBytesLimit} bytes`;
-  return isWellFormed(value) ? null : "must be well-formed Unicode";
+  return value.isWellFormed() ? null : "must be well-formed Unicode";
 }
 
 /** Accepts text for people, such as the reason why a VM failed. */
 export function isMessage(value: unknown): string | null {
   if (typeof value !== "string") return "must be text";
   if (value.length > failureLimit) return `must not be longer than ${failureLimit} characters`;
-  return isWellFormed(value) ? null : "must be well-formed Unicode";
+  return value.isWellFormed() ? null : "must be well-formed Unicode";
 }
 
 export function isSha256(value: unknown): string | null {

@@ -143,7 +143,7 @@ export class Connection implements CallConnection, IncomingEvents {
     const { remoteAddress, remotePort } = socket;
     this.remote = remoteAddress === undefined ? "the Unix socket" : `${remoteAddress}:${remotePort}`;
     this.writer = new FrameWriter(socket, true, aheadBytes);
-    socket.on("data", (bytes) => this.#read(bytes));
+    socket.on("data", (bytes: Buffer) => this.#read(bytes));
     socket.on("error", () => {});
     socket.on("close", () => this.#close());
   }

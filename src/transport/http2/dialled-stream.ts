@@ -99,7 +99,7 @@ export class DialledStream implements MessageStream, IncomingEvents {
       },
       lent !== undefined,
     );
-    if (lent === undefined) this.#socket.on("data", (chunk) => this.#read(chunk));
+    if (lent === undefined) this.#socket.on("data", (chunk: Buffer) => this.#read(chunk));
     this.#socket.on("error", (error: NodeJS.ErrnoException) => {
       this.#fail({ ...unavailable(error.message || String(error)), nobodyListens: error.code === "ECONNREFUSED" });
     });

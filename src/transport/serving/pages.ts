@@ -100,7 +100,7 @@ export function servePages(
       .setTimeout(idleTimeoutMs, () => socket.destroy())
       .on("error", () => {})
       .on("close", () => open.delete(socket))
-      .on("data", (chunk) => {
+      .on("data", (chunk: Buffer) => {
         const line = request.read(chunk);
         if (line !== null) void answerPage(line, pages, () => null, report).then((answer) => socket.end(answer));
       });

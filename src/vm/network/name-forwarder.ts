@@ -144,7 +144,7 @@ export function framed(message: Buffer): Buffer {
 export function onMessages(socket: Socket, receive: (message: Buffer) => void): void {
   let buffered = Buffer.alloc(0);
   socket.on("error", () => undefined); // "close" follows
-  socket.on("data", (piece) => {
+  socket.on("data", (piece: Buffer) => {
     buffered = Buffer.concat([buffered, piece]);
     while (buffered.length >= 2 && buffered.length >= 2 + buffered.readUInt16BE(0) && !socket.destroyed) {
       const end = 2 + buffered.readUInt16BE(0);

@@ -460,7 +460,7 @@ export function isZero(chunk: Uint8Array): boolean {
 
 /** Computes a hash in another thread, so that the daemon is not blocked. */
 async function digest(bytes: Uint8Array): Promise<Uint8Array> {
-  return new Uint8Array(await webcrypto.subtle.digest("SHA-256", bytes));
+  return new Uint8Array(await webcrypto.subtle.digest("SHA-256", bytes as Uint8Array<ArrayBuffer>));
 }
 
 export function isEqual(one: Uint8Array, other: Uint8Array): boolean {

@@ -344,7 +344,7 @@ function describeSnapshots(subject: Subject): void {
 function followsTheModel(subject: Subject, maxRuns: number): void {
   it("behaves like a simple model in any sequence of operations", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(operation, { maxLength: 25 }), async (operations) => {
+      fc.property(fc.array(operation, { maxLength: 25 }), async (operations) => {
         const model = new NaiveStorage();
         await subject.start();
         try {

@@ -4,7 +4,7 @@ import { createHash, sign } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { readExport } from "../../../src/audit/export-reader.ts";
 import { parseFingerprint, signedText } from "../../../src/audit/signature.ts";
@@ -162,17 +162,17 @@ test("the signed text is neither DER nor the content of a handshake", () => {
   expect(signedText("ab").toString()).toBe("blixard audit export 1\nab\n");
 });
 
-test("any other byte in the signed content is refused with an error for users", () => {
+test("any other byte in the signed content is refused with an error for users", async () => {
   const offsets = fc.nat({ max: Buffer.byteLength(text) - 1 });
   const isRefused = (at: number, mask: number): void => {
     const bytes = Buffer.from(good);
     bytes[at]! ^= mask;
     expect(() => readExport(saved(bytes), { signers })).toThrow(UserError);
   };
-  fc.assert(fc.property(offsets, fc.integer({ min: 1, max: 255 }), isRefused), { numRuns: 200 });
+  await fc.assert(fc.property(offsets, fc.integer({ min: 1, max: 255 }), isRefused), { numRuns: 200 });
 });
 
-test("a damaged signature never changes the signer, and causes only errors for users", () => {
+test("a damaged signature never changes the signer, and causes only errors for users", async () => {
   const offsets = fc.integer({ min: Buffer.byteLength(text), max: Buffer.byteLength(good) - 1 });
   const { signer } = readExport(saved(good), { signers });
   const outcomeOf = (at: number, letter: string): unknown => {
@@ -183,14 +183,14 @@ test("a damaged signature never changes the signer, and causes only errors for u
     }
   };
   const letters = fc.constantFrom(...'AQgw/+09"{');
-  fc.assert(
+  await fc.assert(
     fc.property(offsets, letters, (at, letter) => void expect(outcomeOf(at, letter)).toEqual(signer)),
     { numRuns: 200 },
   );
 });
 
-test("fingerprints are read as programs print them", () => {
-  fc.assert(
+test("fingerprints are read as programs print them", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
       const digits = Buffer.from(bytes).toString("hex");
       const forms = [`sha256:${digits}`, ` ${digits}\n`, `SHA256:${digits.toUpperCase().match(/../g)!.join(":")}`];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command, VmCommand } from "../../../src/machine/model/commands.ts";
 import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
@@ -95,9 +95,9 @@ const userCommands: readonly Command["kind"][] = [
   "vm-report",
 ];
 
-test("a service changes its state exactly as the table of transitions allows", () => {
+test("a service changes its state exactly as the table of transitions allows", async () => {
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({

@@ -135,7 +135,7 @@ export async function bundledWith<Module>(entry: string, texts: ReadonlyMap<stri
       platform: "node",
       format: "esm",
       packages: "external",
-      target: "node20",
+      target: "node26",
       logLevel: "error",
       plugins: [
         {

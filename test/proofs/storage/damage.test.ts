@@ -38,7 +38,7 @@ describe("damage", () => {
       .tuple(fc.nat({ max: size / 8 / 4096 - 1 }), fc.nat({ max: 16 * 8 - 1 }))
       .map(([page, at]) => page * 4096 * 8 + at);
     await fc.assert(
-      fc.asyncProperty(fc.oneof(bit, head), async (at) => {
+      fc.property(fc.oneof(bit, head), async (at) => {
         counts[copies.classify(await copies.readAfter(copies.clean, (copy) => flip(join(copy, "blixard.db"), at)))] +=
           1;
       }),
@@ -51,7 +51,7 @@ describe("damage", () => {
     const size = readFileSync(join(copies.crashed, "blixard.db-wal")).length;
     const counts = { noticed: 0, harmless: 0 };
     await fc.assert(
-      fc.asyncProperty(fc.nat({ max: size * 8 - 1 }), async (at) => {
+      fc.property(fc.nat({ max: size * 8 - 1 }), async (at) => {
         const outcome = await copies.readAfter(copies.crashed, (copy) => flip(join(copy, "blixard.db-wal"), at));
         counts[typeof outcome === "string" ? copies.classify(outcome) : mustGoBack(outcome)] += 1;
       }),
@@ -63,7 +63,7 @@ describe("damage", () => {
   it("of one bit in the log, in its last record too", async () => {
     const last = fc.nat({ max: 600 * 8 }).map((bit) => copies.segmentEnd * 8 - 1 - bit);
     await fc.assert(
-      fc.asyncProperty(fc.oneof(fc.nat({ max: copies.segmentEnd * 8 - 1 }), last), async (at) => {
+      fc.property(fc.oneof(fc.nat({ max: copies.segmentEnd * 8 - 1 }), last), async (at) => {
         const outcome = await copies.readAfter(copies.crashed, (copy) => flip(join(copy, segment), at));
         if (copies.covered.has(at >> 3)) expect(outcome).toBe("DATABASE_DAMAGED");
         else copies.classify(outcome);

@@ -181,7 +181,7 @@ test("the move of a large empty disk goes on while requests flow, and ends when 
   const [source, target] = await Promise.all([startMachine(2 ** 20), startMachine(2 ** 20)]);
   const accepted = await new DiskMirror(target.dir, target.qmp).accept();
   const answers = new SlowAnswers();
-  const link = Duplex.from({ writable: accepted, readable: accepted.pipe(answers) });
+  const link = Duplex.from({ writable: accepted, readable: accepted.pipe(answers) } as never);
   const qmp = new Qmp((command, args) => {
     answers.isSlow ||= command === "blockdev-mirror";
     return source.qmp.ask(command, args);

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { readExport } from "../../../src/audit/export-reader.ts";
 import { type ExportContent, exportText } from "../../../src/audit/export-writer.ts";
@@ -103,7 +103,7 @@ test("unpacked traces with a gap are not exported in the form that would hide it
   });
 });
 
-test("any text of an event comes back as it was", () => {
+test("any text of an event comes back as it was", async () => {
   const texts = fc.string({
     unit: fc.oneof(
       fc.constantFrom(...'\u2028\u2029\r\n"\\}\ufeff', "\ud800"),
@@ -114,7 +114,7 @@ test("any text of an event comes back as it was", () => {
     const events = [{ ...sampleEvent, text, subject: text }];
     expect(bodiesIn(unsigned({ events, lines: [] }), "event")).toEqual(events);
   };
-  fc.assert(fc.property(texts, comesBack), { numRuns: 50 });
+  await fc.assert(fc.property(texts, comesBack), { numRuns: 50 });
 });
 
 test("a checkpoint may be longer than a line", () => {

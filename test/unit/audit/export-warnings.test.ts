@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import type { ExportContent } from "../../../src/audit/export-writer.ts";
 import { ChainWriter, repeatedKeyIn } from "../../../src/trace/exports/record-chain.ts";
@@ -89,9 +89,9 @@ test("a repeated key in the signature is refused, and spaces are not", async () 
   expect((await check(twice)).stderr).toContain('the key "authority" twice');
 });
 
-test("no text of `JSON.stringify` has a repeated key, and any key that is added again is found", () => {
+test("no text of `JSON.stringify` has a repeated key, and any key that is added again is found", async () => {
   const key = fc.string({ unit: fc.constantFrom(...'a"\\:{}[],é') });
-  fc.assert(
+  await fc.assert(
     fc.property(key, fc.jsonValue(), key, (name, value, text) => {
       const member = `${JSON.stringify(name)}:${JSON.stringify([value, text, { [name]: value }])}`;
       expect(repeatedKeyIn(`[{${member}},{${member}}]`)).toBeUndefined();

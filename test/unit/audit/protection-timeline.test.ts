@@ -1,6 +1,6 @@
 /** What an export says about the recovery of a VM (row Y6). Times are seconds; the period is from 100 to 200. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ProtectionTimeline } from "../../../src/audit/protection-timeline.ts";
 import { bodyProblem } from "../../../src/audit/record-schema.ts";
@@ -122,7 +122,7 @@ test("a VM that was deleted before the period has no record", () => {
   expect(protectionsOf({ 1: "created", 50: "deleted", 51: "backup:lock-not-renewed" })).toEqual([]);
 });
 
-test("each record fits the schema, and a gap in the period leaves nothing exact", () => {
+test("each record fits the schema, and a gap in the period leaves nothing exact", async () => {
   const words = [
     "running",
     "failed",
@@ -136,7 +136,7 @@ test("each record fits the schema, and a gap in the period leaves nothing exact"
   const steps = fc.dictionary(fc.integer({ min: 3, max: 220 }).map(String), fc.constantFrom(...words), {
     size: "medium",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 100, max: 190 }), (story, second) => {
       const whole = protectionOf(story);
       expect(whole).toMatchObject({ withoutBackup: { isExact: true }, hasAllOutages: true });

@@ -1,6 +1,6 @@
 /** Which file a name and a time stand for (row D10). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   type Candidate,
@@ -84,7 +84,7 @@ test.for([
   expect(outcomeOf(() => chooseStateBackup(filesOf(lines)))).toBe(expected);
 });
 
-test(`files of other clusters never change the choice (seed ${seed})`, () => {
+test(`files of other clusters never change the choice (seed ${seed})`, async () => {
   const own = fc.constantFrom("a db north", "b db north", "c db formerNorth");
   const foreign = fc.constantFrom("x db south", "y db west", "z db practice");
   const names = fc.constantFrom<Record<string, string>>({}, { a: "db" }, { a: "old", b: "db" }, { d: "db" });
@@ -93,5 +93,5 @@ test(`files of other clusters never change the choice (seed ${seed})`, () => {
     const choose = (some: readonly Candidate[]) => outcomeOf(() => chooseVmBackup(some, "db", north(present), false));
     expect(choose(files)).toBe(choose(files.filter(({ tag }) => tag < "x")));
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });

@@ -1,6 +1,6 @@
 /** A backup leaves out parts of a disk only if the worker knows the writes since exactly its base (row D10). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sectionsOf } from "../../../src/backup/disk-sections.ts";
 import { spec } from "../machine/machine-log.ts";
@@ -20,13 +20,13 @@ function readPieces(...given: Parameters<typeof sectionsOf>): readonly number[] 
   return chunkIndexes.flatMap(({ place, isRead }) => (isRead ? [place] : []));
 }
 
-test(`exactly the marked pieces are read (seed ${seed})`, () => {
+test(`exactly the marked pieces are read (seed ${seed})`, async () => {
   const property = fc.property(fc.uniqueArray(fc.nat(pieces - 1), { size: "large" }), (marked) => {
     const changed = Buffer.alloc(76);
     for (const chunkIndex of marked) changed[Math.floor(chunkIndex / 8)]! += 2 ** (chunkIndex % 8);
     expect(readPieces({ ...view, changed }, base)).toEqual(marked.toSorted((one, other) => one - other));
   });
-  fc.assert(property, { seed, numRuns: 30 });
+  await fc.assert(property, { seed, numRuns: 30 });
 });
 
 test.each([

@@ -4,7 +4,7 @@ import { createDecipheriv, hkdfSync } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { chunkBytes, chunkOverheadBytes, endBytes } from "../../../src/backup/encrypted-format.ts";
 import { encryptedStore, withKey } from "../../../src/backup/encrypted-store.ts";
@@ -46,7 +46,7 @@ const startOf = (stored: Buffer): number => stored.indexOf(10) + 1 + 16;
 test(`any ranges of any file are read as they were written (seed ${seed})`, async () => {
   const size = fc.oneof(fc.nat(3 * chunkBytes), fc.constantFrom(0, 1, chunkBytes - 1, chunkBytes, 2 * chunkBytes));
   const ranges = fc.array(fc.tuple(size, size), { minLength: 1 });
-  const property = fc.asyncProperty(fc.array(size, { maxLength: 4 }), ranges, async (sizes, wanted) => {
+  const property = fc.property(fc.array(size, { maxLength: 4 }), ranges, async (sizes, wanted) => {
     const parts = sizes.map((bytes) => sampleBytes(bytes));
     const content = Buffer.concat(parts);
     await written(parts);
@@ -139,7 +139,7 @@ test("a file in clear is accepted only from the time before its schedule was enc
     expect(await refused).toMatch(/^BACKUP_KEY_WRONG: .* is not encrypted/);
 });
 
-test(`a recovery key is read with any blanks and case, and refused with a wrong digit (seed ${seed})`, () => {
+test(`a recovery key is read with any blanks and case, and refused with a wrong digit (seed ${seed})`, async () => {
   const made = BackupKey.ofFile(Buffer.alloc(32, 1), "f");
   const { recoveryKey } = made;
   expect(BackupKey.ofFile(Buffer.from(` ${recoveryKey.toUpperCase().replaceAll("-", "-\n")}\r\n`), "f").id).toBe(
@@ -155,5 +155,5 @@ test(`a recovery key is read with any blanks and case, and refused with a wrong 
     expect(BackupKey.parse(ofFile(bytes).recoveryKey).id).toBe(ofFile(bytes).id);
     expect(ofFile(Buffer.concat([bytes, Buffer.alloc(1)])).id).not.toBe(ofFile(bytes).id);
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });

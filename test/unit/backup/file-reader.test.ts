@@ -1,7 +1,7 @@
 /** The parsers of `backup files`. All their input comes from a guest, or from its QEMU (row A8). */
 
 import { Readable } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { entriesIn } from "../../../src/backup/files/file-entries.ts";
 import { GuestPort } from "../../../src/backup/files/guest-port.ts";
@@ -43,7 +43,7 @@ test("the NBD server returns each range of the disk, however the request is spli
   const disk = { bytes: 1_000, read: async (at: number, length: number) => content.subarray(at, at + length) };
   const position = fc.oneof(fc.bigInt(0n, 1_100n), fc.bigInt(0n, 2n ** 64n - 1n));
   await fc.assert(
-    fc.asyncProperty(position, fc.nat(1_100), fc.integer({ min: 1, max: 64 }), async (at, length, size) => {
+    fc.property(position, fc.nat(1_100), fc.integer({ min: 1, max: 64 }), async (at, length, size) => {
       const reply = (await served(Buffer.concat([greeting, request(0, at, length)]), disk, size)).subarray(
         handshakeBytes,
       );
@@ -65,7 +65,7 @@ test("the NBD server reads nothing for a write, an oversized request or random b
     handshakeBytes + 16,
   );
   await fc.assert(
-    fc.asyncProperty(fc.nat(greeting.length), bytes(200), async (length, noise) => {
+    fc.property(fc.nat(greeting.length), bytes(200), async (length, noise) => {
       expect((await served(Buffer.concat([greeting.subarray(0, length), noise]), disk)).length).toBeLessThan(200);
     }),
   );
@@ -73,7 +73,7 @@ test("the NBD server reads nothing for a write, an oversized request or random b
 
 test("an answer of the guest has its whole output, and a cut one has no status", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       bytes(300),
       fc.nat(255),
       fc.integer({ min: 1, max: 99 }),
@@ -96,9 +96,9 @@ test("an answer of the guest has its whole output, and a cut one has no status",
   );
 });
 
-test("a list keeps any name, and a cut one is refused", () => {
+test("a list keeps any name, and a cut one is refused", async () => {
   const name = fc.string({ unit: "binary", minLength: 1, maxLength: 40 }).filter((text) => !text.includes("/"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(name, { minLength: 1 }), (names) => {
       const listing = Buffer.from(names.map((one) => `81a4 1 2 3 -4 ./${one}/\n`).join(""));
       const facts = { type: "file", mode: "0644", uid: 1, gid: 2, bytes: 3, modifiedMs: -4_000 };
@@ -111,7 +111,7 @@ test("a list keeps any name, and a cut one is refused", () => {
   ]);
 });
 
-test("whatever the guest describes, each disk is listed, under distinct and printable names", () => {
+test("whatever the guest describes, each disk is listed, under distinct and printable names", async () => {
   const field = fc.oneof(
     fc.constantFrom("vda", "dm-0", "0", "1", "", "4096", "ext4", "btrfs", "constructor"),
     fc.string({ unit: "binary" }),
@@ -119,7 +119,7 @@ test("whatever the guest describes, each disk is listed, under distinct and prin
   const line = fc
     .tuple(fc.constantFrom("device", "lv"), fc.array(field, { maxLength: 9 }))
     .map((parts) => parts.flat().join("/"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), (lines) => {
       const volumes = volumesIn(lines.join("\n"), ["root", "data"], []);
       const names = volumes.map(({ name }) => name);

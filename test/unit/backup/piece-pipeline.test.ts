@@ -1,7 +1,7 @@
 /** Pieces are compressed, read and sent side by side, in bounded memory. The benchmark `backup-speed` shows the gain. */
 
 import { setImmediate } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { PiecePipeline } from "../../../src/backup/piece-pipeline.ts";
 import { sendPieces } from "../../../src/backup/piece-sending.ts";
@@ -14,7 +14,7 @@ async function turns(count: number): Promise<void> {
 
 test("results are used in order, by a bounded number, and none after a failure", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.nat(5), { minLength: 4, maxLength: 30 }), fc.nat(40), async (durations, failing) => {
+    fc.property(fc.array(fc.nat(5), { minLength: 4, maxLength: 30 }), fc.nat(40), async (durations, failing) => {
       const pipeline = new PiecePipeline(4);
       const used: number[] = [];
       const counts = { begun: 0, ended: 0, mostHeld: 0 };

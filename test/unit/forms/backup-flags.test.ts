@@ -1,6 +1,6 @@
 /** Times, rules and targets of schedules, and the names of their files. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TimeZone } from "../../../src/schedule/time-zone.ts";
 import { parseTarget } from "../../../src/forms/backup-flags.ts";
@@ -19,7 +19,7 @@ import { seed } from "../../seeds.ts";
 
 const berlin = new TimeZone("Europe/Berlin");
 
-test(`what is printed is parsed to the same value (seed ${seed})`, () => {
+test(`what is printed is parsed to the same value (seed ${seed})`, async () => {
   const count = fc.integer({ min: 1, max: 999 });
   const rules = fc.record(
     { latest: count, days: count, weeks: count, months: count, years: count },
@@ -35,10 +35,10 @@ test(`what is printed is parsed to the same value (seed ${seed})`, () => {
     const zone = new TimeZone("Asia/Kathmandu");
     expect(parseBackupTime(formatBackupTime(takenMs, zone)).lastMs(zone, 0)).toBe(takenMs + 999);
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });
 
-test(`any text is parsed or refused (seed ${seed})`, () => {
+test(`any text is parsed or refused (seed ${seed})`, async () => {
   const words = fc.constantFrom("2026-", "02-", "30", "1", "T", ":", ",", "d", "Z", "s3://", "/", " ", "00", "all");
   const property = fc.property(fc.oneof(fc.string(), fc.string({ unit: words })), (text) => {
     for (const parse of [parseKeep, parseDayTimes, parseBackupTime, parseTarget, parseFileName])
@@ -48,7 +48,7 @@ test(`any text is parsed or refused (seed ${seed})`, () => {
         expect(error).toBeInstanceOf(UserError);
       }
   });
-  fc.assert(property, { seed, numRuns: 500 });
+  await fc.assert(property, { seed, numRuns: 500 });
 });
 
 test.each([

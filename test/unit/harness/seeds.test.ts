@@ -1,9 +1,9 @@
 /** No verdict of `npm test` depends on luck: tests draw only from the seed of `test/seeds.ts`. */
 
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { chooseSeed, restartSamples, sampleBytes, seed } from "../../seeds.ts";
 
@@ -15,13 +15,15 @@ test("the seed is fixed, unless BLIXARD_SEED names one or asks for a new one", (
   for (const wrong of ["yes", "-1", "1.5"]) expect(() => chooseSeed(wrong)).toThrow(`BLIXARD_SEED is "${wrong}"`);
 });
 
-test("a property without a seed of its own gets that of the run", () => {
-  expect(
-    fc.check(
-      fc.property(fc.nat(), () => true),
-      { numRuns: 1 },
-    ).seed,
-  ).toBe(seed);
+test("a property without a seed of its own gets that of the run", async () => {
+  await expect(fc.assert(fc.property(fc.nat(), () => false))).rejects.toThrow(`seed: ${seed},`);
+});
+
+test("each property is awaited, or its test could not fail", () => {
+  const lost = globSync("test/**/*.ts", { cwd: root }).filter((path) =>
+    /^\s*(void )?fc\.assert\(/m.test(readFileSync(join(root, path), "utf8")),
+  );
+  expect(lost).toEqual([]);
 });
 
 function bytesInNewProcess(given: number): string {

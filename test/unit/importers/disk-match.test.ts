@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { readForeignVm } from "../../../src/importers/foreign-description.ts";
 import { withForeign } from "../../../src/importers/foreign-import.ts";
@@ -131,7 +131,7 @@ describe("OVF", () => {
     expect(() => vmOf(ovf({ disk: "fileRef='d' parentRef='system'" }))).toThrow("builds on another disk");
   });
 
-  test(`the default profile counts, or else the first; ranges and other profiles do not (seed ${seed})`, () => {
+  test(`the default profile counts, or else the first; ranges and other profiles do not (seed ${seed})`, async () => {
     const orders = fc.shuffledSubarray([2, 3, 4, 5], { minLength: 1 });
     const property = fc.property(orders, fc.nat(5), (counts, marked) => {
       const profiles = counts.map((count, at) => `<Configuration id="p${count}" default="${at === marked}"/>`);
@@ -141,16 +141,16 @@ describe("OVF", () => {
       const listed = omitted.filter(({ what }) => what.startsWith("profile"));
       expect([cpus, listed.length]).toEqual([counts[marked] ?? counts[0], counts.length - 1]);
     });
-    fc.assert(property, { seed, numRuns: 30 });
+    await fc.assert(property, { seed, numRuns: 30 });
   });
 
-  test(`both formats give the same size in any unit (seed ${seed})`, () => {
+  test(`both formats give the same size in any unit (seed ${seed})`, async () => {
     const property = fc.property(fc.integer({ min: 1, max: 4_000 }), fc.nat(3), fc.boolean(), (count, at, isNamed) => {
       const unit = isNamed ? ["byte", "KiloBytes", "MegaBytes", "GigaBytes"][at]! : `byte*2 ^ ${10 * at}`;
       const conf = proxmox(`a:b,size=${count}${["", "K", "M", "G"][at]}`);
       const vms = [vmOf(ovf({ disk: `capacity='${count}'`, unit })), proxmoxVm(conf, "1.conf")];
       expect(vms.map(({ disks }) => disks[1]?.bytes)).toEqual([count * 1024 ** at, count * 1024 ** at]);
     });
-    fc.assert(property, { seed, numRuns: 30 });
+    await fc.assert(property, { seed, numRuns: 30 });
   });
 });

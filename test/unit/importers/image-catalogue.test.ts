@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { importedName, isCatalogueName, parseImage } from "../../../src/client/values/image-reference.ts";
 import { parseName } from "../../../src/client/values/name.ts";
@@ -71,10 +71,10 @@ describe("the catalogue", () => {
     expect(() => readCatalogue(join(home, "none"))).toThrow("does not exist");
   });
 
-  test("each name of the catalogue gives a valid name of an image", () => {
+  test("each name of the catalogue gives a valid name of an image", async () => {
     const names = fc.stringMatching(/^[a-z0-9.-]{1,33}:[a-z0-9.-]{1,33}$/, { size: "large" }).filter(isCatalogueName);
     const isValid = (name: string): boolean => parseImage(name).image === parseName(importedName(name), "image");
-    fc.assert(fc.property(names, isValid), { seed: 1 });
+    await fc.assert(fc.property(names, isValid), { seed: 1 });
     expect(() => parseImage("https://images.example/a")).toThrow("a URL is not the name of an image");
   });
 });

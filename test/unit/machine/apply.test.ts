@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { InvariantViolation } from "../../../src/base/assert.ts";
 import { apply, validateCommand } from "../../../src/machine/apply.ts";
@@ -63,7 +63,7 @@ describe("bytes in the log", () => {
     expect(decodeEnvelope(encodeEnvelope(envelope))).toEqual(envelope);
   });
 
-  test("never make apply throw", () => {
+  test("never make apply throw", async () => {
     const log = MachineLog.started();
     const document = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
@@ -79,7 +79,7 @@ describe("bytes in the log", () => {
         })
         .map((command) => textOf({ ...envelope, command })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(document, (bytes) => {
         const { reply } = log.append(bytes);
         expect(reply.index).toBe(log.index);
@@ -147,8 +147,8 @@ test("names", () => {
   }
 });
 
-test("a quoted text equals the result of JSON.stringify", () => {
-  fc.assert(
+test("a quoted text equals the result of JSON.stringify", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       expect(quote(text)).toBe(JSON.stringify(text));
     }),
@@ -159,10 +159,10 @@ test("a quoted text equals the result of JSON.stringify", () => {
   }
 });
 
-test("keys in order are the sorted keys of a set", () => {
+test("keys in order are the sorted keys of a set", async () => {
   const name = fc.string({ maxLength: 3 });
   const step = fc.tuple(fc.constantFrom(true, false, "fold" as const), name);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), fc.string({ maxLength: 2 }), (steps, start) => {
       const model = new Set<string>();
       const keys = new SortedKeys();

@@ -1,6 +1,6 @@
 /** Encoding of commands in the log. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import type { Envelope } from "../../../src/machine/model/commands.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../src/machine/envelope.ts";
@@ -61,8 +61,8 @@ describe("an envelope", () => {
     expect(fresh.decodeEnvelope(encodeEnvelope(nobodys))).toMatchObject({ refused: "INVALID_ARGUMENT" });
   });
 
-  test("means the same in packed form as in JSON, also if it is invalid", () => {
-    fc.assert(
+  test("means the same in packed form as in JSON, also if it is invalid", async () => {
+    await fc.assert(
       fc.property(envelope, (given) => {
         expect(decodeEnvelope(encodeEnvelope(given as never))).toEqual(inJson(given));
       }),
@@ -97,7 +97,7 @@ describe("an envelope", () => {
     expect([decodeEnvelope(one), decodeEnvelope(other)]).toEqual([first, second]);
   });
 
-  test("that is truncated or random is refused without an exception", () => {
+  test("that is truncated or random is refused without an exception", async () => {
     const put: Envelope = {
       client: "client",
       sequence: 3,
@@ -108,7 +108,7 @@ describe("an envelope", () => {
     const bytes = encodeEnvelope(put);
     for (let length = 0; length < bytes.length - 1; length += 1)
       expect(decodeEnvelope(bytes.subarray(0, length))).toMatchObject({ refused: "INVALID_ARGUMENT" });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (rest) => {
         const decoded = decodeEnvelope(Uint8Array.of(1, ...rest));
         expect("refused" in decoded || decoded.sequence >= 1).toBe(true);

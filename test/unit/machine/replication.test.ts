@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { validateCommand } from "../../../src/machine/apply.ts";
 import { encodeEnvelope } from "../../../src/machine/envelope.ts";
@@ -261,8 +261,8 @@ function expectReservations(state: MachineState): void {
   for (const { vm } of listReservations(state)) expect(state.vms.has(vm)).toBe(true);
 }
 
-test("a restart at any point changes neither state, digest, rows and actions, nor anything later (rows P1, P5, S7)", () => {
-  fc.assert(
+test("a restart at any point changes neither state, digest, rows and actions, nor anything later (rows P1, P5, S7)", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.array(step, { maxLength: 30 }), (before, after) => {
       const log = opened();
       for (const each of before) play(log, each);
@@ -283,8 +283,8 @@ test("a restart at any point changes neither state, digest, rows and actions, no
   );
 });
 
-test("the same log gives the same replies, rows and digest", () => {
-  fc.assert(
+test("the same log gives the same replies, rows and digest", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const one = opened();
       const other = opened();
@@ -295,8 +295,8 @@ test("the same log gives the same replies, rows and digest", () => {
   );
 });
 
-test("no command reserves more than a worker has, and the views agree with the rows (row W3)", () => {
-  fc.assert(
+test("no command reserves more than a worker has, and the views agree with the rows (row W3)", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const log = opened();
       for (const each of steps) {
@@ -315,8 +315,8 @@ test("no command reserves more than a worker has, and the views agree with the r
   );
 });
 
-test("propose and apply make the same decisions", () => {
-  fc.assert(
+test("propose and apply make the same decisions", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const log = opened();
       for (const [at, each] of steps.entries()) {
@@ -334,8 +334,8 @@ test("propose and apply make the same decisions", () => {
   );
 });
 
-test("every step of a VM has a trace line, and each line continues the one before (row T2)", () => {
-  fc.assert(
+test("every step of a VM has a trace line, and each line continues the one before (row T2)", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const log = opened();
       const known = new Map<string, unknown>();

@@ -1,14 +1,14 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Waiters } from "../../../src/member/waiters.ts";
 
-test("behaves like a map from indexes to ids", () => {
+test("behaves like a map from indexes to ids", async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant("add" as const), count: fc.integer({ min: 1, max: 5 }), gap: fc.nat(2) }),
     fc.record({ kind: fc.constant("take" as const), count: fc.integer({ min: 1, max: 6 }) }),
     fc.record({ kind: fc.constant("drop" as const), from: fc.nat(30), length: fc.nat(10) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const waiters = new Waiters();
       const model = new Map<number, number>();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { makeEntries, payloadOf, type Entry } from "../../../src/base/entry.ts";
 import { RaftLog } from "../../../src/raft/log.ts";
@@ -55,7 +55,7 @@ describe("the log", () => {
   });
 });
 
-test("after any operations the log equals the list of its entries", () => {
+test("after any operations the log equals the list of its entries", async () => {
   const bytes = (list: readonly Entry[]): readonly string[] =>
     list.map((each) => `${each.index} ${each.term} ${each.kind} ${each.timeMs} ${payloadOf(each).toString()}`);
   const step = fc.record({
@@ -64,7 +64,7 @@ test("after any operations the log equals the list of its entries", () => {
     sizes: fc.array(fc.nat(30), { maxLength: 6 }),
     newer: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), fc.nat(200), (steps, room) => {
       const log = new RaftLog(3, 2, []);
       let model: Entry[] = [];

@@ -1,6 +1,6 @@
 /** The order of backups whose dates may be wrong (row D10). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type DatedFile, newestFirst } from "../../../src/schedule/backup-order.ts";
 import { dayMs } from "../../../src/schedule/time-zone.ts";
@@ -31,12 +31,12 @@ test.for([
     expect(newestFirst(files, today * dayMs).map(({ name }) => name)).toEqual(["c", "b", "a"]);
 });
 
-test(`no date and no clock overrules the log (seed ${seed})`, () => {
+test(`no date and no clock overrules the log (seed ${seed})`, async () => {
   const property = fc.property(fc.array(fc.nat(900), { minLength: 2 }), fc.nat(900), (days, today) => {
     const files = days.map((day, at) => fileOf(`f${at} ${day} 1/${at + 1}`));
     expect(newestFirst(files, today * dayMs)).toEqual(files.toReversed());
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });
 
 test("the files of ten years of hourly backups are ordered", () => {

@@ -1,6 +1,6 @@
 /** When schedules run (row D10). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { dueRun, nextRunMs } from "../../../src/schedule/due-runs.ts";
 import { dayMs, minuteMs, TimeZone } from "../../../src/schedule/time-zone.ts";
@@ -41,7 +41,7 @@ const changes = fc.constantFrom(
 );
 const minute = fc.oneof(fc.integer({ min: 0, max: 200 }), fc.integer({ min: 0, max: 1_439 }));
 
-test(`each day has one run, at the time that its clocks show (seed ${seed})`, () => {
+test(`each day has one run, at the time that its clocks show (seed ${seed})`, async () => {
   const property = fc.property(changes, minute, ([name, day], wanted) => {
     const runs = runsAt([wanted], new TimeZone(name), at(day), hourly(at(day), 5 * 24));
     // Another way to read the clocks than that of `TimeZone`.
@@ -57,10 +57,10 @@ test(`each day has one run, at the time that its clocks show (seed ${seed})`, ()
       expect([hasMissed, nowMs - dueMs < 60 * minuteMs, nowMs >= dueMs]).toEqual([false, true, true]);
     }
   });
-  fc.assert(property, { seed, numRuns: 25 });
+  await fc.assert(property, { seed, numRuns: 25 });
 });
 
-test(`a pause of any length is made up for by one run (seed ${seed})`, () => {
+test(`a pause of any length is made up for by one run (seed ${seed})`, async () => {
   const times = fc.uniqueArray(minute, { minLength: 1, maxLength: 3 });
   const pause = fc.oneof(fc.nat(3 * dayMs), fc.integer({ min: 0, max: 400 * dayMs }));
   const property = fc.property(changes, times, pause, ([name, day], minutes, pauseMs) => {
@@ -72,7 +72,7 @@ test(`a pause of any length is made up for by one run (seed ${seed})`, () => {
     expect(runs).toMatchObject(first > nowMs ? [] : [{ hasMissed: nextRunMs(minutes, zone, first) <= nowMs }]);
     for (const { dueMs } of runs) expect(nextRunMs(minutes, zone, dueMs)).toBeGreaterThan(nowMs);
   });
-  fc.assert(property, { seed, numRuns: 100 });
+  await fc.assert(property, { seed, numRuns: 100 });
 });
 
 test("a leader whose clock was a year ahead does not stop the runs for a year", () => {

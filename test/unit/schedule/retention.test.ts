@@ -1,6 +1,6 @@
 /** What `--keep` deletes (row D10). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { KeepRule } from "../../../src/machine/model/disks/schedule-record.ts";
 import { expiredFiles, type KnownFile } from "../../../src/schedule/retention.ts";
@@ -72,7 +72,7 @@ const folders = fc
     })),
   );
 
-test(`no interruption of a deletion loses the good file, a foreign one, or a base (seed ${seed})`, () => {
+test(`no interruption of a deletion loses the good file, a foreign one, or a base (seed ${seed})`, async () => {
   let deleted = 0;
   const property = fc.property(folders, rules, fc.nat(), (files, rule, drawn) => {
     const good = files[drawn % files.length]!.name;
@@ -86,11 +86,11 @@ test(`no interruption of a deletion loses the good file, a foreign one, or a bas
     deleted += expired.length;
     expect(expiredFiles([...left.values()], good, rule, zone, nowMs)).toEqual([]);
   });
-  fc.assert(property, { seed, numRuns: 200 });
+  await fc.assert(property, { seed, numRuns: 200 });
   expect(deleted).toBeGreaterThan(50);
 });
 
-test(`of full backups, exactly the newest of each of the latest days stays (seed ${seed})`, () => {
+test(`of full backups, exactly the newest of each of the latest days stays (seed ${seed})`, async () => {
   const dayOf = new Intl.DateTimeFormat("sv", { timeZone: "Europe/Berlin" });
   const property = fc.property(fc.uniqueArray(fc.nat(200), { minLength: 1 }), count, (hours, days) => {
     const times = hours.sort((one, other) => one - other).map((hour) => Date.parse("2026-03-25") + hour * 3_600_000);
@@ -105,7 +105,7 @@ test(`of full backups, exactly the newest of each of the latest days stays (seed
     );
     expect(names.filter((name) => !expired.includes(name))).toEqual(kept);
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });
 
 /** Full backups in the order of their log entries. */

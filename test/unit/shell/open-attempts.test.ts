@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { OpenAttempts } from "../../../src/shell/open-attempts.ts";
 
-test("a waiting attempt is found by its id exactly once", () => {
-  fc.assert(
+test("a waiting attempt is found by its id exactly once", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ come: fc.nat(200), go: fc.nat(200), from: fc.nat() }), { maxLength: 30 }),
       (rounds) => {

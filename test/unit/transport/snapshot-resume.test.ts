@@ -119,7 +119,7 @@ async function damagingRelay(target: string): Promise<{ readonly address: string
     const outgoing = connect(Number(port), host);
     for (const socket of [incoming, outgoing]) sockets.add(socket.on("error", () => {}));
     incoming.pipe(outgoing);
-    outgoing.on("data", (bytes) => {
+    outgoing.on("data", (bytes: Buffer) => {
       passed += bytes.length;
       // The letter is inside a value, so that no frame header is damaged.
       const at = damaged || passed < 1_000_000 ? -1 : bytes.indexOf("marked xxxx");

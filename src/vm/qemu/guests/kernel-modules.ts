@@ -8,12 +8,12 @@ import { buffer } from "node:stream/consumers";
 import { fallBack } from "../../../system/expected-errors.ts";
 
 /** How to unpack a module, by the ending after `.ko`. Most daemons never do so, and do not load the libraries. */
-const unpackers: Readonly<Record<string, (packed: Buffer) => Promise<Uint8Array>>> = {
+const unpackers: Readonly<Record<string, (packed: Buffer<ArrayBuffer>) => Promise<Uint8Array>>> = {
   ".xz": async (packed) => {
     const { default: xz } = await import("xz-decompress");
     return buffer(new xz.XzReadableStream(new Blob([packed]).stream()));
   },
-  ".zst": async (packed) => (await import("fzstd")).decompress(packed),
+  ".zst": async (packed) => (await import("node:zlib")).zstdDecompressSync(packed),
   ".gz": async (packed) => (await import("node:zlib")).gunzipSync(packed),
 };
 

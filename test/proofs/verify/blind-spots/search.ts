@@ -78,25 +78,16 @@ function wordsIn(locations: readonly Location[]): ReadonlyMap<string, ReadonlySe
   return words;
 }
 
-function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): ReadonlyMap<string, readonly Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}
-
 /** Each name has its own random numbers, so a new field does not change the sample of the others. */
 function drawLocations(locations: readonly LocationInRun[], seed: number, count: number): readonly LocationInRun[] {
-  return [...groupBy(locations, nameOf)].flatMap(([name, all]) => {
+  return [...Map.groupBy(locations, nameOf)].flatMap(([name, all]) => {
     const chance = new Chance(seed).stream(name);
     return [...new Set(Array.from({ length: count }, () => chance.pick(all)))];
   });
 }
 
 function drawEdits(edits: readonly Edit[], seed: number): readonly Edit[] {
-  const kinds = groupBy(edits, ({ kind }) => kind);
+  const kinds = Map.groupBy(edits, ({ kind }) => kind);
   return [...kinds].map(([kind, all]) => new Chance(seed).stream(`${kind} ${all[0]!.what}`).pick(all));
 }
 
@@ -109,7 +100,7 @@ async function verdictOf(edit: Edit, files: Files, replay: Replay, specDirectory
   // A replay checks each group, but not the steps between groups.
   const isOfShards = [...replacements.keys()].some((line) => shardEvents.has(line.event) || "share" in line);
   if (verdict.kind !== "accepted" || !isOfShards) return verdict;
-  const byNode = groupBy(edited.flatMap(numbered), ({ node }) => node);
+  const byNode = Map.groupBy(edited.flatMap(numbered), ({ node }) => node);
   const { kind } = await verifyLines([...byNode.values()] as unknown as TraceLine[][], { specDirectory });
   return { kind, same: kind === "accepted" && verdict.same };
 }

@@ -1,6 +1,6 @@
 /** Values as people type them: clear ones are accepted, and ambiguous ones are refused. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseTarget } from "../../../../src/forms/backup-flags.ts";
 import { parseDayTimes, parseKeep } from "../../../../src/client/backups/schedule-values.ts";
@@ -21,33 +21,33 @@ test("sizes have decimal units and fractions", () => {
   expect([sizeNote("disk", "2GiB"), sizeNote("description", "1GB")]).toEqual([null, null]);
 });
 
-test(`every spelling of a size gives the same value (seed ${seed})`, () => {
+test(`every spelling of a size gives the same value (seed ${seed})`, async () => {
   const units = fc.mixedCase(fc.constantFrom("g", "gi", "gb", "gib"));
   const property = fc.property(fc.nat(100_000), gap, units, (quarters, blank, unit) => {
     expect(size(`${quarters / 4}${blank}${unit}`)).toBe(quarters * 256);
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
 });
 
-test(`a time with am or pm is that of the clock with 24 hours (seed ${seed})`, () => {
+test(`a time with am or pm is that of the clock with 24 hours (seed ${seed})`, async () => {
   const clock = new Intl.DateTimeFormat("en-US", { timeStyle: "short", timeZone: "UTC" });
   const property = fc.property(fc.array(fc.nat(1_439), { minLength: 1 }), gap, (minutes, blank) => {
     const times = minutes.map((minute) => clock.format(minute * 60_000).replace(/\s/, blank));
     expect(parseDayTimes(times.join(`,${blank}`))).toEqual(minutes);
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
   expect(parseDayTimes("2am, 12am,12 PM")).toEqual([120, 0, 720]);
   for (const text of ["0am", "13pm", "14:00pm"]) expect(() => parseDayTimes(text), text).toThrow("is not a time");
 });
 
-test(`the protocol of a port stands before or behind it (seed ${seed})`, () => {
+test(`the protocol of a port stands before or behind it (seed ${seed})`, async () => {
   const port = fc.integer({ min: 1, max: 65_535 });
   const property = fc.property(port, port, fc.mixedCase(fc.constantFrom("tcp", "udp")), (host, guest, protocol) => {
     expect(parsePublishedPort(`${host}:${guest}/${protocol}`)).toEqual(
       parsePublishedPort(`${protocol}:${host}:${guest}`),
     );
   });
-  fc.assert(property, { seed });
+  await fc.assert(property, { seed });
   expect(formatPublishedPort(parsePublishedPort("8080:80/udp"))).toBe("udp:127.0.0.1:8080:80");
   expect(() => parsePublishedPort("tcp:8080:80/udp")).toThrow("does not say which port");
 });

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { runForeground } from "../../../../src/cli/terminal/foreground.ts";
 
 const signals = ["SIGHUP", "SIGINT", "SIGTERM"] as const;
-let before: readonly (readonly [(typeof signals)[number], readonly NodeJS.SignalsListener[]])[];
+let before: readonly (readonly [(typeof signals)[number], readonly unknown[]])[];
 
 beforeEach(() => {
   before = signals.map((signal) => [signal, process.listeners(signal)]);
@@ -18,7 +18,7 @@ afterEach(() => {
   vi.restoreAllMocks();
   for (const [signal, listeners] of before) {
     process.removeAllListeners(signal);
-    for (const listener of listeners) process.on(signal, listener);
+    for (const listener of listeners) process.on(signal, listener as () => void);
   }
 });
 

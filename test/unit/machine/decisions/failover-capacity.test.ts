@@ -1,6 +1,6 @@
 /** Capacity for a failover (row W18): placement keeps it, and the dry run and the survey say where it lacks. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { planBalance } from "../../../../src/machine/decisions/placement/balance.ts";
 import { surveyFailovers } from "../../../../src/machine/decisions/failover/failover-survey.ts";
@@ -202,7 +202,7 @@ describe("random clusters (BLIXARD_SEED)", () => {
     return cluster;
   };
 
-  test("the survey finds what the dry runs of all workers find", () => {
+  test("the survey finds what the dry runs of all workers find", async () => {
     const agrees = fc.property(clusters, (drawn) => {
       const cluster = build(drawn);
       const exact = cluster.log.state.workers.keys().flatMap((node) => {
@@ -212,10 +212,10 @@ describe("random clusters (BLIXARD_SEED)", () => {
       });
       expect(cluster.blocked).toEqual(exact);
     });
-    fc.assert(agrees, { seed, numRuns: 60 });
+    await fc.assert(agrees, { seed, numRuns: 60 });
   });
 
-  test("a failover does what its dry run said, and a restart finds the same sums", () => {
+  test("a failover does what its dry run said, and a restart finds the same sums", async () => {
     const agrees = fc.property(clusters, (drawn) => {
       const cluster = build(drawn);
       const { log } = cluster;
@@ -226,7 +226,7 @@ describe("random clusters (BLIXARD_SEED)", () => {
       for (const restarted of [MachineLog.restarted(log).state, stateFromRows(log.rows.values())])
         expect(restarted.failoverLoads).toEqual(log.state.failoverLoads);
     });
-    fc.assert(agrees, { seed, numRuns: 30 });
+    await fc.assert(agrees, { seed, numRuns: 30 });
   });
 });
 

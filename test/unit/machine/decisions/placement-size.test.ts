@@ -2,7 +2,7 @@
  * Placement with many objects: its duration with 10,000 VMs, and simultaneous creates with limited room (rows W2, W3).
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { median } from "../../../../bench/medians.ts";
 import { validateCommand } from "../../../../src/machine/apply.ts";
@@ -100,7 +100,7 @@ test("with 10,000 VMs on 100 workers a create is decided and applied in less tha
   expect(Math.max(...times.map(({ medianMs }) => medianMs)) / slower).toBeLessThan(5);
 });
 
-test("100 creates at once against room for k give exactly k, whatever the workers and the strategies", () => {
+test("100 creates at once against room for k give exactly k, whatever the workers and the strategies", async () => {
   const room = fc.array(
     fc.record({ memoryMib: fc.integer({ min: 1, max: 3_000 }), cpus: fc.integer({ min: 1, max: 12 }) }),
     { minLength: 1, maxLength: 12 },
@@ -127,5 +127,5 @@ test("100 creates at once against room for k give exactly k, whatever the worker
     for (const { worker: of, usage } of listWorkers(log.state))
       expect(usage.cpus <= of.cpus && usage.memoryMib <= of.memoryMib).toBe(true);
   });
-  fc.assert(exactly, { seed, numRuns: 40 });
+  await fc.assert(exactly, { seed, numRuns: 40 });
 });

@@ -1,7 +1,7 @@
 /** The texts of firewall rules, and what of them reaches `nft` (row A10). */
 
 import { SocketAddress } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ipText } from "../../../../src/base/ip-address.ts";
 import { isAllow, storedRule } from "../../../../src/machine/model/networks/firewall.ts";
@@ -68,14 +68,14 @@ const traffic = fc.oneof(
 );
 const rule = fc.record({ traffic, from: subnet }, { requiredKeys: ["traffic"] });
 
-test("every rule is read back from its text", () => {
-  fc.assert(fc.property(rule, (one) => void expect(parseRule(ruleText(one))).toEqual(one)));
+test("every rule is read back from its text", async () => {
+  await fc.assert(fc.property(rule, (one) => void expect(parseRule(ruleText(one))).toEqual(one)));
 });
 
-test("an IPv6 address is written as the system writes it", () => {
+test("an IPv6 address is written as the system writes it", async () => {
   // The system writes the end of some addresses as IPv4.
   const plain = ipv6.filter((value) => value >> 48n !== 0n);
-  fc.assert(
+  await fc.assert(
     fc.property(plain, (value) => {
       const address = value.toString(16).padStart(32, "0").match(/.{4}/g)!.join(":");
       expect(ipText({ family: 6, value })).toBe(new SocketAddress({ address, family: "ipv6" }).address);
@@ -83,7 +83,7 @@ test("an IPv6 address is written as the system writes it", () => {
   );
 });
 
-test("whatever is typed into a rule, it is refused, or only numbers of it reach nft", () => {
+test("whatever is typed into a rule, it is refused, or only numbers of it reach nft", async () => {
   const noise = fc.string({ unit: fc.constantFrom(...'\n\t ;"{}#$@\\,=:/-.019afx'), maxLength: 3 });
   const typed = fc
     .tuple(rule.map(ruleText), fc.nat(40), noise)
@@ -92,7 +92,7 @@ test("whatever is typed into a rule, it is refused, or only numbers of it reach 
   const sender = String.raw`(ip6? [sd]addr [\da-f.:/]+ )?`;
   const match = String.raw`((tcp|udp) [sd]port [\d-]+|meta l4proto \d+|icmp(v6)? type echo-request)`;
   const line = new RegExp(`^add rule \\w+ \\w+ \\w+ ${sender}${match} (accept|goto pass comment "[\\w:,=./-]+")$`);
-  fc.assert(
+  await fc.assert(
     fc.property(typed, (text) => {
       const parsed = parseRule(text);
       if (typeof parsed === "string" || /from=(0\.0\.0\.0|::)(,|$)/.test(ruleText(parsed)))

@@ -1,6 +1,6 @@
 /** Which shard has a key (row G2). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { groupIdOf, groupName, parentOf, shardOf, shardsUnder } from "../../../../src/machine/model/kv/shard-layout.ts";
 
@@ -8,8 +8,8 @@ const segment = fc.stringMatching(/^[a-zé0-9]{1,6}$/);
 const key = fc.array(segment, { minLength: 1, maxLength: 4 }).map((segments) => `/${segments.join("/")}`);
 const layout = fc.record({ count: fc.integer({ min: 0, max: 15 }), depth: fc.integer({ min: 1, max: 3 }) });
 
-test("a further shard takes keys only from its parent, and nothing else moves", () => {
-  fc.assert(
+test("a further shard takes keys only from its parent, and nothing else moves", async () => {
+  await fc.assert(
     fc.property(key, layout, (one, { count, depth }) => {
       const before = shardOf(one, { count, depth });
       const after = shardOf(one, { count: count + 1, depth });
@@ -29,8 +29,8 @@ test("each shard has at least half of its fair share, and a further one takes no
   }
 });
 
-test("every key under a prefix is in one of the shards of that prefix", () => {
-  fc.assert(
+test("every key under a prefix is in one of the shards of that prefix", async () => {
+  await fc.assert(
     fc.property(key, fc.nat(), layout, (one, length, how) => {
       expect(shardsUnder(one.slice(0, length % (one.length + 1)), how)).toContain(shardOf(one, how));
     }),

@@ -3,7 +3,7 @@
  * write rarely are kept longer.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Command, Envelope } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
@@ -107,8 +107,8 @@ describe("at level 3 a request id that was used", () => {
   });
 });
 
-test("the hash of an operation does not depend on its place in memory", () => {
-  fc.assert(
+test("the hash of an operation does not depend on its place in memory", async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...operations), fc.nat(7), fc.boolean(), (command, shift, isLong) => {
       const alone = MachineLog.started(3);
       const among = MachineLog.started(3);

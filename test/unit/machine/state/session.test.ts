@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
 import { kvGet } from "../../../../src/machine/state/query.ts";
@@ -124,13 +124,13 @@ describe("at most 10,000 sessions", () => {
   });
 });
 
-test("each request has exactly one effect with duplicates, retries and any order", () => {
+test("each request has exactly one effect with duplicates, retries and any order", async () => {
   const attempt = fc.record({
     client: fc.integer({ min: 0, max: 3 }),
     sequence: fc.integer({ min: 1, max: 40 }),
     restart: fc.nat(20),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(attempt, { maxLength: 200 }), (attempts) => {
       let log = MachineLog.started();
       const effects = new Map<string, number>();

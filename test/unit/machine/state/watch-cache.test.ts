@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { WatchCache, type EntryChanges } from "../../../../src/machine/state/watch-cache.ts";
 import { MachineLog } from "../machine-log.ts";
@@ -61,9 +61,9 @@ test("each change is listed once, in order, with index and version, and a batch 
   ]);
 });
 
-test("pages of any size together contain the whole history", () => {
+test("pages of any size together contain the whole history", async () => {
   const entry = fc.array(fc.constantFrom("/a", "/b/c", "/b/d"), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(entry, { maxLength: 40 }),
       fc.constantFrom("", "/b", "/x"),

@@ -32,8 +32,8 @@ const change: fc.Arbitrary<Command> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("kv-delete" as const), key }) },
 );
 
-test("packed rows are read, changed, deleted and listed like others", () => {
-  fc.assert(
+test("packed rows are read, changed, deleted and listed like others", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 800 }),
       fc.array(change, { maxLength: 60 }),
@@ -59,9 +59,9 @@ test("packed rows are read, changed, deleted and listed like others", () => {
   );
 });
 
-test("rows that are packed during writes are read, changed, deleted and listed like others", () => {
+test("rows that are packed during writes are read, changed, deleted and listed like others", async () => {
   const step = fc.oneof({ weight: 9, arbitrary: change }, { weight: 1, arbitrary: fc.constant("tick" as const) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), fc.nat({ max: 700 }), fc.boolean(), (steps, present, isLoaded) => {
       const log = MachineLog.started();
       for (let number = 0; number < present; number += 1)

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { makeEntries } from "../../../../src/base/entry.ts";
 import { apply } from "../../../../src/machine/apply.ts";
@@ -47,8 +47,8 @@ function applied(operations: readonly KvOperation[], inRuns: boolean, readAt: nu
   return JSON.stringify([results, page, ["/a", "/b", "/c"].map((name) => kvGet(state, name)), [...rowsOf(state)]]);
 }
 
-test("a value that stays in the memory of the log gives the same replies, digest, rows, reads and watches", () => {
-  fc.assert(
+test("a value that stays in the memory of the log gives the same replies, digest, rows, reads and watches", async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 40 }), fc.nat(40), (operations, readAt) => {
       expect(applied(operations, true, readAt)).toBe(applied(operations, false, readAt));
     }),

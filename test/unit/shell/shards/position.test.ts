@@ -1,20 +1,22 @@
 /** Positions of watches, and listings over several shards. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { mergedListing } from "../../../../src/shell/shards/merged-listing.ts";
 import { parsePosition, positionText } from "../../../../src/shell/shards/position.ts";
 
-test("a position is read as it was written", () => {
+test("a position is read as it was written", async () => {
   const pairs = fc.array(fc.tuple(fc.nat(16), fc.integer({ min: 0, max: 10 ** 14 })), { minLength: 1 });
-  fc.assert(fc.property(pairs, (all) => void expect(parsePosition(positionText(new Map(all)))).toEqual(new Map(all))));
+  await fc.assert(
+    fc.property(pairs, (all) => void expect(parsePosition(positionText(new Map(all)))).toEqual(new Map(all))),
+  );
 });
 
-test("any other text is refused, or is a position", () => {
+test("any other text is refused, or is a position", async () => {
   for (const text of ["7", "17:1", "1:1,1:2", "1:-1", "1:1,", " 1:1", "1:1\n"])
     expect(() => parsePosition(text)).toThrow(UserError);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.stringMatching(/^[0-9:,x]{0,9}$/), (text) => {
       try {
         expect([...parsePosition(text)].flat().every(Number.isSafeInteger)).toBe(true);
@@ -25,9 +27,9 @@ test("any other text is refused, or is a position", () => {
   );
 });
 
-test("the pages of a listing have every key of all shards once and in order, however short the pages of shards are", () => {
+test("the pages of a listing have every key of all shards once and in order, however short the pages of shards are", async () => {
   const keys = fc.uniqueArray(fc.tuple(fc.stringMatching(/^\/[a-d]{1,3}$/), fc.nat(2)), { selector: ([key]) => key });
-  fc.assert(
+  await fc.assert(
     fc.property(keys, fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 5 }), (all, ofShard, limit) => {
       const sorted = all.toSorted(([one], [other]) => (one < other ? -1 : 1));
       const listed: string[] = [];

@@ -85,8 +85,8 @@ function run(steps: readonly Write[], log: GroupLog, disk: Disk): readonly Entry
   return expected;
 }
 
-it("entries are found after truncation, compaction and merging, also after a restart", () => {
-  fc.assert(
+it("entries are found after truncation, compaction and merging, also after a restart", async () => {
+  await fc.assert(
     fc.property(fc.array(writes, { minLength: 1, maxLength: 60 }), (steps) => {
       const disk = new Disk();
       const log = new GroupLog("g", disk.read);

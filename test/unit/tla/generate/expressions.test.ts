@@ -182,13 +182,17 @@ function expression(next: () => number, wanted: Sort, depth: number, names: read
   return `(${filled.join("")})`;
 }
 
-test.prop([fc.infiniteStream(fc.noBias(fc.nat()))], { numRuns: 10 })("random expressions", (numbers) => {
-  const next = (): number => numbers.next().value as number;
-  const texts = Array.from({ length: 60 }, (_, at) => expression(next, Object.values(sorts)[at % 4]!, 5, []));
-  const found = valuesByBoth(texts, units);
-  for (const [at, [generated, wanted]] of found.entries()) expect([undefined, wanted], texts[at]).toContain(generated);
-  expect(found.filter(([generated]) => generated !== undefined).length).toBeGreaterThan(15);
-});
+test.prop([fc.iterator(fc.noBias(fc.nat()), { minLength: Infinity })], { numRuns: 10 })(
+  "random expressions",
+  (numbers) => {
+    const next = (): number => numbers.next().value as number;
+    const texts = Array.from({ length: 60 }, (_, at) => expression(next, Object.values(sorts)[at % 4]!, 5, []));
+    const found = valuesByBoth(texts, units);
+    for (const [at, [generated, wanted]] of found.entries())
+      expect([undefined, wanted], texts[at]).toContain(generated);
+    expect(found.filter(([generated]) => generated !== undefined).length).toBeGreaterThan(15);
+  },
+);
 
 const actionUnits = `
 VARIABLES x, y

@@ -1,6 +1,6 @@
 /** Checks laws of TLA+ with random values. Each law is written in TLA+ and must be TRUE. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   equal,
@@ -32,14 +32,14 @@ const table = fc
   .map(functionFrom);
 const sequence = fc.array(fc.integer({ min: 0, max: 3 }), { maxLength: 40 }).map(sequenceOf);
 
-function holds(
+async function holds(
   laws: Readonly<Record<string, string>>,
   parameters: string,
   values: readonly fc.Arbitrary<Value>[],
-): void {
+): Promise<void> {
   const names = Object.keys(laws);
   const specification = specify(names.map((name) => `${name}(${parameters}) == ${laws[name]}`).join("\n"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(...values), (args) => {
       for (const name of names) expect({ [name]: specification.evaluate(name, args) }).toEqual({ [name]: true });
     }),
@@ -47,8 +47,8 @@ function holds(
   );
 }
 
-test("sets", () => {
-  holds(
+test("sets", async () => {
+  await holds(
     {
       Commutes: "a \\cup b = b \\cup a /\\ a \\cap b = b \\cap a",
       Associates: "(a \\cup b) \\cup c = a \\cup (b \\cup c) /\\ (a \\cap b) \\cap c = a \\cap (b \\cap c)",
@@ -68,8 +68,8 @@ test("sets", () => {
   );
 });
 
-test("functions", () => {
-  holds(
+test("functions", async () => {
+  await holds(
     {
       Merging: "DOMAIN (f @@ g) = DOMAIN f \\cup DOMAIN g",
       LeftWins: "\\A x \\in DOMAIN (f @@ g) : (f @@ g)[x] = IF x \\in DOMAIN f THEN f[x] ELSE g[x]",
@@ -87,8 +87,8 @@ test("functions", () => {
   );
 });
 
-test("sequences", () => {
-  holds(
+test("sequences", async () => {
+  await holds(
     {
       Joining:
         "Len(s \\o t) = Len(s) + Len(t) /\\ SubSeq(s \\o t, 1, Len(s)) = s /\\ SubSeq(s \\o t, Len(s) + 1, Len(s) + Len(t)) = t",
@@ -108,8 +108,8 @@ test("sequences", () => {
   );
 });
 
-test("a printed value is parsed as the same value", () => {
-  fc.assert(
+test("a printed value is parsed as the same value", async () => {
+  await fc.assert(
     fc.property(value, (printed) => {
       const read = specify(`Value == ${printValue(printed)}`).evaluate("Value");
       expect(printValue(read)).toBe(printValue(printed));
@@ -119,6 +119,6 @@ test("a printed value is parsed as the same value", () => {
   );
 });
 
-test("a model value equals only itself", () => {
-  fc.assert(fc.property(value, (other) => !equal(ModelValue.of("m"), other)));
+test("a model value equals only itself", async () => {
+  await fc.assert(fc.property(value, (other) => !equal(ModelValue.of("m"), other)));
 });

@@ -59,7 +59,7 @@ describe("values", () => {
     if (equal(a, b)) expect(hashOf(a)).toBe(hashOf(b));
   });
 
-  test.prop([fc.array(value, { maxLength: 30 }), fc.infiniteStream(fc.nat())])(
+  test.prop([fc.array(value, { maxLength: 30 }), fc.iterator(fc.nat(), { minLength: Infinity })])(
     "a set does not depend on the order in which its elements are added",
     (items, chance) => {
       const shuffled = [...items]

@@ -46,7 +46,7 @@ async function readRequests(): Promise<{
       },
       "client",
     );
-    socket.on("error", none).on("data", (bytes) => frames.read(bytes));
+    socket.on("error", none).on("data", (bytes: Buffer) => frames.read(bytes));
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);

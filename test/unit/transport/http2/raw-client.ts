@@ -36,7 +36,7 @@ export function rawClient(address: string, security: Security = insecure): RawCl
   socket
     .on("error", () => {})
     .on("close", () => (closed = true))
-    .on("data", (bytes) => reader.read(bytes));
+    .on("data", (bytes: Buffer) => reader.read(bytes));
   socket.write(Buffer.concat([preface, settingsFrame([])]));
   const fieldOf = (stream: number, field: string): string | undefined => {
     const blocks = answers.filter((answer) => answer.stream === stream && answer.type === frameType.headers);

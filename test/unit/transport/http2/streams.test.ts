@@ -140,7 +140,7 @@ test("frames have the size that the client allows, up to 64 KiB, and a size belo
     socket
       .on("error", () => {})
       .on("close", () => (closed = true))
-      .on("data", (chunk) => reader.read(chunk));
+      .on("data", (chunk: Buffer) => reader.read(chunk));
     const settings = [
       [setting.initialWindowSize, 1e6] as const,
       ...(frameBytes === undefined ? [] : [[setting.maxFrameSize, frameBytes] as const]),

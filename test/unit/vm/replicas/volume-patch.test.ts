@@ -16,7 +16,7 @@ import {
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { isLastRound } from "../../../../src/node/worker/replicas/resync-rounds.ts";
 import type { RunDir } from "../../../../src/vm/driver.ts";
@@ -237,36 +237,32 @@ test(`the files of a patch name only ranges of the volume and of themselves, wha
   );
   // The start of the file, the first level, and the two clusters behind it.
   const change = fc.tuple(fc.constantFrom(0, 3, 4, 5), fc.nat(3), word);
-  const property = fc.asyncProperty(
-    fc.array(change, { maxLength: 12 }),
-    fc.nat(6 * clusterBytes),
-    async (changes, size) => {
-      const file = await open(join(root, "image"), "w+");
-      await writeEmptyImage(file, bytes);
-      for (const [cluster, slot, value] of [[3, 1, 4 * clusterBytes] as const, ...changes]) {
-        const written = Buffer.alloc(4);
-        written.writeUInt32BE(value);
-        await file.write(written, 0, 4, cluster * clusterBytes + slot * 4);
-      }
-      const fileBytes = size % 2 === 0 ? 6 * clusterBytes : size;
-      await file.truncate(fileBytes);
-      for (const extentsOf of [blockExtents, chunkExtents]) {
-        const outside: unknown[] = [];
-        let count = 0;
-        try {
-          for await (const { position, length, offset } of extentsOf(file, bytes)) {
-            if (length <= 0 || position + length > bytes || (offset !== null && offset + length > fileBytes))
-              outside.push(position);
-            if (++count === 40) break;
-          }
-        } catch (error) {
-          expect(error).toMatchObject({ code: "DISK_FAILED" });
+  const property = fc.property(fc.array(change, { maxLength: 12 }), fc.nat(6 * clusterBytes), async (changes, size) => {
+    const file = await open(join(root, "image"), "w+");
+    await writeEmptyImage(file, bytes);
+    for (const [cluster, slot, value] of [[3, 1, 4 * clusterBytes] as const, ...changes]) {
+      const written = Buffer.alloc(4);
+      written.writeUInt32BE(value);
+      await file.write(written, 0, 4, cluster * clusterBytes + slot * 4);
+    }
+    const fileBytes = size % 2 === 0 ? 6 * clusterBytes : size;
+    await file.truncate(fileBytes);
+    for (const extentsOf of [blockExtents, chunkExtents]) {
+      const outside: unknown[] = [];
+      let count = 0;
+      try {
+        for await (const { position, length, offset } of extentsOf(file, bytes)) {
+          if (length <= 0 || position + length > bytes || (offset !== null && offset + length > fileBytes))
+            outside.push(position);
+          if (++count === 40) break;
         }
-        expect(outside).toEqual([]);
+      } catch (error) {
+        expect(error).toMatchObject({ code: "DISK_FAILED" });
       }
-      await file.close();
-    },
-  );
+      expect(outside).toEqual([]);
+    }
+    await file.close();
+  });
   await fc.assert(property, { seed, numRuns: 100 });
 });
 

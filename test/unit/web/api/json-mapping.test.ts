@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { type Field, readSchema } from "../../../../src/transport/generate-schema.ts";
@@ -54,7 +54,7 @@ function jsonOf(message: string): fc.Arbitrary<object> {
     .filter(isWhole);
 }
 
-test("every field of every request and answer comes through the wire unchanged", () => {
+test("every field of every request and answer comes through the wire unchanged", async () => {
   for (const { call, request, response } of operations) {
     const { requestSerialize, requestDeserialize, responseSerialize, responseDeserialize } = call.method;
     for (const [message, write, parse] of [
@@ -65,12 +65,12 @@ test("every field of every request and answer comes through the wire unchanged",
         const bytes = write(mapping.fromJson(message, json) as never);
         expect(mapping.toJson(message, parse(bytes)), message).toMatchObject(json);
       });
-      fc.assert(property, { seed: 1, numRuns: 3 });
+      await fc.assert(property, { seed: 1, numRuns: 3 });
     }
   }
 });
 
-test("any JSON in any field is refused clearly, or can be encoded", () => {
+test("any JSON in any field is refused clearly, or can be encoded", async () => {
   const fields = operations.flatMap((operation) =>
     mapping.fieldsOf(operation.request).map(({ name }) => ({ operation, name })),
   );
@@ -80,7 +80,7 @@ test("any JSON in any field is refused clearly, or can be encoded", () => {
       requestDeserialize(requestSerialize(mapping.fromJson(operation.request, { [name]: value }) as never));
     expect(refusal(send)).toMatch(/^(accepted|INVALID_ARGUMENT|FORBIDDEN)/);
   });
-  fc.assert(property, { seed: 2, numRuns: 2_000 });
+  await fc.assert(property, { seed: 2, numRuns: 2_000 });
 });
 
 test.each([
@@ -156,7 +156,7 @@ test("an Idempotency-Key is the request id of a call that has one", () => {
   expect(refusal(() => idOf("Cluster.RemoveMember", "a"))).toContain("has no request id");
 });
 
-test("the pages of a list have each item once, whatever the daemon answers at a time", () => {
+test("the pages of a list have each item once, whatever the daemon answers at a time", async () => {
   const keys = fc.array(fc.constantFrom(..."abcdefgh"), { maxLength: 20 });
   const sizes = fc.integer({ min: 1, max: 6 });
   const property = fc.property(keys, sizes, sizes, fc.boolean(), (names, limit, partKeys, isInParts) => {
@@ -179,7 +179,7 @@ test("the pages of a list have each item once, whatever the daemon answers at a 
     }
     expect(seen).toEqual(sorted);
   });
-  fc.assert(property, { seed: 3, numRuns: 500 });
+  await fc.assert(property, { seed: 3, numRuns: 500 });
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { settingNames, vmSettings } from "../../../../src/machine/model/vms/vm-settings.ts";
 import { type Schema, readSchema } from "../../../../src/transport/generate-schema.ts";
@@ -120,7 +120,7 @@ test("a new field of the proto appears by itself, with its comment", () => {
   expect(later.mapping.fromJson("VmCreateRequest", { colour: "red" })).toEqual({ colour: "red" });
 });
 
-test("each comment belongs to its declaration", () => {
+test("each comment belongs to its declaration", async () => {
   expect(document.paths["/api/v1/vm/rename"].post.description).toBe(
     "Gives a stopped VM another name.\n\nNeeds the role operator.",
   );
@@ -133,5 +133,5 @@ test("each comment belongs to its declaration", () => {
     const wanted = pairs.map((pair, at) => [`M.field${at}x`, pair.join(" ").trim()] as const).filter(([, it]) => it);
     expect(readComments(["// far above", "", "message M {", ...lines, "}"].join("\n"))).toEqual(new Map(wanted));
   });
-  fc.assert(property, { seed: 4 });
+  await fc.assert(property, { seed: 4 });
 });

@@ -1,6 +1,6 @@
 /** Schedules of backups in the replicated state (row D10). */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { commandProblem } from "../../../../../src/machine/check-command.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
@@ -71,7 +71,7 @@ class Stage {
   }
 }
 
-test(`under any faults each VM is backed up once, by its worker, two at a time (seed ${seed})`, () => {
+test(`under any faults each VM is backed up once, by its worker, two at a time (seed ${seed})`, async () => {
   const kinds = fc.constantFrom("advance", "advance", "good", "good", "lease", "restart", "due");
   const steps = fc.array(fc.tuple(kinds, fc.nat(50)), { maxLength: 60, size: "max" });
   let refused = 0;
@@ -110,7 +110,7 @@ test(`under any faults each VM is backed up once, by its worker, two at a time (
     expect(stage.events("written").toSorted()).toEqual(["(cluster)", "a", "a", "b", "b", "c", "d", "e"]);
     expect(stage.rows.filter(({ state, problem }) => state !== "done" || problem !== undefined)).toEqual([]);
   });
-  fc.assert(property, { seed, numRuns: 60 });
+  await fc.assert(property, { seed, numRuns: 60 });
   expect(refused).toBeGreaterThan(0);
 });
 
@@ -258,7 +258,7 @@ const offer = (keyId: string, isChosen = false) => ({ keyId, key: `key-${keyId}`
 const encrypting = (...key: Parameters<typeof offer>) =>
   ({ ...scheduling("nightly"), encryption: offer(...key) }) as Command;
 
-test(`no change of a schedule drops or replaces its key (seed ${seed})`, () => {
+test(`no change of a schedule drops or replaces its key (seed ${seed})`, async () => {
   const settings = fc.record({ to: fc.constantFrom("/mnt/b", "/mnt/c"), cluster: fc.boolean(), local: fc.boolean() });
   const changes = fc.array(fc.tuple(settings, fc.constantFrom(null, offer("2"), offer("2", true), offer("1", true))));
   const property = fc.property(changes, (drawn) => {
@@ -274,7 +274,7 @@ test(`no change of a schedule drops or replaces its key (seed ${seed})`, () => {
       expect(MachineLog.restarted(log).state.schedules.get("nightly")!.encryption).toEqual(encryption);
     }
   });
-  fc.assert(property, { seed, numRuns: 15 });
+  await fc.assert(property, { seed, numRuns: 15 });
 });
 
 test("backups that are being written in clear lose their turns when the schedule gets a key", () => {

@@ -54,7 +54,7 @@ function serveZeros(socket: Socket, hangs: () => boolean): void {
   socket.on("error", () => undefined);
   socket.write(Buffer.concat([Buffer.from("NBDMAGICIHAVEOPT"), Buffer.alloc(2)]));
   let greeted = false;
-  socket.on("data", (data) => {
+  socket.on("data", (data: Buffer) => {
     if (hangs()) return;
     if (!greeted) {
       greeted = true;
