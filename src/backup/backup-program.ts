@@ -5,10 +5,12 @@
 
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { logUnexpectedErrors } from "../system/expected-errors.ts";
+import { surviveLostFiles } from "../system/lost-files.ts";
 import { notify, sendJson, sendToLog } from "./program-output.ts";
 import { runJobOfDaemon } from "./scheduled-backup.ts";
 
 logUnexpectedErrors(sendToLog);
+surviveLostFiles();
 const daemon = new DaemonSession({
   address: process.argv[2] ?? "",
   timeoutMs: null,

@@ -8,6 +8,7 @@ import { exitStatus, UserError } from "../base/errors.ts";
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { logUnexpectedErrors } from "../system/expected-errors.ts";
+import { surviveLostFiles } from "../system/lost-files.ts";
 import { notify, sendJson, sendToLog } from "./program-output.ts";
 import type { TargetLine, TargetTask } from "../schedule/target-task.ts";
 import { listTarget, restoreFromTarget } from "./target-reading.ts";
@@ -56,5 +57,6 @@ function failureOf(thrown: unknown): TargetLine {
 }
 
 logUnexpectedErrors(sendToLog);
+surviveLostFiles();
 await send(await carryOut(JSON.parse((await lines.next()).value as string) as TargetTask).catch(failureOf));
 process.exit(0);

@@ -4,6 +4,7 @@ import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { runForeground } from "../../cli/terminal/foreground.ts";
 import { isJournal } from "../../system/journal.ts";
+import { surviveLostFiles } from "../../system/lost-files.ts";
 import { parseDrift } from "../../cli/views/cluster/drift.ts";
 import { parseTransferBandwidth } from "../../client/values/bandwidth.ts";
 import { parseDuration } from "../../client/values/duration.ts";
@@ -214,6 +215,7 @@ export default class NodeStart extends LocalCommand {
       await this.print(flags, answer);
       return exitStatus.ok;
     }
+    surviveLostFiles();
     const { startDaemon } = await import("../../node/daemon.ts");
     const readAgain = async (): Promise<DaemonOptions> => (await this.#read()).options;
     const start = () => startDaemon(options, readAgain).catch((error: unknown) => rethrowStartFailure(options, error));

@@ -236,9 +236,9 @@ export async function hashOf(path: string, signal?: AbortSignal): Promise<string
 export async function copyDisk(from: string, to: string, sha256: string, offset = 0): Promise<void> {
   const draft = `${to}.new`;
   const hash = createHash("sha256");
-  const source = await open(from, "r");
-  const target = await open(draft, "w", 0o600);
-  try {
+  {
+    await using source = await open(from, "r");
+    await using target = await open(draft, "w", 0o600);
     let position = offset;
     for await (const piece of piecesOf(source, 0)) {
       hash.update(piece);
@@ -247,9 +247,6 @@ export async function copyDisk(from: string, to: string, sha256: string, offset 
     }
     await target.truncate(position);
     await target.sync();
-  } finally {
-    await source.close();
-    await target.close();
   }
   const found = hash.digest("hex");
   if (found === sha256) return renameToFreeName(draft, to);

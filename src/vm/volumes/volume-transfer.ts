@@ -227,10 +227,14 @@ class IncompleteCopy {
   }
 
   static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
+    await using opened = new AsyncDisposableStack();
     // The older copy only saves traffic. If it is missing or unreadable, the source sends everything.
     const older = await ChunkReader.open(options.older ?? options.path).catch(fallBack(null, "absent"));
-    const file = await openToChange(forTemporary, part, constants.O_RDWR | constants.O_CREAT);
-    return new IncompleteCopy(options, file, await ChunkReader.open(part), older);
+    opened.defer(async () => older?.close());
+    const file = opened.use(await openToChange(forTemporary, part, constants.O_RDWR | constants.O_CREAT));
+    const copy = new IncompleteCopy(options, file, await ChunkReader.open(part), older);
+    opened.move();
+    return copy;
   }
 
   async close(): Promise<void> {

@@ -12,6 +12,7 @@ import { withAdvice } from "../../base/errors.ts";
 import "../../importers/http-request.ts";
 import type { WebAccount, WebOrders, WebStartOptions, WebReport } from "../../node/host/web-process.ts";
 import { logUnexpectedErrors } from "../../system/expected-errors.ts";
+import { surviveLostFiles } from "../../system/lost-files.ts";
 import { printError } from "../../system/journal.ts";
 import { ConsoleServer } from "./console-server.ts";
 
@@ -44,6 +45,7 @@ async function start(startOptions: WebStartOptions, orders: WebOrders): Promise<
 // Ctrl-C at the terminal of the daemon also reaches this process. The daemon ends it.
 process.on("SIGINT", () => undefined);
 logUnexpectedErrors(printError);
+surviveLostFiles();
 const web = await start(await next(), await next()).catch((error: unknown) => {
   report({ problem: withAdvice(error) });
   return process.exit(1);

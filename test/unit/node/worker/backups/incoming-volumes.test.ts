@@ -55,6 +55,7 @@ async function receiving() {
   const wanted = { uuid, bytes: 5 * mebibyte, dataBytes: 0, like: "", likeNodeId: "", copies: false };
   const stream = disks.receive(wanted, new AbortController().signal);
   await stream.next();
+  onTestFinished(async () => void (await stream.return(undefined)));
   return { disks, uuid, stream, vms };
 }
 
