@@ -133,7 +133,7 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     await give(`pool add other --ceph more --ceph-config ${ceph.configFile} --ceph-keyring ${at("keyring")} --size 64`);
     mkdirSync(at("nvme"));
     await give(`pool add fast ${at("nvme")} --node n1`);
-    const vm = await disks.create("busy", "La...", "--node n1 --storage fast");
+    const vm = await disks.create("busy", "La...", "--node n1 --storage fast --failover never");
     await give("snapshot create busy one");
     const snapshots = await disks.snapshotsOf("busy");
     const { failover } = await cluster.vm("busy");
@@ -194,7 +194,8 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     await give("snapshot restore many small --yes");
     expect(await disks.inCeph("many")).toBe("....La.fbc");
     await give(`vm restore ${path} --in-place --yes --start --wait`);
-    expect(await disks.inCeph("many")).toBe("....La..bc");
+    // The disk that is newer than the backup stays.
+    expect(await disks.inCeph("many")).toBe("....La.fbc");
     await give(`vm restore ${path} --name grown --start --wait`);
     expect(await disks.inCeph("grown")).toBe("..bcLa.");
   });

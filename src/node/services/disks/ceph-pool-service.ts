@@ -162,11 +162,14 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
   });
 }
 
+/** Also for a worker of the cluster that this one was restored from, whose lease may not have ended yet. */
+const failedWorker = "was not tried: the worker has failed";
+
 async function tryAt(parts: CephParts, node: NodeId, request: TryCephRequest, timeoutMs: number) {
   if (node === parts.self.id) return tryCeph(parts, request);
   const notTried = (why: string): Init<TryCephResponse> => ({ problem: `was not tried: ${why}` });
   const worker = isExpired(parts.groupMember.machine, node) ? null : parts.dialNode(node, Math.ceil(timeoutMs));
-  if (worker === null) return notTried("the worker has failed");
+  if (worker === null) return { problem: failedWorker };
   return worker.worker
     .tryCeph(request)
     .catch((error: Error) => notTried(error.message))
@@ -183,7 +186,8 @@ function reachingWorkers(parts: CephParts, name: Name, trials: readonly Trial[])
   const reaching = trials.filter(({ problem }) => problem === "").map(({ worker }) => worker);
   if (reaching.length === 0) throw unusable(name, trials);
   const losing = trials.filter(
-    ({ worker: { node }, problem }) => problem !== "" && reachesPool(machine, node, name) && !isExpired(machine, node),
+    ({ worker: { node }, problem }) =>
+      problem !== "" && problem !== failedWorker && reachesPool(machine, node, name) && !isExpired(machine, node),
   );
   if (losing.length > 0) throw unusable(name, losing);
   return reaching;
