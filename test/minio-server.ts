@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders, request as sendRequest } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { type ListObject, S3mini } from "s3mini";
 import { onTestFinished } from "vitest";
 import type { S3Access } from "../src/machine/model/disks/schedule-record.ts";
@@ -88,6 +89,8 @@ export type Answer = readonly [status: number, code?: string];
 export async function proxyBefore(
   { access }: Minio,
   answerOf: (method: string, query: URLSearchParams, headers: IncomingHttpHeaders) => Answer | false,
+  /** Changes each list of versions, and keeps its length. */
+  relist?: (xml: string) => string,
 ): Promise<string> {
   const proxy = createServer((request, response) => {
     const { method = "", headers } = request;
@@ -95,7 +98,11 @@ export async function proxyBefore(
     const answer = answerOf(method, url.searchParams, headers);
     if (answer === false)
       return void request.pipe(
-        sendRequest(url, { method, headers }, (real) => real.pipe(response.writeHead(real.statusCode!, real.headers))),
+        sendRequest(url, { method, headers }, async (real) => {
+          response.writeHead(real.statusCode!, real.headers);
+          if (relist !== undefined && url.searchParams.has("versions")) response.end(relist(await text(real)));
+          else real.pipe(response);
+        }),
       );
     const [status, code] = answer;
     request.resume().once("end", () => response.writeHead(status).end(code && `<Error><Code>${code}</Code></Error>`));

@@ -37,7 +37,7 @@ import { listBackups } from "../client/backups/backup-list.ts";
 import { clockWarnings, futureWarnings } from "./clock-warnings.ts";
 import { withHeads } from "./file-heads.ts";
 import { tagOf } from "./schedule-folder.ts";
-import { hiddenWarnings, isUsable, receivedInTime } from "./suspect-files.ts";
+import { hiddenWarnings, isUsable, receivedInTime, suspectsAmong } from "./suspect-files.ts";
 import type { ProgressReport } from "../client/session/progress.ts";
 
 export interface LookupFlags extends SearchFlags {
@@ -125,6 +125,7 @@ async function chooseAmong<File extends ListedBackup>(
     try {
       return announced(await chooseOfVm(files, name, known, flags, reading), known.backups);
     } catch (error) {
+      if (error instanceof UnreadLatest) throw error;
       refusal ??= error;
     }
   const none = new UserError("NOT_FOUND", "there is no backup of a VM", { next: "See `blixard backup list`." });
@@ -140,7 +141,7 @@ export async function lookUpState(
   const ordered = inOrder(await withHeads(withoutLate(all, flags)));
   const siblings = ordered.filter((file) => sourceOf(file) === (flags.source ?? sourceOf(file)));
   const choice = await firstUsable(upTo(siblings, flags), chooseStateBackup, (file) => isUsable(file, progress));
-  if (choice === null) throw noBackup("", all, flags);
+  if (choice === null) throw suspectsError("", all, flags) ?? noBackup("", all, flags);
   return announced({ vm: "", siblings, ...choice });
 }
 
@@ -156,7 +157,8 @@ async function chooseOfVm<File extends ListedBackup>(
   const named = files.filter((file) => file.vm === vm || (file.vm !== "" && file.tag === present));
   const ordered = inOrder(withSuperseded(await describe(withoutLate(named, flags), vm, cluster), known));
   const wanted = flags.source === undefined ? undefined : tagOf(flags.source);
-  const early = upTo(ordered, flags).filter(({ tag }) => tag === (wanted ?? tag));
+  const candidates = upTo(ordered, flags).filter(({ tag }) => tag === (wanted ?? tag));
+  const early = asksLatest(flags) ? withoutFailedTests(candidates, known.backups) : candidates;
   const choose = (left: Candidates<Described<File>>): Choice<Described<File>> => {
     if (wanted !== undefined) return { file: left[0] };
     // The newest file of each VM and folder identifies the cluster that wrote these files.
@@ -164,9 +166,65 @@ async function chooseOfVm<File extends ListedBackup>(
     return chooseVmBackup(newest, vm, cluster, flags.from !== undefined);
   };
   const choice = await firstUsable(early, choose, check);
-  if (choice === null) throw noBackup(vm, named, flags);
+  if (choice === null)
+    throw suspectsError(vm, named, flags) ?? failedError(vm, candidates, early) ?? noBackup(vm, named, flags);
+  if (asksLatest(flags) && flags.from === undefined) requireLatest(choice.file, known.backups, flags);
   return { ...choice, vm, siblings: ordered.filter(({ tag }) => tag === choice.file.tag) };
 }
+
+function asksLatest({ at }: LookupFlags): boolean {
+  return at === undefined || at.text === "latest";
+}
+
+function withoutFailedTests<File extends ListedBackup>(files: readonly File[], backups: readonly BackupView[]) {
+  const failed = new Set(backups.flatMap(({ failedTests }) => failedTests));
+  const [newest] = files;
+  if (newest !== undefined && failed.has(basename(newest.file)))
+    notify(`warning: ${newest.file} is left out: its test has failed. To take it, give --at ${timeOf(newest)}`);
+  return files.filter(({ file }) => !failed.has(basename(file)));
+}
+
+function failedError(vm: string, all: readonly ListedBackup[], left: readonly ListedBackup[]): UserError | undefined {
+  const [newest] = all;
+  if (newest === undefined || left.length > 0) return undefined;
+  return new UserError("WRONG_STATE", `the test of each backup of ${subjectText(vm)} has failed`, {
+    next: withFlags`To take the newest one all the same, give ${flag("at")} ${timeOf(newest)}.`,
+  });
+}
+
+class UnreadLatest extends UserError {}
+
+/** Throws if the cluster knows of a newer good backup, as on a share that is not mounted here. */
+function requireLatest(chosen: ListedBackup, backups: readonly BackupView[], { schedule: only }: LookupFlags): void {
+  // The name of a file has its time in whole seconds.
+  const isNewer = ({ file, takenMs }: BackupView): boolean =>
+    basename(file) !== basename(chosen.file) && takenMs >= chosen.takenMs + 1_000;
+  const newer = backups.find(
+    (row) => tagOf(row.uuid) === chosen.tag && row.schedule === (only ?? row.schedule) && isNewer(row),
+  );
+  if (newer === undefined) return;
+  const what = `the latest backup, of ${timeIn(chosen.zone, newer.takenMs)} by schedule ${newer.schedule}, cannot be read here`;
+  throw new UnreadLatest("WRONG_STATE", what, {
+    next: withFlags`Nothing was changed. Check that its target is mounted and has the file. To take the older backup, give ${flag("at")} ${timeOf(chosen)}.`,
+  });
+}
+
+/** Returns an error if a backup of the wanted time exists, and was left out only because it may be forged. */
+function suspectsError(vm: string, files: readonly ListedBackup[], { at }: LookupFlags): UserError | undefined {
+  const suspects = at === undefined ? [] : suspectsAmong(files, limitOf(files, at));
+  if (suspects.length === 0) return undefined;
+  const names = suspects
+    .toSorted((one, other) => other.takenMs - one.takenMs)
+    .slice(0, mostNamed)
+    .map(({ file }) => file);
+  const what = `the server dates each backup of ${subjectText(vm)} from ${at?.text} or before as received later`;
+  return new UserError("WRONG_STATE", `${what}, so none is taken unasked: ${names.join(", ")}`, {
+    next: "It may be forged, or the server dates a file anew with each lock, as Ceph's RGW before 18 does. If you trust a file, name it in place of the VM or the target.",
+  });
+}
+
+const mostNamed = 5;
+const timeOf = ({ zone, takenMs }: ListedBackup): string => timeIn(zone, takenMs);
 
 type Candidates<File> = readonly [File, ...File[]];
 
@@ -214,7 +272,7 @@ function namesByChance(files: readonly ListedBackup[], { names }: ClusterIdentit
 
 /** A time that the user names refers to the dates of the files, so these then decide the order, too. */
 function upTo<File extends ListedBackup>(files: readonly File[], { at }: LookupFlags): readonly File[] {
-  if (at === undefined || at.text === "latest") return files;
+  if (at === undefined || asksLatest({ at })) return files;
   const lastMs = limitOf(files, at);
   return files.filter((file) => file.takenMs <= lastMs(file)).sort((one, other) => other.takenMs - one.takenMs);
 }

@@ -11,12 +11,13 @@ import { listWorkloads } from "../client/vms/workload-list.ts";
 import { detailsIn } from "../client/vms/vm-details.ts";
 import type { SettingDetails } from "../node/services/vms/setting-details.ts";
 import type { VmView } from "../transport/messages.generated.ts";
-import type { KeepRule } from "../machine/model/disks/schedule-record.ts";
+import { catalogueLevel } from "../machine/model/level.ts";
+import { type KeepRule, mostForgotten } from "../machine/model/disks/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import { abandonedAmong } from "./abandoned-files.ts";
-import { noSchedule, storeOf } from "./backup-search.ts";
+import { noSchedule, s3AccessOf, storeOf } from "./backup-search.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import { isMissing, type Removal } from "./file-store.ts";
 import { parseFileName, tagOf } from "./schedule-folder.ts";
@@ -68,7 +69,8 @@ export async function planPrune(
   options: PruneOptions,
   progress: ProgressReport,
 ): Promise<PrunePlan> {
-  const { folder, clusterId, keep, zone, lastGood, hasLock } = await openFolder(daemon, options, progress);
+  const opened = await openFolder(daemon, options, progress);
+  const { folder, clusterId, keep, zone, lastGood } = opened;
   const entries = await folder.store.list(folder.path).catch((error: unknown) => {
     if (!isMissing(error)) throw error;
     throw new UserError("NOT_FOUND", `this machine does not find ${folder.path}`, {
@@ -114,8 +116,9 @@ export async function planPrune(
     notes,
     async run() {
       for (const file of abandoned) await file.remove();
-      const pruning = await carryOut(plans, notes, hasLock, progress);
-      return { ...pruning, files: [...incomplete, ...pruning.files] };
+      const pruning = await carryOut(daemon, opened, plans, progress);
+      const freed = await freeUnlocked(daemon, opened);
+      return { files: [...incomplete, ...pruning.files], notes: [...notes, ...pruning.notes, ...freed] };
     },
   };
 }
@@ -142,13 +145,36 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
     throw new UserError("NOT_IMPLEMENTED", `the daemon at ${daemon.address} has a version without \`backup prune\``, {
       next: either("Update it", withFlags`name another one with ${flag("addr")}`),
     });
-  const { clusterId, epoch } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
+  const { clusterId, epoch, program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const store = await storeOf(daemon, schedule, key);
   const path = `${schedule.to}/${name}`;
   const folder: ScheduleFolder = { store, path, scheduleId: `${schedule.id}/${epoch}`, progress };
   const keep: KeepRule = Object.fromEntries(Object.entries(schedule.keep ?? {}).filter(([, count]) => count !== 0));
   const lastGood = new Set(backups.map(({ file }) => basename(file)));
-  return { folder, clusterId, keep, zone: new TimeZone(schedule.zone), lastGood, hasLock: schedule.lockDays > 0 };
+  return { folder, clusterId, keep, zone: new TimeZone(schedule.zone), lastGood, schedule, level: program?.level ?? 1 };
+}
+
+type Opened = Awaited<ReturnType<typeof openFolder>>;
+
+/** Must precede the deletion, so that the next run does not take these files for lost. */
+async function forget(daemon: DaemonSession, { schedule: { name }, level }: Opened, names: readonly string[]) {
+  if (level < catalogueLevel) return;
+  for (let at = 0; at < names.length; at += mostForgotten) {
+    const files = names.slice(at, at + mostForgotten);
+    await daemon.write((client, request, options) => client.cluster.forgetBackups({ request, name, files }, options));
+  }
+}
+
+async function freeUnlocked(
+  daemon: DaemonSession,
+  { schedule, folder, clusterId }: Opened,
+): Promise<readonly string[]> {
+  const access = schedule.lockDays > 0 ? await s3AccessOf(daemon, schedule) : undefined;
+  if (access === undefined) return [];
+  const { ScheduleLocks } = await import("./s3/schedule-locks.ts");
+  const locks = new ScheduleLocks(folder, { tag: tagOf(clusterId), isVm: false }, access, {});
+  const count = await locks.deleteUnlocked(async () => {}, "all").finally(() => folder.progress.end());
+  return count === 0 ? [] : [`hidden files that were deleted, because their lock has ended: ${count}`];
 }
 
 function planNotes(plans: readonly SubjectPlan[], { deleted }: PruneOptions): readonly string[] {
@@ -169,13 +195,13 @@ function planNotes(plans: readonly SubjectPlan[], { deleted }: PruneOptions): re
 }
 
 async function carryOut(
+  daemon: DaemonSession,
+  opened: Opened,
   plans: readonly SubjectPlan[],
-  planned: readonly string[],
-  hasLock: boolean,
   progress: ProgressReport,
 ): Promise<Pruning> {
   const pruned: PrunedFile[] = [];
-  const notes = [...planned];
+  const notes: string[] = [];
   const removals: Removal[] = [];
   for (const plan of plans.filter(({ names }) => names.length > 0)) {
     const { subject, files, names, newest } = plan;
@@ -184,13 +210,14 @@ async function carryOut(
       notes.push(`the files before ${newest} stay, because it or a file on which it builds is ${defect}`);
       continue;
     }
+    await forget(daemon, opened, names);
     const removed = await subject.remove(names, files);
     const gone = names.filter((name) => removed.get(name) !== "locked");
     pruned.push(...listed(plan, gone));
     removals.push(...removed.values());
   }
   progress.end();
-  return { files: pruned, notes: [...notes, ...retentionNotes([], removals, hasLock)] };
+  return { files: pruned, notes: [...notes, ...retentionNotes([], removals, opened.schedule.lockDays > 0)] };
 }
 
 function listed({ subject, files }: SubjectPlan, names: readonly string[]): readonly PrunedFile[] {

@@ -4,6 +4,7 @@ import { UserError } from "../base/errors.ts";
 import { flag, sentences, withFlags } from "../base/flagged-text.ts";
 import type { Phrase } from "../base/phrase.ts";
 import { within } from "../base/time-limits.ts";
+import type { S3Access } from "../machine/model/disks/schedule-record.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 import { accessOf, keyInEnvironment, type TargetFlags } from "./target-access.ts";
@@ -130,6 +131,24 @@ export function noSchedule(name: string | undefined): UserError {
   });
 }
 
+function storedKeys(daemon: DaemonSession, name: string, next: string | Phrase) {
+  return daemon
+    .read((client, options) => client.cluster.readScheduleKey({ name }, options))
+    .catch((thrown: unknown) => {
+      if (userErrorOf(thrown)?.code !== "FORBIDDEN") throw thrown;
+      throw new UserError("FORBIDDEN", `only administrators may read the key of schedule ${name}`, { next });
+    });
+}
+
+/** Undefined for a directory. */
+export async function s3AccessOf(daemon: DaemonSession, schedule: ScheduleView): Promise<S3Access | undefined> {
+  const { name, endpoint, region } = schedule;
+  if (endpoint === "") return undefined;
+  const next = "Set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY to a key of your own.";
+  const { accessKey, secretKey } = keyInEnvironment() ?? (await storedKeys(daemon, name, next));
+  return { endpoint, region, accessKey, secretKey };
+}
+
 /** The store decrypts with `key`. Without it, the store fetches the schedule's key when a file needs it. */
 export async function storeOf(
   daemon: DaemonSession,
@@ -137,17 +156,9 @@ export async function storeOf(
   key?: BackupKey,
   options: StoreOptions = {},
 ): Promise<FileStore> {
-  const { name, to, endpoint, region, encrypt, encryptedSinceMs: sinceMs } = schedule;
-  const stored = (next: string | Phrase) =>
-    daemon
-      .read((client, options) => client.cluster.readScheduleKey({ name }, options))
-      .catch((thrown: unknown) => {
-        if (userErrorOf(thrown)?.code !== "FORBIDDEN") throw thrown;
-        throw new UserError("FORBIDDEN", `only administrators may read the key of schedule ${name}`, { next });
-      });
-  const access = async () =>
-    keyInEnvironment() ?? stored("Set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY to a key of your own.");
-  const store = await storeFor(to, endpoint === "" ? undefined : { endpoint, region, ...(await access()) }, options);
+  const { name, to, encrypt, encryptedSinceMs: sinceMs } = schedule;
+  const stored = (next: Phrase) => storedKeys(daemon, name, next);
+  const store = await storeFor(to, await s3AccessOf(daemon, schedule), options);
   if (!encrypt) return withKey(store, key);
   let known = key;
   const ask = async () =>

@@ -78,6 +78,9 @@ export interface TestForUser {
   readonly progress?: ProgressReport;
 }
 
+/** The file is damaged, or its copy has not booted. */
+export class FailedTest extends UserError {}
+
 export async function testBackup(
   { daemon, waiting, cleaning }: TestSessions,
   found: TestedFile,
@@ -89,10 +92,12 @@ export async function testBackup(
   const interrupted = (signal: NodeJS.Signals): void =>
     void deleteCopy(cleaning, copy).finally(() => process.kill(process.pid, signal));
   process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
+  let isRestored = false;
   try {
     const options = { name: copy, node: "", start: true, adapt: isolatedSpec, isTest: true, team };
     const permitCopy = async (wanted: VmSpec): Promise<void> => permit?.(archive.head, wanted);
     const { created } = await restoreVm(daemon, archive, { ...options, permit: permitCopy }, progress);
+    isRestored = true;
     const startMs = performance.now();
     await waitForVm(waiting(startWaitMs(archive.head.spec.bootDeadlineMs)), copy, "running", created);
     return { vm, file, takenMs, copy, upAfterMs: Math.round(performance.now() - startMs) };
@@ -101,7 +106,8 @@ export async function testBackup(
     if (error === null) throw thrown;
     // The driver advises `vm logs`, but the copy is deleted next.
     const why = withoutLogsAdvice(error.message);
-    throw new UserError(error.code, `the test of ${file} has failed: ${why}`, {
+    const isOfFile = isRestored ? !["NO_LEADER", "UNREACHABLE"].includes(error.code) : error.code === "BACKUP_DAMAGED";
+    throw new (isOfFile ? FailedTest : UserError)(error.code, `the test of ${file} has failed: ${why}`, {
       next: `To examine it, restore VM ${vm} under another name with \`blixard vm restore\`.`,
     });
   } finally {

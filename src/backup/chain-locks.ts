@@ -3,7 +3,7 @@
 import { inParallel } from "../base/serial-queue.ts";
 import { timeIn } from "../client/backups/schedule-values.ts";
 import type { FoundBackup } from "./backup-search.ts";
-import { withHeads } from "./file-heads.ts";
+import type { HeadFacts } from "./file-heads.ts";
 import { beside } from "./file-store.ts";
 
 export interface ChainLock {
@@ -13,9 +13,11 @@ export interface ChainLock {
 
 const readsAtOnce = 16;
 
-export async function withChainLocks(files: readonly FoundBackup[]): Promise<readonly (FoundBackup & ChainLock)[]> {
+export async function withChainLocks<File extends FoundBackup & HeadFacts>(
+  files: readonly File[],
+): Promise<readonly (File & ChainLock)[]> {
   const links = new Map<string, { readonly endMs: number | null; readonly base: string | null }>();
-  const inLockedBuckets = await withHeads(files.filter(({ lock }) => lock !== undefined));
+  const inLockedBuckets = files.filter(({ lock }) => lock !== undefined);
   await inParallel(inLockedBuckets, readsAtOnce, async ({ file, lock, base, origin }) => {
     const endMs = origin === null ? null : ((await lock?.readEndMs()) ?? null);
     links.set(file, { endMs, base: base && beside(file, base) });

@@ -6,7 +6,7 @@ import { fallBack } from "../system/expected-errors.ts";
 import type { FileStore } from "./file-store.ts";
 import { headOf, type Origin, originIn, positionIn } from "./schedule-folder.ts";
 
-interface HeadFacts extends Pick<DatedFile, "base" | "position"> {
+export interface HeadFacts extends Pick<DatedFile, "base" | "position"> {
   /** Null: the head cannot be read. */
   readonly origin: Origin | null;
 }

@@ -71,6 +71,8 @@ export interface StoreOptions {
   readonly clock?: Clock;
   /** Find the files of a bucket also under delete markers and later versions. */
   readonly readsVersions?: boolean;
+  /** The writer locks its files itself, so a default retention of the bucket must not apply to them. */
+  readonly isLocking?: boolean;
 }
 
 /** What is needed to find and prune a file. An encrypted file has this in clear. */

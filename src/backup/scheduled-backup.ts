@@ -11,23 +11,26 @@ import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import { assert } from "../base/assert.ts";
 import { type BackupJob, type BackupOutcome, reportable } from "../schedule/job.ts";
+import { afterRun, catalogueChange } from "../schedule/lost-backups.ts";
 import { expiredBeforeNewest, expiredFiles, type KnownFile } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import { vanishedFile } from "../schedule/vanished-backups.ts";
 import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
 import { exitStatus, UserError } from "../base/errors.ts";
+import { catalogueLevel } from "../machine/model/level.ts";
 import type { BackupFile } from "../machine/model/disks/schedule-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
-import { logUnexpected } from "../system/expected-errors.ts";
+import { ignore, logUnexpected } from "../system/expected-errors.ts";
 import { abandonedAmong } from "./abandoned-files.ts";
 import type { ScheduleMark } from "./archive-format.ts";
 import { writeBackupFile } from "./backup-file.ts";
+import { FailedTest } from "./backup-test.ts";
 import { type FileStore, isFull, type Remnant, type Removal, type StoreOptions } from "./file-store.ts";
 import { type Meter, meteredStore } from "./metered-store.ts";
 import { newFileName, parseFileName, tagOf } from "./schedule-folder.ts";
-import type { ScheduleLocks } from "./s3/schedule-locks.ts";
+import type { RenewedLocks, ScheduleLocks } from "./s3/schedule-locks.ts";
 import { openTarget, storedKey } from "./schedule-target.ts";
 import { deleteFormerCopy, testInSlot } from "./scheduled-test.ts";
 import { prepareFolder } from "./share-check.ts";
@@ -51,24 +54,30 @@ export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutco
   const job = JSON.parse(line) as BackupJob;
   const startMs = performance.now();
   const meter = { diskReadBytes: 0, targetReadBytes: 0 };
+  const findings: Findings = {};
   try {
-    const outcome = await runJob(daemon, job, new ProgressLines(notify), meter).catch((error: unknown) => ({
+    const outcome = await runJob(daemon, job, new ProgressLines(notify), meter, findings).catch((error: unknown) => ({
       failure: failureText(error),
     }));
-    return reportable({ ...outcome, effort: { durationMs: Math.ceil(performance.now() - startMs), ...meter } }, job);
+    const effort = { durationMs: Math.ceil(performance.now() - startMs), ...meter };
+    return reportable({ ...outcome, ...findings, effort }, job);
   } finally {
     input.off("close", exit);
     process.stdin.destroy();
   }
 }
 
+/** What an attempt reports also if it fails. */
+export type Findings = { -readonly [Field in "catalogue" | "failedTest"]?: NonNullable<BackupOutcome[Field]> };
+
 export async function runJob(
   daemon: DaemonSession,
   job: BackupJob,
   progress: ProgressReport,
   meter: Meter = { diskReadBytes: 0, targetReadBytes: 0 },
+  findings: Findings = {},
 ): Promise<BackupOutcome> {
-  const { s3, bandwidthMib, test } = job.settings;
+  const { s3, bandwidthMib, test, lockDays } = job.settings;
   if (job.encryption !== undefined) storedKey(job.encryption.key);
   const confirm = (): Promise<void> => confirmSlot(daemon, job);
   await confirm();
@@ -78,16 +87,22 @@ export async function runJob(
     confirmMs,
   );
   const onWait = (line: string): void => progress.done("target", line);
-  const storeOptions = { beforeChange: confirm, isUnattended: true, onWait };
+  const storeOptions = { beforeChange: confirm, isUnattended: true, onWait, isLocking: lockDays !== undefined };
   const store = await openTarget(job, storeOptions, (target) =>
     meteredStore(target, meter, { mibPerSecond: bandwidthMib, onLongPause: () => onWait("waiting for bandwidth") }),
   );
-  const slot = new BackupSlot({ daemon, job, clusterId, nodeId, progress, confirm, store, storeOptions, meter });
+  const parts = { daemon, job, clusterId, nodeId, progress, confirm, store, storeOptions };
+  const slot = new BackupSlot({ ...parts, meter, findings });
+  await slot.guardFormerFiles();
   if (test !== undefined && job.vm !== null) await deleteFormerCopy(daemon, job.key);
   const locked = await slot.lock(await slot.test(await slot.backUpFreeingSpace()));
   const outcome = { ...locked, good: { ...locked.good, node: nodeId as NodeId } };
   // Keep what is left: the report of the loss may lead somebody to bring the other files back.
-  if (slot.vanished !== null) return { ...outcome, failure: lossText(job, slot.vanished) };
+  const lost = findings.catalogue?.lost ?? [];
+  // The cluster words the losses that it still has in its catalogue.
+  if (slot.vanished !== null && !(lost.includes(slot.vanished) && (job.level ?? 0) >= catalogueLevel))
+    return { ...outcome, failure: lossText(job, slot.vanished) };
+  if (lost.length > 0) return outcome;
   // Delete older files only if the new backup and all that it needs of its bases were just verified.
   if (outcome.good.verifiedMs !== outcome.good.takenMs) return outcome;
   try {
@@ -140,6 +155,7 @@ interface SlotParts {
   readonly store: FileStore;
   readonly storeOptions: StoreOptions;
   readonly meter: Meter;
+  readonly findings: Findings;
   readonly confirm: () => Promise<void>;
 }
 
@@ -148,6 +164,11 @@ function unreported(newestFirst: readonly FoundFile[], { runMs, lastGood }: Back
   const at = newestFirst.findIndex(({ name }) => name === basename(lastGood?.file ?? ""));
   return newestFirst.slice(0, at === -1 ? undefined : at).filter((file) => file.runMs === runMs);
 }
+
+const takenMsOf = (name: string): number => parseFileName(name)?.takenMs ?? 0;
+
+const redatingNote =
+  "the server dates a file anew with each lock, so a restore with --at cannot tell it from a forged one, and takes it only if you name it. The locks hold";
 
 type Written = BackupOutcome & { readonly good: BackupFile };
 
@@ -159,6 +180,8 @@ class BackupSlot {
   readonly #tag: string;
   readonly #subject: Subject;
   readonly #files: SubjectFiles;
+  /** What the user should know about the server. */
+  #serverNotes: readonly string[] = [];
 
   constructor(parts: SlotParts) {
     const { job, store, progress } = parts;
@@ -168,6 +191,29 @@ class BackupSlot {
     this.#tag = tagOf(vm?.uuid ?? parts.clusterId);
     this.#subject = { tag: this.#tag, isVm: vm !== null, uuid: vm?.uuid };
     this.#files = new SubjectFiles({ store, path: this.#folder, scheduleId, progress }, this.#subject);
+  }
+
+  /**
+   * Compares the target with the catalogue, and renews the locks up to the last good backup. This comes first, because
+   * the former files are needed most if the new backup fails.
+   */
+  async guardFormerFiles(): Promise<void> {
+    const { job, nodeId: node, findings } = this.#parts;
+    const all = await this.#files.read();
+    const files = all.filter(({ name }) => parseFileName(name) !== null);
+    findings.catalogue = catalogueChange(job, { files, node, nowMs: Date.now(), takenMsOf });
+    const lastGood = basename(job.lastGood?.file ?? "");
+    const at = all.findIndex(({ name, isOwn }) => isOwn && name === lastGood);
+    // A lock that cannot be set now fails the backup after the new file has been written.
+    if (at >= 0) await this.#renew(all.slice(at), lastGood).catch(ignore("UserError"));
+  }
+
+  #noteInCatalogue(written: readonly string[], deleted: readonly string[]): void {
+    const { job, findings } = this.#parts;
+    if (findings.catalogue === undefined) return;
+    const known = new Set([...(job.catalogue?.names ?? []), ...(findings.catalogue.added ?? [])]);
+    const dropped = deleted.filter((name) => known.has(name));
+    findings.catalogue = afterRun(findings.catalogue, written, dropped);
   }
 
   /** If the target is full, deletes backups that have already expired (as after a smaller `--keep`), and retries. */
@@ -191,7 +237,7 @@ class BackupSlot {
     if ((names.length === 0 && locks === null) || newest === "") return false;
     if ((await this.#files.defectOf(newest)) !== null) return false;
     const removals = await this.#remove(names, files, newest);
-    return ((await locks?.deleteUnlocked(this.#parts.confirm)) ?? 0) > 0 || removals.includes("deleted");
+    return ((await locks?.deleteUnlocked(this.#parts.confirm, "orphans")) ?? 0) > 0 || removals.includes("deleted");
   }
 
   async #remove(names: readonly string[], files: readonly KnownFile[], verified: string): Promise<readonly Removal[]> {
@@ -200,7 +246,10 @@ class BackupSlot {
     for (const { name, base, isOwn } of files)
       if (expired.has(name)) assert(isOwn, "a schedule deletes only its own backups");
       else assert(!expired.has(base), "the base of a backup stays as long as that backup");
-    return [...(await this.#files.remove(names, files, this.#parts.confirm)).values()];
+    const removals = await this.#files.remove(names, files, this.#parts.confirm);
+    const deleted = names.filter((name) => removals.get(name) !== "locked");
+    this.#noteInCatalogue([], deleted);
+    return [...removals.values()];
   }
 
   async #backUp(): Promise<Written> {
@@ -242,26 +291,37 @@ class BackupSlot {
     const { daemon, job, store, progress, confirm } = this.#parts;
     const { settings, vm, key, lastGood: { testedMs } = {} } = job;
     const { file, takenMs } = written.good;
+    this.#noteInCatalogue([basename(file)], []);
     if (settings.test === undefined || vm === null || !isWeeklyDue(vm.uuid, testedMs, takenMs))
       return { ...written, good: { ...written.good, ...(testedMs !== undefined && { testedMs }) } };
     await confirm();
-    await testInSlot(daemon, key, { vm: vm.name, file, takenMs, store }, progress);
+    await testInSlot(daemon, key, { vm: vm.name, file, takenMs, store }, progress).catch((error: unknown) => {
+      // Another error, such as a lack of capacity, says nothing about the file.
+      if (error instanceof FailedTest) this.#parts.findings.failedTest = basename(file);
+      throw error;
+    });
     const note = [written.note, "a copy has booted from it"].filter(Boolean).join("; ");
     return { note, good: { ...written.good, testedMs: takenMs } };
   }
 
   /** Locks all that the retention keeps. If it throws, the backup has failed. */
   async lock(written: Written): Promise<Written> {
+    if (this.#parts.job.settings.lockDays === undefined) return written;
+    const renewed = await this.#renew(await this.#files.read(), basename(written.good.file));
+    if (renewed === null) return written;
+    const note = [written.note, ...renewed.notes, ...this.#serverNotes].filter(Boolean).join("; ");
+    return { good: { ...written.good, lockedUntilMs: renewed.lockedUntilMs }, ...(note !== "" && { note }) };
+  }
+
+  async #renew(files: readonly KnownFile[], good: string): Promise<RenewedLocks | null> {
     const { keep, zone, lockDays } = this.#parts.job.settings;
     const locks = await this.#locks();
-    if (locks === null || lockDays === undefined) return written;
-    const good = basename(written.good.file);
-    const files = await this.#files.read();
+    if (locks === null || lockDays === undefined) return null;
     const expired = new Set(expiredFiles(files, good, keep, new TimeZone(zone), Date.now()));
     const kept = files.filter(({ name }) => !expired.has(name));
-    const { lockedUntilMs, notes } = await locks.renew(kept, good, lockDays);
-    const note = [written.note, ...notes].filter(Boolean).join("; ");
-    return { good: { ...written.good, lockedUntilMs }, ...(note !== "" && { note }) };
+    const renewed = await locks.renew(kept, good, lockDays);
+    if (renewed.redatesFiles) this.#serverNotes = [redatingNote];
+    return renewed;
   }
 
   /** Only a schedule with a lock loads the code for it, and the S3 client. */
@@ -279,7 +339,7 @@ class BackupSlot {
     const files = await this.#files.read();
     const removals = await this.#remove(expiredFiles(files, good, keep, new TimeZone(zone), Date.now()), files, good);
     const locks = await this.#locks();
-    await locks?.deleteUnlocked(this.#parts.confirm);
+    await locks?.deleteUnlocked(this.#parts.confirm, "orphans");
     return retentionNotes(files, removals, locks !== null);
   }
 

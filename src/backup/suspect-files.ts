@@ -16,19 +16,28 @@ import { verifyFile } from "./subject-files.ts";
 /** A backup is dated when it begins, and the server receives it when it ends. */
 const uploadMs = 3_600_000;
 
+type Limit<File> = (file: File) => number;
+
+function isLate<File extends ListedBackup>(file: File, lastMs: Limit<File>): boolean {
+  return file.lock !== undefined && file.lock.receivedMs > lastMs(file) + uploadMs;
+}
+
+/** Returns the files that claim a time up to `lastMs`, and that the server has received later. */
+export function suspectsAmong<File extends ListedBackup>(files: readonly File[], lastMs: Limit<File>): readonly File[] {
+  return files.filter((file) => isLate(file, lastMs) && file.takenMs <= lastMs(file));
+}
+
 /** `lastMs` is the time up to which the user wants a backup. Names each file that it leaves out. */
 export function receivedInTime<File extends ListedBackup>(
   files: readonly File[],
-  lastMs: (file: File) => number,
+  lastMs: Limit<File>,
 ): readonly File[] {
-  return files.filter((listed) => {
-    const { file, lock, zone, takenMs } = listed;
-    if (lock === undefined || lock.receivedMs <= lastMs(listed) + uploadMs) return true;
-    if (takenMs > lastMs(listed)) return false;
-    const why = `the server received it only at ${timeIn(zone, lock.receivedMs)} in ${zone}, so its date may be forged`;
+  for (const { file, lock, zone } of suspectsAmong(files, lastMs)) {
+    const received = timeIn(zone, lock?.receivedMs ?? 0);
+    const why = `the server received it only at ${received} in ${zone}, so its date may be forged`;
     notify(`warning: ${file} is left out: ${why}. If you trust it, name it in place of the VM or the target`);
-    return false;
-  });
+  }
+  return files.filter((file) => !isLate(file, lastMs));
 }
 
 /** Returns whether a restore may choose the file. Reads all of a hidden one, and says so. */

@@ -205,6 +205,7 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   // Backups, networks and notifications
   "backup-schedule": decideBackup,
   "backup-remove": decideBackup,
+  "backup-forget": decideBackup,
   "backup-run": decideBackup,
   "backup-advance": decideBackup,
   "backup-report": decideBackup,

@@ -1,6 +1,7 @@
 /** What a daemon and the process that writes a backup for it tell each other. */
 
-import { backupWriterLevel, largeBackupLevel } from "../machine/model/level.ts";
+import { backupWriterLevel, catalogueLevel, largeBackupLevel } from "../machine/model/level.ts";
+import type { Catalogue, CatalogueChange } from "../machine/model/disks/backup-catalogue.ts";
 import type {
   BackupEffort,
   BackupFile,
@@ -16,6 +17,7 @@ export interface BackupJob {
   readonly encryption?: ScheduleEncryption;
   /** The latest successful backup that a worker has reported. */
   readonly lastGood?: BackupFile;
+  readonly catalogue?: Catalogue;
   /** Whether the schedule has written to its target before. */
   readonly isUsed: boolean;
   readonly dataDir: string;
@@ -37,10 +39,15 @@ export interface BackupOutcome {
   /** What the user should know about a good backup. */
   readonly note?: string;
   readonly effort?: BackupEffort;
+  readonly catalogue?: CatalogueChange;
+  /** The name of the file whose test has failed. */
+  readonly failedTest?: string;
 }
 
 /** Omits fields that the cluster's level does not support. Without `verifiedMs`, each backup reads the whole chain. */
-export function reportable(outcome: BackupOutcome, { level = 0 }: Pick<BackupJob, "level">): BackupOutcome {
+export function reportable(whole: BackupOutcome, { level = 0 }: Pick<BackupJob, "level">): BackupOutcome {
+  if (level >= catalogueLevel) return whole;
+  const { catalogue: _catalogue, failedTest: _failedTest, ...outcome } = whole;
   if (level >= backupWriterLevel) return outcome;
   if (level >= largeBackupLevel) {
     if (outcome.good === undefined) return outcome;

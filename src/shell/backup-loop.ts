@@ -139,7 +139,7 @@ export class BackupLoop {
     return reports;
   }
 
-  #begin(key: string, { schedule, vm, uuid, runMs, good }: BackupRecord, slot: number): RunningBackup {
+  #begin(key: string, { schedule, vm, uuid, runMs, good, catalogue }: BackupRecord, slot: number): RunningBackup {
     const { begin, groupMember, identity, log } = this.#ports;
     const { id, settings, isUsed = false, encryption } = groupMember.machine.schedules.get(schedule) as ScheduleRecord;
     // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
@@ -158,6 +158,7 @@ export class BackupLoop {
       level: levelOf(groupMember.machine),
       ...(encryption !== undefined && { encryption }),
       ...(good !== undefined && { lastGood: good }),
+      ...(catalogue !== undefined && { catalogue }),
     });
   }
 

@@ -3,6 +3,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
 import { blixard } from "../unit/cli/captured.ts";
@@ -90,6 +91,46 @@ test("neither the broken target of another schedule nor a stray file hinders a r
     stderr: expect.stringContaining("the target of schedule broken was not searched"),
   });
   expect((await cli(south, "backup list --files")).exit).toBe(1);
+});
+
+test("`latest` fails if a newer good backup cannot be read, and names the time of the older one", async () => {
+  await backUp(north, "twice", "seldom");
+  await delay(1_100);
+  await json(north, `backup schedule often --vms twice ${farOff} --to ${root} --local`);
+  await json(north, "backup run often --wait");
+  fs.renameSync(join(root, "often"), join(root, "unmounted"));
+  const { exit, stdout } = await cli(north, "vm restore twice --at latest --name older");
+  const { message, next } = JSON.parse(stdout).error;
+  expect([exit, message]).toEqual([6, expect.stringContaining("by schedule often, cannot be read here")]);
+  await json(north, `vm restore twice ${/--at \S+\d/.exec(next)![0]} --name older`);
+  await json(north, "vm restore twice --schedule seldom --name chosen");
+  for (const at of ["1M", "3m"]) expect((await cli(north, `vm restore twice --at ${at} --name never`)).exit).toBe(2);
+  for (const name of ["often", "seldom"]) await json(north, `backup remove ${name}`);
+});
+
+test("an older backup that vanishes is a failure and breaks its chain; pruning is no loss", async () => {
+  await json(north, "vm create long --driver process --disk 2 --wait");
+  await json(north, "vm stop long --wait");
+  await json(north, `backup schedule long --vms long ${farOff} --to ${root} --local`);
+  const night = async () => {
+    await cli(north, "backup run long --wait");
+    return (await json(north, "backup list --schedule long")).backups[0];
+  };
+  const names: string[] = [];
+  for (let count = 0; count < 9; count++) names.push(basename((await night()).lastGood.file));
+  fs.rmSync(join(root, "long", names[0]!));
+  const lost = await night();
+  expect(lost).toMatchObject({ state: "done", problem: "failed", why: expect.stringContaining(`such as ${names[0]}`) });
+  expect((await json(north, "cluster health --members")).warnings.join()).toContain("vanished from the target");
+  const { files } = await json(north, "backup list --files --schedule long");
+  const broken = files.flatMap(({ file, lacks }: Json) => (lacks === names[0] ? basename(file) : []));
+  expect(broken.sort()).toEqual(names.slice(1, 7).sort());
+  expect(await night()).toMatchObject({ problem: null });
+
+  for (let count = 0; count < 4; count++) await night();
+  expect((await json(north, "backup prune long --keep 1 --yes")).files.length).toBeGreaterThan(0);
+  expect(await night()).toMatchObject({ problem: null });
+  await json(north, "backup remove long");
 });
 
 test("a schedule says what it has understood, and refuses an ambiguous zone", async () => {

@@ -45,6 +45,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Cluster.Events": { may: users },
   "Cluster.ExportAudit": { may: operators },
   "Cluster.FinishOidcLogin": { may: "web" },
+  "Cluster.ForgetBackups": { may: operators },
   "Cluster.GetFailover": { may: users },
   "Cluster.GetGuestAccess": { may: users },
   "Cluster.GetMaintenance": { may: users },

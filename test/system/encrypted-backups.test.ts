@@ -302,9 +302,13 @@ test("a schedule boots a copy once a week, counts a failure as a failed backup, 
   };
   const warning = /has not recorded this file as good.*the test of .* has failed.*\n.*--at (\S+)/;
   const ofLatest = await restoreAt("latest");
-  expect(ofLatest).toMatch(warning);
-  expect(ofLatest, "the copy has been deleted, so it has no logs").not.toContain("vm logs");
-  const ofLastGood = await restoreAt(warning.exec(ofLatest)![1]!);
+  expect(ofLatest).toContain(lastGood.file);
+  const ofFailed = await restoreAt(
+    /is left out: its test has failed\. To take it, give --at (\S+)/.exec(ofLatest)![1]!,
+  );
+  expect(ofFailed).toMatch(warning);
+  expect(ofFailed, "the copy has been deleted, so it has no logs").not.toContain("vm logs");
+  const ofLastGood = await restoreAt(warning.exec(ofFailed)![1]!);
   expect(ofLastGood).toContain(lastGood.file);
   expect(ofLastGood).not.toMatch(/as good/);
 

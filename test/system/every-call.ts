@@ -198,6 +198,7 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
     ),
   );
   await row("Cluster.ListRestores", () => cluster.listRestores({}));
+  await row("Cluster.ForgetBackups", () => cluster.forgetBackups({ ...newId(), name, files: ["old.backup"] }));
   await row("Cluster.ReadScheduleKey", () => cluster.readScheduleKey({ name }));
   await row("Cluster.RemoveSchedule", () => cluster.removeSchedule({ ...newId(), name }));
   await row("Cluster.GetFailover", () => cluster.getFailover({}));

@@ -1,6 +1,7 @@
 /** The edges of hidden files and of `backup schedule --lock`, with a real daemon and MinIO (row A8). */
 
 import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
@@ -9,7 +10,7 @@ import { extendLock, firstVersion } from "../../src/backup/s3/s3-versions.ts";
 import { storeFor } from "../../src/backup/schedule-folder.ts";
 import { UserError } from "../../src/base/errors.ts";
 import { inParallel } from "../../src/base/serial-queue.ts";
-import { type Answer, type Minio, proxyBefore, startMinio, type TestBucket } from "../minio-server.ts";
+import { type Answer, type Minio, proxyBefore, startMinio, TestBucket } from "../minio-server.ts";
 import { missingProgram, skipWithout } from "../optional-programs.ts";
 import { s3Key } from "../s3-server.ts";
 import { linesOutsideSchema } from "../unit/audit/export-schema.ts";
@@ -139,8 +140,8 @@ test("`--at` leaves out a late file only in a bucket with Object Lock", async ()
   const words = (bucket: string) => `--from s3://${bucket} --endpoint ${minio.access.endpoint} --at 2021-01-01`;
   expect(await restore(words("versioned"))).toMatchObject({ text: "old" });
   expect(await cli(`vm restore db ${words("locked")}`)).toMatchObject({
-    stderr: expect.stringContaining("is left out"),
-    status: 3,
+    stderr: expect.stringMatching(/is left out[^]*none is taken unasked: s3:\/\/locked\/source\/db\.2020-/),
+    status: 6,
   });
 });
 
@@ -189,6 +190,84 @@ test("a run extends the locks of the kept files and their bases, and skips those
   const last = await backUp("chain", "four");
   expect(last).toMatchObject({ problem: null, lockedUntilMs: (await locksIn(bucket)).get(keyOf(last.lastGood.file)) });
   expect(last.lockedUntilMs).toBeLessThan(lockedUntilMs);
+});
+
+test("a run whose backup fails has renewed the locks first", async () => {
+  const bucket = await minio.createBucket("failing");
+  let isFailing = false;
+  const endpoint = await proxyBefore(
+    minio,
+    (_, query) => isFailing && query.has("partNumber") && [403, "AccessDenied"],
+  );
+  await json(scheduling("failing", "--vms db --lock 1d", endpoint));
+  await backUp("failing", "one");
+  await json(scheduling("failing", "--vms db --lock 30d", endpoint));
+  isFailing = true;
+  expect(await backUp("failing", "two")).toMatchObject({ state: "failed" });
+  expect([...(await locksIn(bucket)).values()].map((endMs) => endMs > Date.now() + 30 * dayMs)).toEqual([true]);
+  await json("backup remove failing --yes");
+});
+
+test("a file from before the bucket had versions is restored after it was hidden", async () => {
+  const bucket = new TestBucket("later", minio.access);
+  await bucket.send("PUT", "", {});
+  await json(scheduling("later", "--vms db"));
+  await backUp("later", "one");
+  await bucket.client.setBucketVersioning("Enabled");
+  for (const key of await bucket.currentKeys()) await bucket.client.deleteObject(key);
+  expect(await restore("--schedule later")).toMatchObject({ text: "one" });
+  await json("backup remove later");
+});
+
+test.for(["GOVERNANCE", "COMPLIANCE"])("an upload replaces a default retention of a year in %s", async (mode) => {
+  const name = mode.toLowerCase();
+  const bucket = await minio.createBucket(name);
+  const rule = `<Rule><DefaultRetention><Mode>${mode}</Mode><Years>1</Years></DefaultRetention></Rule>`;
+  const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+  const headers = { "content-md5": createHash("md5").update(body).digest("base64") };
+  await bucket.send("PUT", "", { query: { "object-lock": "" }, withQuery: true, body, headers });
+  await json(scheduling(name, "--vms db --lock 3d"));
+  expect(await backUp(name, "one")).toMatchObject({ problem: null });
+  const draft = await (
+    await storeFor(`s3://${name}`, minio.access, { isLocking: true })
+  ).create(`s3://${name}/z`, false);
+  await draft.append(Buffer.from("damaged"));
+  await expect(draft.publish(() => Promise.reject(new UserError("BACKUP_DAMAGED", "wrong")))).rejects.toThrow("wrong");
+  expect([...(await locksIn(bucket)).values()].map((ms) => Math.round((ms - Date.now()) / dayMs))).toEqual([4, 1]);
+  await json(`backup remove ${name} --yes`);
+});
+
+test.for(["run", "prune"])("`backup %s` frees the hidden files of a deleted VM, and hides none", async (verb) => {
+  const name = `free-${verb}`;
+  const bucket = await minio.createBucket(name);
+  for (const vm of ["gone", "kept"]) await createVm(`${vm}-${verb}`);
+  await json(scheduling(name, `--vms gone-${verb},kept-${verb}`));
+  await json(`backup run ${name} --wait`);
+  const untilMs = Date.now() + 2_000;
+  for (const version of await bucket.versions()) await bucket.lock(version, untilMs);
+  await json(scheduling(name, "--cluster --lock 1d"));
+  for (const vm of ["gone", "kept"]) await json(`vm delete ${vm}-${verb} --wait`);
+  await bucket.client.deleteObject((await bucket.currentKeys()).find((key) => key.includes("gone"))!);
+  await eventually(() => Date.now() > untilMs + 1_000, 10_000, "the locks have ended");
+  await json(verb === "run" ? `backup run ${name} --wait` : `backup prune ${name} --yes`);
+  const left = (await bucket.versions()).map(({ Key }) => basename(Key).split(".")[0]);
+  expect(left.filter((vm) => vm !== "cluster")).toEqual([`kept-${verb}`]);
+  await json(`backup remove ${name} --yes`);
+});
+
+test("a run says that the server dates its files anew with each lock", async () => {
+  await minio.createBucket("redating");
+  let locks = 0;
+  const endpoint = await proxyBefore(
+    minio,
+    (method, query) => (method === "PUT" && query.has("retention") && (locks += 1), false),
+    (xml) => xml.replaceAll(/(?<=<LastModified>)\d{4}/g, (year) => String(Number(year) + locks)),
+  );
+  await json(scheduling("redating", "--cluster --lock 1d", endpoint));
+  expect(await backUp("redating")).toMatchObject({ problem: null });
+  const noted = (await eventTexts("written")).filter((text) => text.includes("dates a file anew"));
+  expect(noted).toEqual([expect.stringContaining("s3://redating/")]);
+  await json("backup remove redating --yes");
 });
 
 test("a worker that has lost its turn may extend a lock after its successor", async () => {

@@ -51,7 +51,8 @@ export function firstVersionStore(store: S3Store): FileStore {
     list,
     async open(path) {
       const version = known.get(path) ?? (listsVersions ? await firstVersion(bucket, path) : undefined);
-      if (version === undefined || version.id === "null") return store.open(path);
+      // A file from before the bucket had versions has the id `null`, as all files of a bucket without them.
+      if (version === undefined || (version.id === "null" && version.state === "current")) return store.open(path);
       const file = await store.open(path, version);
       // A key may lack the right to read by version, which it does not need for a current object.
       return version.state !== "current" || (await succeeds(file.read(0, 1), "UserError")) ? file : store.open(path);

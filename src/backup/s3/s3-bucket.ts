@@ -25,7 +25,7 @@ export class S3Bucket {
   readonly #url: string;
   readonly #access: S3Access;
   readonly #fetch: typeof fetch;
-  readonly #options: Required<Omit<StoreOptions, "beforeChange" | "readsVersions">>;
+  readonly #options: Required<Omit<StoreOptions, "beforeChange" | "readsVersions" | "isLocking">>;
   #hasContact = false;
   #serverMs: number | undefined;
 

@@ -19,7 +19,7 @@ import {
 } from "../file-store.ts";
 import { S3Bucket } from "./s3-bucket.ts";
 import { s3FailureOf } from "./s3-failure.ts";
-import { deleteVersion, firstVersion, type FirstVersion } from "./s3-versions.ts";
+import { deleteVersion, firstVersion, type FirstVersion, uploadLock } from "./s3-versions.ts";
 
 const mib = 2 ** 20;
 /** Size of the smallest parts of an upload, and of the largest read-ahead. */
@@ -37,11 +37,13 @@ export class S3Store implements FileStore {
   readonly #bucket: S3Bucket;
   readonly #client: S3mini;
   readonly #beforeChange: () => Promise<void>;
+  readonly #isLocking: boolean;
 
   /** `url` is any path in the bucket. */
   constructor(url: string, access: S3Access, options: StoreOptions = {}) {
     this.#bucket = new S3Bucket(url, access, options);
     this.#client = this.#bucket.client;
+    this.#isLocking = options.isLocking === true;
     this.#beforeChange = options.beforeChange ?? (async () => {});
   }
 
@@ -80,7 +82,10 @@ export class S3Store implements FileStore {
   /** The caller chooses a name that nobody else has, because not all servers can refuse to replace an object. */
   async create(path: string, _replace: boolean, mostBytes = 0): Promise<Draft> {
     const client = this.#client;
-    const id = await this.#bucket.ask("write", path, (key) => client.getMultipartUploadId(key));
+    const lock = this.#isLocking ? await uploadLock(this.#bucket) : {};
+    const id = await this.#bucket.ask("write", path, (key) =>
+      client.getMultipartUploadId(key, undefined, undefined, lock),
+    );
     const partBytes = partBytesFor(mostBytes);
     const parts: UploadPart[] = [];
     // Only the pages that are written take memory.

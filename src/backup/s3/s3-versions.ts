@@ -9,6 +9,7 @@
 import type { ListObject } from "s3mini";
 import { UserError } from "../../base/errors.ts";
 import { groupBy } from "../../base/lists.ts";
+import { dayMs } from "../../schedule/time-zone.ts";
 import { recover } from "../../system/expected-errors.ts";
 import type { Removal } from "../file-store.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
@@ -93,10 +94,24 @@ export async function deleteVersion(bucket: S3Bucket, { path, id, ownMarkers }: 
   return "deleted";
 }
 
+function lockSettings(bucket: S3Bucket): Promise<string> {
+  return bucket.ask("read the lock settings of", bucket.root, () => bucket.send("GET", "", { "object-lock": "" }));
+}
+
+/**
+ * Returns the headers with which an upload replaces the default retention of the bucket, if it has one. No request can
+ * change the mode of that lock or shorten it, and it would keep a file that fails its verification for its whole time.
+ */
+export async function uploadLock(bucket: S3Bucket): Promise<Record<string, string>> {
+  const xml = await lockSettings(bucket).catch(recover("", "NOT_FOUND", "FAILED"));
+  if (elementIn(xml, "Mode") === "") return {};
+  const until = new Date((bucket.serverMs ?? Date.now()) + dayMs).toISOString();
+  return { "x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-retain-until-date": until };
+}
+
 /** Returns whether the bucket has Object Lock; null if the server or the key does not say. */
 export function hasObjectLock(bucket: S3Bucket): Promise<boolean | null> {
-  return bucket
-    .ask("read the lock settings of", bucket.root, () => bucket.send("GET", "", { "object-lock": "" }))
+  return lockSettings(bucket)
     .then((xml) => elementIn(xml, "ObjectLockEnabled") === "Enabled", recover(false, "NOT_FOUND"))
     .catch(recover(null, "FAILED"));
 }

@@ -9,14 +9,25 @@
 
 import { basename } from "node:path";
 import { UserError } from "../../base/errors.ts";
+import { groupBy } from "../../base/lists.ts";
 import { inParallel } from "../../base/serial-queue.ts";
 import type { S3Access } from "../../machine/model/disks/schedule-record.ts";
 import { chainOf, type KnownFile, unneededFiles } from "../../schedule/retention.ts";
 import { dayMs } from "../../schedule/time-zone.ts";
 import type { FileStore, StoreOptions } from "../file-store.ts";
+import { logUnexpected } from "../../system/expected-errors.ts";
+import { parseFileName } from "../schedule-folder.ts";
 import { firstVersionStore } from "./first-version-store.ts";
 import { S3Store } from "./s3-store.ts";
-import { deleteVersion, extendLock, type FirstVersion, hasObjectLock, listVersions, readLock } from "./s3-versions.ts";
+import {
+  deleteVersion,
+  extendLock,
+  firstVersion,
+  type FirstVersion,
+  hasObjectLock,
+  listVersions,
+  readLock,
+} from "./s3-versions.ts";
 import { type ScheduleFolder, type Subject, SubjectFiles } from "../subject-files.ts";
 
 const requestsAtOnce = 8;
@@ -25,6 +36,17 @@ export interface RenewedLocks {
   /** The first end of a lock in the chain of the new backup. */
   readonly lockedUntilMs: number;
   readonly notes: readonly string[];
+  /** The server has changed the time of a file with its lock, as Ceph's RGW before 18 does. */
+  readonly redatesFiles: boolean;
+}
+
+/** The subjects beside the own one: those of which all files are hidden, as after `prune --deleted`, or all. */
+type OtherSubjects = "orphans" | "all";
+
+interface Listing {
+  /** By name. */
+  readonly versions: ReadonlyMap<string, FirstVersion>;
+  readonly nowMs: number;
 }
 
 export class ScheduleLocks {
@@ -47,6 +69,7 @@ export class ScheduleLocks {
     const chain = kept.filter(({ name }) => name === good).flatMap(chainNames);
     const names = new Set([good, ...chain, ...kept.filter(({ isOwn }) => isOwn).flatMap(chainNames)]);
     const ends = new Map<string, number>();
+    let extended: FirstVersion | undefined;
     await inParallel(names, requestsAtOnce, async (name) => {
       this.#folder.progress.show("locking", name);
       const version = versions.get(name);
@@ -54,6 +77,7 @@ export class ScheduleLocks {
       const endMs = await readLock(bucket, version);
       // The extra day spares the further runs of this day all writes.
       const isLongEnough = endMs >= nowMs + days * dayMs;
+      if (!isLongEnough && version.receivedMs < (extended?.receivedMs ?? Infinity)) extended = version;
       ends.set(name, isLongEnough ? endMs : await extendLock(bucket, version, nowMs + (days + 1) * dayMs));
     });
     const formerEndMs = await this.#lastEndOf(
@@ -61,7 +85,9 @@ export class ScheduleLocks {
       versions,
     );
     const until = new Date(formerEndMs).toISOString();
+    const again = extended && (await firstVersion(bucket, extended.path));
     return {
+      redatesFiles: again !== undefined && again.receivedMs !== extended?.receivedMs,
       lockedUntilMs: Math.min(...[good, ...chain].map((name) => ends.get(name) ?? 0)),
       notes:
         formerEndMs > nowMs ? [`nobody renews the locks of a former epoch or schedule, which end by ${until}`] : [],
@@ -69,14 +95,28 @@ export class ScheduleLocks {
   }
 
   /** Deletes the own hidden files whose lock has ended. Returns their number. Files that never had a lock stay. */
-  async deleteUnlocked(beforeEach: () => Promise<void>): Promise<number> {
+  async deleteUnlocked(beforeEach: () => Promise<void>, others: OtherSubjects): Promise<number> {
+    const listing = await this.#list();
+    let count = await this.#deleteUnlockedOf(this.#subject, listing, beforeEach);
+    const ofVms = [...listing.versions].filter(([name]) => Boolean(parseFileName(name)?.vm));
+    for (const [tag, versions] of groupBy(ofVms, ([name]) => parseFileName(name)?.tag ?? "")) {
+      const hidden = versions.flatMap(([, version]) => (version.state === "deleted" ? version : []));
+      const isWanted = others === "all" ? hidden.length > 0 : hidden.length === versions.length;
+      if (tag === this.#subject.tag || !isWanted) continue;
+      const deletion = this.#deleteUnlockedOf({ tag, isVm: true }, listing, beforeEach);
+      // The run of another VM may delete the same files at this moment.
+      count += await (others === "all" ? deletion : deletion.catch((error: unknown) => (logUnexpected(error), 0)));
+    }
+    return count;
+  }
+
+  async #deleteUnlockedOf(of: Subject, { versions, nowMs }: Listing, beforeEach: () => Promise<void>): Promise<number> {
     const { bucket } = this.#store;
-    const { versions, nowMs } = await this.#list();
     const store: FileStore = {
       ...firstVersionStore(this.#store),
       remove: async (path) => deleteVersion(bucket, versions.get(basename(path)) as FirstVersion),
     };
-    const subject = new SubjectFiles({ ...this.#folder, store }, this.#subject);
+    const subject = new SubjectFiles({ ...this.#folder, store }, of);
     const files = await subject.read();
     const unlocked: KnownFile[] = [];
     await inParallel(files, requestsAtOnce, async (file) => {
@@ -94,7 +134,7 @@ export class ScheduleLocks {
     return newest === undefined ? 0 : readLock(this.#store.bucket, newest);
   }
 
-  async #list(): Promise<{ readonly versions: ReadonlyMap<string, FirstVersion>; readonly nowMs: number }> {
+  async #list(): Promise<Listing> {
     const { bucket } = this.#store;
     const where = `${bucket.root} at ${bucket.endpoint}`;
     const refuse = (why: string, next: string) =>

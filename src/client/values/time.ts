@@ -34,6 +34,9 @@ export function parseTime(given: string, what: string): TypedTime {
       return { fromMs: zone.momentOf(startMs), toMs: zone.momentOf(startMs + dayMs), isMoment: false };
     };
   const ago = text.replace(/ ago$/, "");
+  // `--keep 3m` means months, and so does `1M` for systemd. Beside hours or seconds, a small `m` is a minute.
+  if (isDuration(ago) && (/\d ?M\b|\dM\d/.test(given) || (/\d ?m(?![a-z])/.test(ago) && !/\d ?[hs]/.test(ago))))
+    throw refuse("m may mean minutes or months; write min for minutes, or give days");
   if (text === "now" || isDuration(ago)) {
     const agoMs = text === "now" ? 0 : parseDuration(ago, longestAgoMs);
     return (_, nowMs) => moment(nowMs - agoMs, 1);

@@ -4,6 +4,8 @@ import { fromFlags, scheduleFlag } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { backupList, fileList } from "../../cli/views/disks/schedule-view.ts";
 import { findBackups, noSchedule } from "../../backup/backup-search.ts";
+import { withBrokenChains } from "../../backup/broken-chains.ts";
+import { withHeads } from "../../backup/file-heads.ts";
 import { withChainLocks } from "../../backup/chain-locks.ts";
 import { searchByCluster, usesCluster } from "../../backup/cluster-restore.ts";
 import { listBackups } from "../../client/backups/backup-list.ts";
@@ -32,8 +34,10 @@ export default class BackupList extends DaemonCommand {
       if (failures.length > 0) throw failures[0];
       return this.print(flags, fileList(files));
     }
-    if (flags.files || flags.from !== undefined)
-      return this.print(flags, fileList(await withChainLocks(await findBackups(() => this.daemon(flags), flags))));
+    if (flags.files || flags.from !== undefined) {
+      const files = await withHeads(await findBackups(() => this.daemon(flags), flags));
+      return this.print(flags, fileList(await withChainLocks(withBrokenChains(files))));
+    }
     const prefix = schedule === undefined ? "" : `${schedule}/`;
     const listed = await listBackups(this.daemon(flags), { read: { consistent }, prefix });
     const schedules = listed.schedules.filter(({ name }) => name === (schedule ?? name));

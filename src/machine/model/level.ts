@@ -374,13 +374,15 @@ export const levels: Readonly<Record<number, Level>> = {
   10: {
     summary:
       "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, ports and links change at once, and after a week guests reach no service of a node",
-    commands: ["volume-swap", "volume-withdraw", "access-report", "node-addresses", "guest-access"],
+    commands: ["volume-swap", "volume-withdraw", "access-report", "node-addresses", "guest-access", "backup-forget"],
     fields: [
       ...settingsAddedBy(10),
       "vm-create.spec.isPinChosen",
       "vm-create.spec.restoredFrom",
       "vm-create.spec.nicSlots",
       "backup-run.resumes",
+      "backup-report.catalogue",
+      "backup-report.failedTest",
     ],
     tables: ["node-address"],
     entryKinds: [],
@@ -431,6 +433,9 @@ export const guestWallLevel = 10;
 
 /** From this level on, the state records whether an admin has switched the check of traces off. */
 export const checkChoiceLevel = 10;
+
+/** From this level on, the state has the files that schedules have kept (`backup-catalogue.ts`), and failed tests. */
+export const catalogueLevel = 10;
 
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;

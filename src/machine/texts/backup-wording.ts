@@ -35,6 +35,9 @@ export const backupWordings = {
   "turn-lost": () => "the worker has lost its turn for this backup",
   "backup-of": (schedule: string, text: string) => `schedule ${schedule}: ${text}`,
   "backup-written": (file: string, note: string) => (note === "" ? file : `${file}; ${note}`),
+  "backups-lost": (count: number, first: string, failure: string) =>
+    `${failure === "" ? "" : `${failure}; also, `}${count === 1 ? "an earlier backup has" : `${count} earlier backups have`} vanished from the target, such as ${first}. Find out what deletes files there, such as a lifecycle rule; \`blixard backup list --files\` shows what is left`,
+  "backups-pruned": (count: number) => `${count === 1 ? "1 file is" : `${count} files are`} pruned by hand`,
   "backup-without-vm": () => "there is no VM of this name; change the schedule with `blixard backup schedule`",
   "schedule-rests": (schedule: string) =>
     `the schedule rests, because this cluster was restored from a backup; once the former cluster is gone, \`blixard backup run ${schedule} --resume\` resumes it`,

@@ -170,6 +170,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(notAboutVms, "guest-access", "node-addresses"),
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),
   ...row(notAboutVms, "backup-schedule", "backup-remove", "backup-run", "backup-advance", "backup-report"),
+  ...row(notAboutVms, "backup-forget"),
   ...row(notAboutVms, "authority-add", "authority-remove", "credential-set"),
   ...row(notAboutVms, "user-add", "user-token", "user-login", "user-role", "user-remove"),
   ...row(notAboutVms, "api-token-create", "api-token-revoke"),

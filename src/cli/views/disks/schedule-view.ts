@@ -15,6 +15,7 @@ import type { Paint } from "../../terminal/paint.ts";
 import { keyFileNote } from "./archive-view.ts";
 import type { PrunedFile, Pruning } from "../../../backup/backup-prune.ts";
 import type { ListedBackup } from "../../../backup/backup-search.ts";
+import type { BrokenChain } from "../../../backup/broken-chains.ts";
 import type { ChainLock } from "../../../backup/chain-locks.ts";
 import { futureWarnings } from "../../../backup/clock-warnings.ts";
 import type { TestedBackup } from "../../../backup/backup-test.ts";
@@ -238,15 +239,16 @@ function lockCell(untilMs: number | null | undefined, zone: string): Cell {
   return untilMs < Date.now() ? { text: `${timeIn(zone, untilMs)} (ended)`, tone: "bad" } : timeIn(zone, untilMs);
 }
 
-type ListedFile = ListedBackup & ChainLock;
+type ListedFile = ListedBackup & ChainLock & BrokenChain;
 
-function fileJson({ vm, takenMs, bytes, file, hidden, lock, lockedUntilMs }: ListedFile) {
+function fileJson({ vm, takenMs, bytes, file, hidden, lock, lockedUntilMs, lacks }: ListedFile) {
   return {
     vm: vm || null,
     takenMs,
     bytes,
     file,
     ...(hidden && { hidden }),
+    ...(lacks && { lacks }),
     ...(lock && { receivedMs: lock.receivedMs, lockedUntilMs }),
   };
 }
@@ -255,6 +257,11 @@ const lockColumns = [
   { heading: "RECEIVED", cell: ({ zone, lock }: ListedFile) => (lock ? timeIn(zone, lock.receivedMs) : null) },
   { heading: "LOCKED UNTIL", cell: ({ zone, lockedUntilMs }: ListedFile) => lockCell(lockedUntilMs, zone) },
 ];
+
+const chainColumn = {
+  heading: "CHAIN",
+  cell: ({ lacks }: ListedFile): Cell => (lacks ? { text: `broken: lacks ${lacks}`, tone: "bad" } : null),
+};
 
 export function fileList(found: readonly ListedFile[]): Answer {
   const files = found.toSorted((one, other) => one.vm.localeCompare(other.vm) || one.takenMs - other.takenMs);
@@ -271,6 +278,7 @@ export function fileList(found: readonly ListedFile[]): Answer {
           ...(files.some(({ hidden }) => hidden)
             ? [{ heading: "HIDDEN", cell: (it: ListedFile) => it.hidden ?? null }]
             : []),
+          ...(files.some(({ lacks }) => lacks) ? [chainColumn] : []),
           { heading: "FILE", cell: ({ file }) => file },
         ],
         files,

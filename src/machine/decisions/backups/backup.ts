@@ -11,6 +11,7 @@ import {
   type ScheduleEncryption,
   type ScheduleRecord,
 } from "../../model/disks/schedule-record.ts";
+import { changedCatalogue } from "../../model/disks/backup-catalogue.ts";
 import { recordEvent } from "../../state/events.ts";
 import { listVms } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -32,6 +33,7 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
   const { name } = command;
   const schedule = state.schedules.get(name);
   if (schedule === undefined) return refuse("NOT_FOUND", "schedule-missing", name);
+  if (command.kind === "backup-forget") return decideForget(state, command);
   if (command.kind === "backup-run" && command.resumes === true)
     return decideResumption(state, command, schedule, moment);
   if (command.kind === "backup-run" && command.vm !== undefined)
@@ -156,6 +158,8 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
       ...(problem !== undefined && { problem }),
       ...(was?.good !== undefined && { good: was.good }),
       ...(was?.effort !== undefined && { effort: was.effort }),
+      ...(was?.catalogue !== undefined && { catalogue: was.catalogue }),
+      ...(was?.failedTests !== undefined && { failedTests: was.failedTests }),
     };
     writes.push({ table: "backup", key, record });
     // If a VM of another project has taken the name, keep the event out of that VM's event log.
@@ -202,11 +206,15 @@ function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue
 }
 
 function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs, dateMs }: Moment): Decision {
-  const { row: key, good, failure = good === undefined ? "no file was written" : undefined, note = "" } = report;
+  const { row: key, good, failure: reported = good === undefined ? "no file was written" : undefined } = report;
   const before = state.backups.get(key);
   const schedule = state.schedules.get(before?.schedule ?? "");
   if (before?.turn?.index !== report.turn || schedule === undefined) return refuse("CONFLICT", "turn-lost");
-  const { turn, problem: _, effort: __, ...rest } = before;
+  const { turn, problem: _, effort: __, failedTests: ___, ...rest } = before;
+  const { catalogue, lost = [] } = report.catalogue ? changedCatalogue(before.catalogue, report.catalogue) : {};
+  const [firstLost] = lost;
+  const failure = firstLost === undefined ? reported : phrase("backups-lost", lost.length, firstLost, reported ?? "");
+  const failedTests = failedTestsAfter(before, report);
   const pauseMs = retryPausesMs[before.failures];
   const ended: Partial<BackupRecord> =
     good === undefined
@@ -218,12 +226,14 @@ function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs,
       ? ended
       : { state: "waiting", runMs: schedule.runMs, failures: 0 }),
     ...(good !== undefined && { good }),
+    ...(catalogue !== undefined && { catalogue }),
+    ...(failedTests.length > 0 && { failedTests }),
     ...(report.effort !== undefined && { effort: { ...report.effort, endedMs: dateMs } }),
     ...(failure !== undefined && { problem: { kind: "failed", text: failure } }),
   };
   const writes: Write[] = [{ table: "backup", key, record }];
   const addEvent = (what: string, text: Text) => writes.push(backupEvent(state, record, what, text, turn.node));
-  if (good !== undefined) addEvent("written", phrase("backup-written", good.file, note));
+  if (good !== undefined) addEvent("written", phrase("backup-written", good.file, report.note ?? ""));
   if (good !== undefined && good.testedMs === good.takenMs && levelOf(state) >= backupLockLevel)
     addEvent("tested", good.file);
   if (good?.lockedUntilMs !== undefined) addEvent("locked", lockText(good.lockedUntilMs));
@@ -231,6 +241,25 @@ function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs,
   if (good !== undefined && schedule.isUsed !== true)
     writes.push({ table: "schedule", key: before.schedule, record: { ...schedule, isUsed: true } });
   return accept({}, ...writes);
+}
+
+const mostFailedTests = 32;
+
+/** A retry tests the same file again, and may succeed. */
+function failedTestsAfter({ failedTests = [] }: BackupRecord, { good, failedTest }: Of<"backup-report">) {
+  const others = failedTests.filter((name) => name !== failedTest && good?.file.endsWith(`/${name}`) !== true);
+  return [...others, ...(failedTest === undefined ? [] : [failedTest])].slice(-mostFailedTests);
+}
+
+function decideForget(state: MachineState, { name, files }: Of<"backup-forget">): Decision {
+  const forgotten = new Set(files);
+  const writes = state.backups.keys().flatMap((key): readonly Write[] => {
+    const record = key.startsWith(backupKey(name, "")) ? state.backups.get(key) : undefined;
+    if (record?.catalogue?.names.some((file) => forgotten.has(file)) !== true) return [];
+    const names = record.catalogue.names.filter((file) => !forgotten.has(file));
+    return [{ table: "backup", key, record: { ...record, catalogue: { ...record.catalogue, names } } }];
+  });
+  return accept({}, ...writes, scheduleEvent(name, "changed", phrase("backups-pruned", files.length)));
 }
 
 type Subject = Pick<BackupRecord, "vm" | "uuid">;

@@ -18,6 +18,7 @@ import {
 import type { OutsideCredential } from "../access/outside-credential.ts";
 import type { Name, NodeId } from "../records.ts";
 import type { Text } from "../../texts/phrase.ts";
+import { type Catalogue, type CatalogueChange, isCatalogueChange } from "./backup-catalogue.ts";
 import { scheduleLimits } from "./schedule-limits.ts";
 
 /** Numbers of backups to keep: the latest ones, and the newest of so many periods. An empty rule keeps all. */
@@ -143,6 +144,9 @@ export interface BackupRecord {
   readonly good?: BackupFile;
   /** The cost of the latest finished attempt. Absent if its process was killed. */
   readonly effort?: BackupEffort & { readonly endedMs: number };
+  readonly catalogue?: Catalogue;
+  /** From level 10 on: the names of the latest files from which no copy has booted. Absent if empty. */
+  readonly failedTests?: readonly string[];
 }
 
 /** `subject` is the uuid of the VM, `vm:NAME` for one that does not exist, or `cluster`. */
@@ -181,7 +185,14 @@ export type BackupCommand =
       readonly failure?: string;
       readonly note?: string;
       readonly effort?: BackupEffort;
-    };
+      readonly catalogue?: CatalogueChange;
+      /** The name of the file whose test has failed. */
+      readonly failedTest?: string;
+    }
+  /** `backup prune` is about to delete the files of these names. */
+  | { readonly kind: "backup-forget"; readonly name: Name; readonly files: readonly string[] };
+
+export const mostForgotten = 1_000;
 
 const isTarget = matches(
   /^(?=.{1,512}$)(?!.*\/\.\.?(?:\/|$))(?:(?:\/[^/\p{C}]+)+|s3:\/\/[a-z0-9][a-z0-9.-]{1,62}(?:\/[\w.-]+)*)$/u,
@@ -237,12 +248,20 @@ export const backupShapes: ReadonlyMap<string, Shape> = new Map([
   ],
   ["backup-remove", shape({ kind: isMessage, name: isName })],
   ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName, resumes: isTrue })],
+  ["backup-forget", shape({ kind: isMessage, name: isName, files: isListOf(isMessage, mostForgotten) })],
   ["backup-advance", shape({ kind: isMessage })],
   [
     "backup-report",
     shape(
       { kind: isMessage, row: isMessage, turn: isCount(1) },
-      { good: isFile, failure: isMessage, note: isMessage, effort: isEffort },
+      {
+        good: isFile,
+        failure: isMessage,
+        note: isMessage,
+        effort: isEffort,
+        catalogue: isCatalogueChange,
+        failedTest: isMessage,
+      },
     ),
   ],
 ]);

@@ -9,6 +9,7 @@ import { covers, followedVms, isLeftOut } from "../../../machine/decisions/backu
 import {
   backupLevel,
   backupLockLevel,
+  catalogueLevel,
   largeBackupLevel,
   levelOf,
   projectIdLevel,
@@ -37,7 +38,7 @@ import { uuidOf } from "../vms/vm-service.ts";
 
 export type ScheduleHandlers = Pick<
   ServiceHandlers["cluster"],
-  "setSchedule" | "removeSchedule" | "runSchedule" | "listBackups" | "readScheduleKey"
+  "setSchedule" | "removeSchedule" | "runSchedule" | "forgetBackups" | "listBackups" | "readScheduleKey"
 >;
 
 const pageRows = 500;
@@ -91,6 +92,10 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       if (asked.resumes) requireResumption(parts, context);
       const resumes = asked.resumes ? { resumes: true as const } : {};
       return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone, ...resumes }, context);
+    },
+    async forgetBackups(asked, context) {
+      requireLevel(parts, catalogueLevel, "the cluster knows the files of schedules");
+      return execute(asked, { kind: "backup-forget", name: nameOf(asked), files: asked.files }, context);
     },
     async listBackups({ read, prefix, after, onlyProblems }, context) {
       const freshness = await readAs(parts, read, context);
@@ -279,7 +284,7 @@ function scheduleView(
 
 function backupView(machine: MachineState, key: string): BackupView {
   const record = machine.backups.peek(key) as BackupRecord;
-  const { schedule, vm, uuid, runMs, state, turn, problem, good, effort } = record;
+  const { schedule, vm, uuid, runMs, state, turn, problem, good, effort, failedTests = [] } = record;
   const present = getVmByUuid(machine, uuid);
   return {
     key,
@@ -305,5 +310,6 @@ function backupView(machine: MachineState, key: string): BackupView {
     targetReadBytes: 0,
     endedMs: 0,
     ...effort,
+    failedTests,
   };
 }
