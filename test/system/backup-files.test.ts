@@ -130,10 +130,28 @@ describe.skipIf(missingForQemu("minio", ...fileSystemPrograms) !== null)("a VM w
   });
 
   test("a whole volume is packed, and an existing archive stays", async () => {
-    const words = [full, "root.1", "--to", pathOf("all.tar")];
-    succeeded(await withoutCluster(...words));
+    const words = [full, "root.1", "--to", pathOf("all.tar"), "--sparse"];
+    const { status, stdout, stderr } = await withoutCluster(...words);
+    expect([status, stdout]).toEqual([1, expect.stringMatching(/: \d\d entries packed, 1 left out/)]);
+    expect(stderr).toMatch(
+      /var\/letters\/two is left out[^]*\/var\/home is a mount point: its files are on volume vg-root/,
+    );
+    expect(inTar("all.tar", "./var/letters/one").toString()).toBe("one");
     expect(inTar("all.tar", "./large").equals(largeFile)).toBe(true);
     expectRefusal(await withoutCluster(...words), 6, "ALREADY_EXISTS", /all\.tar/);
+  });
+
+  test("a list has the good files beside a damaged one, and an archive lacks what only Windows reads", async () => {
+    const listed = await withoutCluster(full, "root.1:/var/letters", "--json");
+    expect(listed).toMatchObject({ status: 1, json: { entries: [{ name: "one" }], leftOut: [{ path: "two" }] } });
+    const packed = await withoutCluster(full, "root.3:/OneDrive", "--to", pathOf("drive.tar"), "--json");
+    expect(packed).toMatchObject({ status: 1, json: { packed: 1, leftOut: [{ path: "OneDrive/thesis" }] } });
+  });
+
+  test("BusyBox unpacks a file with holes", async () => {
+    succeeded(await withoutCluster(full, "root.1:/var/holes/small", "--to", pathOf("holes.tar")));
+    const content = execFileSync("/bin/busybox", ["tar", "-xOf", pathOf("holes.tar"), "small"], { maxBuffer: 4 * mib });
+    expect(content.equals(Buffer.concat([Buffer.alloc(2 * mib), Buffer.from("end")]))).toBe(true);
   });
 
   test("a name of the guest stays text, in a list and in a path", async () => {
@@ -141,6 +159,7 @@ describe.skipIf(missingForQemu("minio", ...fileSystemPrograms) !== null)("a VM w
     expect(stdout.trimEnd().split("\n")).toEqual([
       expect.stringMatching(/^TYPE/),
       expect.stringContaining(String.raw`a 'b'\n\u001b[2J$(reboot) ü`),
+      expect.stringMatching(/ fstab$/),
       expect.stringMatching(/^file +0640 .* 8 B .* name$/),
     ]);
     succeeded(await withoutCluster(full, `root.1:/etc/${oddName}`, "--to", pathOf("odd.tar")));
@@ -149,6 +168,8 @@ describe.skipIf(missingForQemu("minio", ...fileSystemPrograms) !== null)("a VM w
 
   test.for<[string, number, string, RegExp]>([
     ["root.1:/etc/none", 3, "NOT_FOUND", /has no root.1:\/etc\/none/],
+    ["root.1:/var/home/anna", 3, "NOT_FOUND", /its files are on volume vg-root/],
+    ["root.1:/var/holes", 2, "INVALID_ARGUMENT", /holes would add 2.* GiB .* holes\/vast[^]*--sparse/],
     ["root.1:/out/busybox", 3, "NOT_FOUND", /a link leads out of the volume/],
     ["root.5:/etc", 1, "FAILED", /LUKS[^]*vm restore/],
   ])("%s is refused, and leaves no file", async ([path, status, code, why]) => {

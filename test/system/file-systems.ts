@@ -51,7 +51,17 @@ export async function makeDisks(directory: string): Promise<Readonly<Record<keyo
   fs.writeFileSync(join(directory, "tree/etc", oddName), "odd");
   fs.writeFileSync(join(directory, "tree/large"), largeFile);
   fs.symlinkSync("/bin", join(directory, "tree/out"));
+  for (const name of ["letters", "home", "holes"]) fs.mkdirSync(join(directory, "tree/var", name), { recursive: true });
+  for (const name of ["one", "two"]) fs.writeFileSync(join(directory, "tree/var/letters", name), name);
+  for (const [name, sizeMib] of [
+    ["small", 2],
+    ["vast", 2_048],
+  ] as const)
+    blank(`tree/var/holes/${name}`, sizeMib);
+  fs.appendFileSync(join(directory, "tree/var/holes/small"), "end");
+  fs.writeFileSync(join(directory, "tree/etc/fstab"), "/dev/mapper/vg-root /var/home xfs defaults 0 2\n");
   run("mkfs.ext4", "-L", "my root", "-d", "tree", "part1");
+  run("debugfs", "-w", "-R", "clri /var/letters/two", "part1");
   run("mkfs.vfat", "part2");
   run("mkntfs", "--force", "--fast", "part3");
   run("mkfs.btrfs", "part4");
@@ -89,6 +99,8 @@ const guestScript = `set -e
     mkdir /$type/etc
     echo "on $type" | dd of=/$type/etc/name conv=fsync
   done
+  mkdir /ntfs/OneDrive
+  ln -s 'unsupported reparse tag 0x9000701a' /ntfs/OneDrive/thesis
   umount /fat /ntfs`;
 
 async function inGuest(directory: string, disks: readonly string[], script: string): Promise<void> {

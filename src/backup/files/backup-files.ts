@@ -12,14 +12,30 @@ import { disksIn } from "./archive-disks.ts";
 import { entriesIn, type FileEntry } from "./file-entries.ts";
 import type { GuestOutcome, Output } from "./guest-port.ts";
 import { type GuestVolume, volumesIn } from "./guest-volumes.ts";
+import { type Holes, holesIn, type LeftOut, leftOutIn } from "./left-out.ts";
+import { type MountPoint, mountPointsIn, mountPointText } from "./mount-points.ts";
 import { type GuestSetting, type RunInGuest, withReaderGuest } from "./reader-guest.ts";
 import { readerImage } from "./reader-image.ts";
 import { guestStatus } from "./reader-init.ts";
 import type { VolumePath } from "./volume-path.ts";
 
-export interface ListedVolume extends Omit<GuestVolume, "access"> {
+export interface ListedVolume extends Omit<GuestVolume, "access" | "uuid"> {
   /** Why it cannot be opened. */
   readonly problem: string | null;
+}
+
+/** What a list or an archive lacks. */
+export interface Lacks {
+  /** The entries of this volume that could not be read, or not whole. */
+  readonly leftOut: readonly LeftOut[];
+  readonly mountPoints: readonly MountPoint[];
+}
+
+export interface Packed extends Lacks {
+  /** The number of entries in the archive. */
+  readonly packed: number;
+  /** Of the guest, or "". */
+  readonly warning: string;
 }
 
 export interface ReaderOptions extends Pick<GuestSetting, "directory" | "signal"> {
@@ -28,6 +44,7 @@ export interface ReaderOptions extends Pick<GuestSetting, "directory" | "signal"
 
 /** The guest is not trusted to end a list. */
 const mostListMib = 8;
+const mostHoleBytes = 2 ** 30;
 const restoreAdvice = "`blixard vm restore` restores the whole VM, whose own system can open it.";
 
 /** The guest ends when `use` has resolved. */
@@ -62,33 +79,45 @@ export class BackupFiles {
   async volumes(): Promise<readonly ListedVolume[]> {
     const listed: ListedVolume[] = [];
     for (const volume of this.#volumes) {
-      const { access: _, ...facts } = volume;
+      const { access: _, uuid: __, ...facts } = volume;
       listed.push({ ...facts, problem: await this.#mount(volume) });
     }
     return listed;
   }
 
   /** Returns the entries of a directory, or the one of any other file. */
-  async list(wanted: VolumePath): Promise<readonly FileEntry[]> {
-    const { output, ...outcome } = await collect(this.#run, await this.#commandOn("list", wanted));
-    requireSuccess(outcome, wanted);
+  async list(wanted: VolumePath): Promise<Lacks & { readonly entries: readonly FileEntry[] }> {
+    const mountPoints = await this.#open(wanted);
+    const { output, ...outcome } = await collect(this.#run, commandOn("list", wanted));
+    requireSuccess(outcome, wanted, mountPoints);
     const entries = entriesIn(output);
-    if (entries !== null) return entries;
-    throw unreadable(wanted, "the guest has sent a malformed list");
+    if (entries === null) throw unreadable(wanted, "the guest has sent a malformed list");
+    return { entries, mountPoints, leftOut: leftOutIn(await this.#textOf("cat /tmp/problems", wanted)) };
   }
 
-  /** Returns the warning of the guest, or "". The caller may publish `archive` only if this resolves. */
-  async pack(wanted: VolumePath, archive: Draft): Promise<string> {
-    const outcome = await this.#run(await this.#commandOn("pack", wanted), async (data) => {
+  /** The caller may publish `archive` only if this resolves. Only GNU tar and bsdtar unpack one that `isSparse`. */
+  async pack(wanted: VolumePath, archive: Draft, isSparse = false): Promise<Packed> {
+    const mountPoints = await this.#open(wanted);
+    if (!isSparse) requireFewHoles(holesIn(await this.#textOf(commandOn("holes", wanted), wanted, mountPoints)));
+    const outcome = await this.#run(commandOn("pack", wanted, ...(isSparse ? ["--sparse"] : [])), async (data) => {
       await archive.append(data);
       this.#progress.show("reading the files", formatBytes(archive.bytes));
     });
-    requireSuccess(outcome, wanted);
-    return outcome.message;
+    requireSuccess(outcome, wanted, mountPoints);
+    const packed = Number(/\d{1,15}/.exec(await this.#textOf("cat /tmp/count", wanted))?.[0] ?? 0);
+    const leftOut = leftOutIn(await this.#textOf("cat /tmp/problems", wanted));
+    return { packed, leftOut, mountPoints, warning: outcome.message };
   }
 
-  /** Mounts the volume, and returns the command for the path. */
-  async #commandOn(verb: "list" | "pack", { volume: name, path }: VolumePath): Promise<string> {
+  async #textOf(command: string, wanted: VolumePath, mountPoints: readonly MountPoint[] = []): Promise<string> {
+    const { output, ...outcome } = await collect(this.#run, command);
+    requireSuccess(outcome, wanted, mountPoints);
+    return output.toString();
+  }
+
+  /** Mounts the volume, and returns the mount points that concern the path. */
+  async #open(wanted: VolumePath): Promise<readonly MountPoint[]> {
+    const { volume: name, path } = wanted;
     const volume = this.#volumes.find((one) => one.name === name);
     if (volume === undefined) {
       const names = shortened(this.#volumes.map((one) => one.name).join(", "), 600) || "none";
@@ -101,7 +130,7 @@ export class BackupFiles {
       throw new UserError("FAILED", `volume ${name} of the backup cannot be opened: ${problem}`, {
         next: restoreAdvice,
       });
-    return commandText([verb, posix.dirname(path), posix.basename(path) || "."]);
+    return mountPointsIn(await this.#textOf("fstab", wanted), path, this.#volumes);
   }
 
   /** Returns why that is impossible, or null. */
@@ -110,6 +139,21 @@ export class BackupFiles {
     const { status, message } = await this.#run(commandText(["open", ...access.mount]));
     return status === 0 ? null : `it is damaged, or newer than the kernel that reads it (${message})`;
   }
+}
+
+function commandOn(verb: string, { path }: VolumePath, ...more: readonly string[]): string {
+  return commandText([verb, posix.dirname(path), posix.basename(path) || ".", ...more]);
+}
+
+function requireFewHoles({ bytes, path }: Holes): void {
+  if (bytes <= mostHoleBytes) return;
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    `holes would add ${formatBytes(bytes)} to the archive, most of all in ${path}`,
+    {
+      next: withFlags`Nothing was written. Give ${flag("sparse")}, and unpack the archive with GNU tar or bsdtar, not with BusyBox.`,
+    },
+  );
 }
 
 async function collect(run: RunInGuest, command: string): Promise<GuestOutcome & { readonly output: Buffer }> {
@@ -125,10 +169,13 @@ async function collect(run: RunInGuest, command: string): Promise<GuestOutcome &
   return { ...(await run(command, take)), output: Buffer.concat(parts) };
 }
 
-function requireSuccess({ status, message }: GuestOutcome, wanted: VolumePath): void {
+function requireSuccess({ status, message }: GuestOutcome, wanted: VolumePath, points: readonly MountPoint[]): void {
   if (status === 0) return;
   if (status !== guestStatus.missing && status !== guestStatus.outside) throw unreadable(wanted, message);
-  const why = status === guestStatus.outside ? ": a link leads out of the volume" : "";
+  const why =
+    status === guestStatus.outside
+      ? ": a link leads out of the volume"
+      : points.map((one) => `; ${mountPointText(one)}`).join("");
   throw new UserError("NOT_FOUND", `the backup has no ${textOf(wanted)}${why}`, {
     next: "List the directory above it. Paths begin at the root of their volume, and absolute links are not followed.",
   });

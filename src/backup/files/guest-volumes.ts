@@ -8,6 +8,7 @@ export interface GuestVolume {
   /** As blkid names it; "" if nothing is recognised. */
   readonly type: string;
   readonly label: string;
+  readonly uuid: string;
   readonly bytes: number;
   /** Either the arguments of `open` in the guest, or why the volume cannot be opened. */
   readonly access: { readonly mount: readonly string[] } | { readonly problem: string };
@@ -20,6 +21,8 @@ interface Device {
   readonly bytes: number;
   readonly type: string;
   readonly uuid: string;
+  /** Tells the devices of one Btrfs apart. A copy of a disk has the same. */
+  readonly member: string;
   readonly label: string;
 }
 
@@ -56,9 +59,9 @@ export function volumesIn(
   const devices = lines.flatMap(([kind, ...fields]) => (kind === "device" ? deviceOf(fields) : []));
   const logical = lines.flatMap(([kind, ...fields]) => (kind === "lv" ? [fields] : []));
   const volumeOf = (name: string, device: Device): GuestVolume => {
-    const { type, label, bytes } = device;
+    const { type, label, uuid, bytes } = device;
     const access = accessOf(device, devices, logical.length > 0, lacks);
-    return { name, type, label, bytes, access };
+    return { name, type, label, uuid, bytes, access };
   };
   const onDisks = diskNames.flatMap((disk, index) => {
     const own = devices.filter((device) => device.disk === String(index));
@@ -86,11 +89,12 @@ function deviceOf([
   sectors,
   type = "",
   uuid = "",
+  member = "",
   ...label
 ]: readonly string[]) {
   if (!/^[a-z][a-z\d-]{0,15}$/.test(device) || !/^\d{0,3}$/.test(partition)) return [];
   const bytes = countIn(sectors) * 512;
-  return [{ device, disk, partition, bytes, type: shortened(type, 40), uuid, label: labelOf(label.join("/")) }];
+  return [{ device, disk, partition, bytes, type: shortened(type, 40), uuid, member, label: labelOf(label.join("/")) }];
 }
 
 function countIn(text = ""): number {
@@ -111,7 +115,7 @@ function accessOf(
   hasLogical: boolean,
   lacks: readonly string[],
 ): GuestVolume["access"] {
-  const { device, type, uuid } = own;
+  const { device, type, uuid, member } = own;
   if (type === "ntfs" && lacks.includes("ntfs-3g"))
     return { problem: "this machine lacks ntfs-3g; install the package ntfs-3g" };
   if (type === "LVM2_member" && lacks.includes("lvm"))
@@ -121,7 +125,7 @@ function accessOf(
   if (driver === undefined) return { problem: problems.get(type) ?? `${type} is not supported` };
   // No udev tells the kernel which devices form one Btrfs.
   const members =
-    type === "btrfs" ? devices.filter((one) => one.type === type && one.uuid === uuid && one !== own) : [];
+    type === "btrfs" ? devices.filter((one) => one.type === type && one.uuid === uuid && one.member !== member) : [];
   return { mount: [device, driver, [options, ...members.map((one) => `device=/dev/${one.device}`)].join(",")] };
 }
 
@@ -132,7 +136,7 @@ function inactiveProblem(layout: string): string {
 }
 
 function closed(name: string, type: string, bytes: number, problem: string): GuestVolume {
-  return { name, type, label: "", bytes, access: { problem } };
+  return { name, type, label: "", uuid: "", bytes, access: { problem } };
 }
 
 /** A disk can have the name of a logical volume. No name has a `~` by itself. */

@@ -9,7 +9,7 @@ import { UserError } from "../../base/errors.ts";
 import { vmEnvironment } from "../../vm/guard.ts";
 import { cpioArchive, type CpioEntry } from "../../vm/qemu/guests/cpio-archive.ts";
 import { findGuestParts, initrdEntries } from "../../vm/qemu/guests/guest-image.ts";
-import { findModule } from "../../vm/qemu/guests/kernel-modules.ts";
+import { findModule, modulesWithAlias } from "../../vm/qemu/guests/kernel-modules.ts";
 import { installAdvice } from "../../vm/qemu/install-advice.ts";
 import { readerInit } from "./reader-init.ts";
 
@@ -23,9 +23,6 @@ export interface ReaderImage {
 
 /** A kernel may have a driver built in, or lack it. Then the guest reports the volumes that it cannot mount. */
 const modules = [
-  "crypto/crc32c_generic",
-  "crypto/xxhash_generic",
-  "crypto/blake2b_generic",
   "drivers/md/dm-mod",
   "drivers/md/dm-snapshot",
   "fs/ext4/ext4",
@@ -37,6 +34,9 @@ const modules = [
   "fs/nls/nls_iso8859-1",
   "fs/fuse/fuse",
 ];
+
+/** File systems ask the kernel for these at a mount, so they are no dependencies. Their modules differ by release. */
+const checksums = ["crc32c", "xxhash64", "blake2b-256", "sha256"];
 
 /** Debian's cloud kernel has no driver for NTFS. */
 const optionalPrograms = ["lvm", "ntfs-3g"];
@@ -60,12 +60,14 @@ export async function readerImage(searchPath = `${process.env["PATH"]}:${vmEnvir
   const qemu = need("qemu-system-x86_64", "qemu-system-x86");
   const programs = new Map([
     ["tar", need("tar", "tar")],
+    ["find", need("find", "findutils")],
     ["blkid", need("blkid", "util-linux")],
     ...optionalPrograms.flatMap((name) => (find(name) === undefined ? [] : [[name, need(name, name)] as const])),
   ]);
   const parts = await findGuestParts();
   const drivers = modules.flatMap((name) => findModule(parts.modulesRoot, name) ?? []);
-  const base = await initrdEntries({ ...parts, modules: [...parts.modules, ...drivers] }, readerInit);
+  const hashes = await modulesWithAlias(parts.modulesRoot, checksums);
+  const base = await initrdEntries({ ...parts, modules: [...parts.modules, ...hashes, ...drivers] }, readerInit);
   const initrd = cpioArchive([...base, ...(await programEntries(programs, need("ldd", "libc-bin")))]);
   return { qemu, kernel: parts.kernel, initrd, lacks: optionalPrograms.filter((name) => !programs.has(name)) };
 }

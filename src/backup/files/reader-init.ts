@@ -20,7 +20,7 @@ mkdir -p /run/lock /etc/lvm
 echo 'activation { udev_sync = 0 udev_rules = 0 monitoring = 0 } backup { backup = 0 archive = 0 }
   devices { obtain_device_list_from_udev = 0 use_devicesfile = 0 }' >/etc/lvm/lvm.conf
 
-# Each line of the output: kind/device/disk/partition/sectors/type/uuid/label, or lv/group/name/type/minor/bytes.
+# Each line of the output: kind/device/disk/partition/sectors/type/uuid/member/label, or lv/group/name/type/minor/bytes.
 describe() {
   if [ -x /tools/lvm ]; then
     /tools/lvm vgchange --activate y --ignoreactivationskip >&2
@@ -33,7 +33,7 @@ describe() {
     /tools/blkid -p -o udev /dev/$device >/tmp/probe
     tag() { sed -n "s/^ID_FS_$1=//p" /tmp/probe; }
     disk=$(cat $path/serial $path/../serial 2>/dev/null)
-    echo "device/$device/$disk/$(cat $path/partition 2>/dev/null)/$(cat $path/size)/$(tag TYPE)/$(tag UUID)/$(tag LABEL_ENC)"
+    echo "device/$device/$disk/$(cat $path/partition 2>/dev/null)/$(cat $path/size)/$(tag TYPE)/$(tag UUID)/$(tag UUID_SUB)/$(tag LABEL_ENC)"
   done
 }
 
@@ -59,15 +59,43 @@ entry() { stat -c '%f %u %g %s %Y %n/' "$@"; }
 
 list() {
   enter "$1" "$2"
+  : >/tmp/problems
   if [ -L "./$2" ] || [ ! -d "./$2" ]; then entry "./$2"; return; fi
-  cd "./$2" && find . -mindepth 1 -maxdepth 1 -exec stat -c '%f %u %g %s %Y %n/' {} +
+  cd "./$2" || return
+  /tools/find . -mindepth 1 -maxdepth 1 -print0 2>/tmp/problems | xargs -0 -r stat -c '%f %u %g %s %Y %n/' 2>>/tmp/problems
+  true
 }
 
+fstab() { [ -L /mnt/etc ] || [ -L /mnt/etc/fstab ] || head -c 65536 /mnt/etc/fstab 2>/dev/null; true; }
+
+# find would take such a name for a part of its expression.
+start() { case $1 in [-\\(!,\\)]*) start=./$1 ;; *) start=$1 ;; esac; }
+
+# Prints the bytes of all holes, and the file with the most.
+holes() {
+  enter "$1" "$2"; start "$2"
+  /tools/find "$start" -type f -printf '%s %b %p\\0' 2>/dev/null | tr '\\n\\0' '?\\n' | awk '
+    { hole = $1 - 512 * $2; if (hole > 0) all += hole; if (hole > most) { most = hole; sub(/^[^ ]* [^ ]* /, ""); name = $0 } }
+    END { printf "%.0f %s", all, name }'
+}
+
+# pack DIRECTORY NAME [--sparse]. An entry that cannot be read is a line in /tmp/problems, and the archive stays valid.
+# ntfs-3g shows a file of OneDrive, or one that Windows has compacted, as a link to its complaint.
 pack() {
-  enter "$1" "$2"
+  enter "$1" "$2"; start "$2"
   [ -L "./$2" ] && echo "it is a symbolic link to $(readlink "./$2"), and the archive has only this link" >&2
-  /tools/tar --create --file - --blocking-factor 128 --format posix --numeric-owner --sparse --acls --xattrs \\
-    --xattrs-include '*' --no-unquote -- "$2"
+  : >/tmp/problems; rm -f /tmp/index; mkfifo /tmp/index
+  wc -l </tmp/index >/tmp/count &
+  /tools/find "$start" -type l -lname 'unsupported reparse *' \\
+    -fprintf /tmp/reparse 'reparse: %p: only Windows can read it (%l)\\n' -o ! -type s -print0 2>>/tmp/problems |
+    /tools/tar --create --file - --blocking-factor 128 --format posix --numeric-owner $3 --acls --xattrs \\
+      --xattrs-include '*' --verbose --index-file /tmp/index --no-recursion --null --files-from - 2>>/tmp/problems
+  status=$?
+  wait
+  cat /tmp/reparse >>/tmp/problems
+  [ $status -le 1 ] || { [ $status = 2 ] && grep -q 'due to previous errors$' /tmp/problems; } && return
+  tail -n 3 /tmp/problems >&2
+  return $status
 }
 
 until port=$(ls /dev/vport* 2>/dev/null); do usleep 10000; done

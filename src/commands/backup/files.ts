@@ -6,7 +6,7 @@ import { directoryStore, type Draft } from "../../backup/file-store.ts";
 import type { BackupFiles as Files } from "../../backup/files/backup-files.ts";
 import { parseVolumePath, type VolumePath } from "../../backup/files/volume-path.ts";
 import { VmArchive } from "../../backup/vm-archive.ts";
-import { UserError } from "../../base/errors.ts";
+import { exitStatus, UserError } from "../../base/errors.ts";
 import { type CommonFlags, DaemonCommand } from "../../cli/session/command.ts";
 import type { Answer } from "../../cli/terminal/answer.ts";
 import { Progress } from "../../cli/terminal/progress.ts";
@@ -19,10 +19,15 @@ import { withScratch } from "../../importers/scratch-directory.ts";
 
 type FilesFlags = CommonFlags & Interfaces.InferredFlags<typeof BackupFiles.flags>;
 
+interface Result {
+  readonly answer: Answer;
+  readonly isWhole: boolean;
+}
+
 export default class BackupFiles extends DaemonCommand {
   static override summary = "List the files in a backup of a VM, or write some of them into a tar archive.";
   static override description =
-    "Without a path, it lists the volumes. It opens ext4, XFS, Btrfs, FAT and NTFS, also in LVM, in a temporary guest, and reads only the parts of the backup that it needs. This machine needs QEMU, and must reach the target. With --from or a file, it needs no cluster.";
+    "Without a path, it lists the volumes. It opens ext4, XFS, Btrfs, FAT and NTFS, also in LVM, in a temporary guest, and reads only the parts of the backup that it needs. This machine needs QEMU, and must reach the target. With --from or a file, it needs no cluster. The exit status is 1 if an entry cannot be read; the list or the archive then has all others.";
   static override examples = [
     "<%= config.bin %> backup files db --at yesterday",
     "<%= config.bin %> backup files db --at yesterday vg-root:/etc",
@@ -41,6 +46,10 @@ export default class BackupFiles extends DaemonCommand {
   static override flags = {
     to: Flags.string({ description: "Write the directory or the file into this tar archive.", helpValue: "FILE" }),
     replace: Flags.boolean({ description: "Replace the archive if it exists.", dependsOn: ["to"] }),
+    sparse: Flags.boolean({
+      description: "Keep the holes of files. The tar of BusyBox cannot unpack such an archive.",
+      dependsOn: ["to"],
+    }),
     at: atFlag,
     schedule: scheduleFlag,
     source: sourceFlag,
@@ -48,23 +57,30 @@ export default class BackupFiles extends DaemonCommand {
     ...decryptFlags,
   };
 
-  override async run(): Promise<void> {
+  override async run(): Promise<number> {
     const { args, flags } = await this.parse(BackupFiles);
     const { path } = args;
     const { to, replace = false } = flags;
     if (to === undefined)
-      return this.print(
+      return this.#show(
         flags,
-        await this.#read(args.vm, flags, async (files, file) =>
-          path === undefined ? volumeList(file, await files.volumes()) : entryList(file, await files.list(path)),
-        ),
+        await this.#read(args.vm, flags, async (files, file) => {
+          if (path === undefined) return { answer: volumeList(file, await files.volumes()), isWhole: true };
+          const listed = await files.list(path);
+          return { answer: entryList(file, listed), isWhole: listed.leftOut.length === 0 };
+        }),
       );
     if (path === undefined || to === "-" || to === "")
       throw new UserError("INVALID_ARGUMENT", "--to needs a volume with a path, and the name of a file", {
         next: "Give both, as in `blixard backup files db root.1:/etc --to etc.tar`. A pipe could get a cut archive.",
       });
     const draft = await directoryStore().create(to, replace);
-    await this.print(flags, await this.#pack(args.vm, path, draft, { ...flags, to }).finally(() => draft.close()));
+    return this.#show(flags, await this.#pack(args.vm, path, draft, { ...flags, to }).finally(() => draft.close()));
+  }
+
+  async #show(flags: FilesFlags, { answer, isWhole }: Result): Promise<number> {
+    await this.print(flags, answer);
+    return isWhole ? exitStatus.ok : exitStatus.failed;
   }
 
   async #pack(
@@ -72,16 +88,16 @@ export default class BackupFiles extends DaemonCommand {
     path: VolumePath,
     draft: Draft,
     flags: FilesFlags & { readonly to: string },
-  ): Promise<Answer> {
-    const answer = await this.#read(vm, flags, async (files, file) => {
-      const warning = await files.pack(path, draft);
-      return filesPacked(file, flags.to, draft.bytes, warning);
+  ): Promise<Result> {
+    const result = await this.#read(vm, flags, async (files, file) => {
+      const packed = await files.pack(path, draft, flags.sparse);
+      return { answer: filesPacked(file, flags.to, draft.bytes, packed), isWhole: packed.leftOut.length === 0 };
     });
     await draft.publish(async () => {});
-    return answer;
+    return result;
   }
 
-  async #read(vm: string, flags: FilesFlags, use: (files: Files, file: string) => Promise<Answer>): Promise<Answer> {
+  async #read(vm: string, flags: FilesFlags, use: (files: Files, file: string) => Promise<Result>): Promise<Result> {
     const signal = this.daemon(flags).timeLimit();
     const progress = new Progress();
     const archive = await this.#open(vm, flags, progress);

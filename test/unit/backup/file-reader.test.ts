@@ -145,8 +145,9 @@ test.for([
   expect(volumesIn(description, ["root"], lacks).at(-1)?.access).toEqual({ problem: expect.stringMatching(why) });
 });
 
-test("a Btrfs is mounted at its top level, with all its devices", () => {
-  const [volume] = volumesIn("device/vda/0//4096/btrfs/u/\ndevice/vdb/1//4096/btrfs/u/", ["root", "data"], []);
+test("a Btrfs is mounted at its top level, with all its devices, and without a copy of itself", () => {
+  const lines = ["device/vda/0//4096/btrfs/u/1/", "device/vdb/1//4096/btrfs/u/2/", "device/vdc/2//4096/btrfs/u/1/"];
+  const [volume] = volumesIn(lines.join("\n"), ["root", "data", "copy"], []);
   expect(volume?.access).toEqual({ mount: ["vda", "btrfs", "ro,subvolid=5,device=/dev/vdb"] });
 });
 

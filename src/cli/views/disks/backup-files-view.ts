@@ -1,7 +1,9 @@
 /** The answers of `backup files`. All names in them come from a guest. */
 
-import type { ListedVolume } from "../../../backup/files/backup-files.ts";
+import type { Lacks, ListedVolume, Packed } from "../../../backup/files/backup-files.ts";
 import type { FileEntry } from "../../../backup/files/file-entries.ts";
+import { mountPointText } from "../../../backup/files/mount-points.ts";
+import { counted } from "../../../base/counted.ts";
 import { isoTime } from "../../../base/iso-time.ts";
 import { printable } from "../../../client/values/printable.ts";
 import { formatBytes } from "../../../client/values/size.ts";
@@ -37,21 +39,35 @@ export function volumeList(file: string, volumes: readonly ListedVolume[]): Answ
   };
 }
 
-export function entryList(file: string, entries: readonly FileEntry[]): Answer {
+const mostNamed = 20;
+
+function lackNotes({ leftOut, mountPoints }: Lacks): readonly string[] {
+  return [
+    ...leftOut.slice(0, mostNamed).map(({ path, why }) => `warning: ${path} is left out, or incomplete: ${why}`),
+    ...(leftOut.length > mostNamed ? [`warning: so are ${leftOut.length - mostNamed} more, which --json lists`] : []),
+    ...mountPoints.map((point) => `warning: ${mountPointText(point)}`),
+  ];
+}
+
+export function entryList(file: string, listed: Lacks & { readonly entries: readonly FileEntry[] }): Answer {
+  const { entries, leftOut } = listed;
   return {
-    json: { file, entries },
-    notes: entries.length === 0 ? ["the directory is empty"] : [],
+    json: { file, ...listed },
+    notes: [...(entries.length + leftOut.length === 0 ? ["the directory is empty"] : []), ...lackNotes(listed)],
     text: (paint) => (entries.length === 0 ? null : renderTable(entryColumns, entries, paint)),
   };
 }
 
-export function filesPacked(file: string, to: string, bytes: number, warning: string): Answer {
+export function filesPacked(file: string, to: string, bytes: number, { warning, ...counts }: Packed): Answer {
+  const { packed, leftOut } = counts;
   return {
-    json: { file, to, bytes },
+    json: { file, to, bytes, ...counts },
     notes: [
       ...(warning === "" ? [] : [`warning: ${warning}`]),
+      ...lackNotes(counts),
       "the guest has chosen the names and modes in the archive; unpack it into an empty directory, and not as root",
     ],
-    text: () => `${formatBytes(bytes)} written to ${to}`,
+    text: () =>
+      `${formatBytes(bytes)} written to ${to}: ${counted(packed, "entry", "entries")} packed, ${leftOut.length} left out`,
   };
 }

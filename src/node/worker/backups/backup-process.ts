@@ -31,11 +31,10 @@ export class BackupProcess {
   }
 }
 
-function storableOutcome({ good, failure, note, effort }: BackupOutcome): BackupOutcome {
+function storableOutcome({ failure, note, ...rest }: BackupOutcome): BackupOutcome {
   return {
-    ...(good !== undefined && { good }),
+    ...rest,
     ...(failure !== undefined && { failure: storable(failure) }),
-    ...(effort !== undefined && { effort }),
     ...(note !== undefined && { note: storable(note) }),
   };
 }

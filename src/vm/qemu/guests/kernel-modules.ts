@@ -24,6 +24,24 @@ export function findModule(root: string, module: string): string | undefined {
     .find(existsSync);
 }
 
+/** Returns the portable modules for these algorithms. Each file has its aliases, so this needs no `depmod`. */
+export async function modulesWithAlias(root: string, algorithms: readonly string[]): Promise<readonly string[]> {
+  const directory = join(root, "kernel/crypto");
+  const names = await readdir(directory).catch(fallBack([], "absent"));
+  // Unpacking all modules would take seconds, and the name of each begins with that of its family.
+  const families = algorithms.map((algorithm) => algorithm.slice(0, 3));
+  const candidates = names.filter((name) => name.includes(".ko") && families.some((family) => name.startsWith(family)));
+  const found = await Promise.all(
+    candidates.map(async (name) => {
+      const content = await readModule(join(directory, name));
+      return algorithms.some((algorithm) => content.includes(`alias=crypto-${algorithm}\0`))
+        ? [join(directory, name)]
+        : [];
+    }),
+  );
+  return found.flat();
+}
+
 /** Returns the name of the module in a file: `button` for `kernel/drivers/acpi/button.ko.xz`. */
 export const moduleName = (path: string): string => basename(path).replace(/\.ko(\.\w+)?$/, "");
 
