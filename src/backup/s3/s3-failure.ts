@@ -1,8 +1,22 @@
 /** What a failed request to S3 means. */
 
-import { S3ServiceError } from "s3mini";
 import { UserError } from "../../base/errors.ts";
 import { ArchivedFileError } from "../file-store.ts";
+
+/** An answer that is an error. */
+export class S3Refusal extends Error {
+  readonly status: number;
+  readonly body: string;
+  /** By the clock of the server; NaN if it has not said. */
+  readonly dateMs: number;
+
+  constructor(status: number, body: string, dateMs = Number.NaN) {
+    super(`S3 answers with status ${status}`);
+    this.status = status;
+    this.body = body;
+    this.dateMs = dateMs;
+  }
+}
 
 export interface S3Failure {
   /** It has the code `UNREACHABLE` if the request is worth repeating. */
@@ -25,9 +39,9 @@ const passingCodes = [
 export function s3FailureOf(thrown: unknown, what: string): S3Failure {
   const causes = new Set([thrown as Error | undefined]);
   for (const error of causes) if (error?.cause !== undefined) causes.add(error.cause as Error);
-  const answer = [...causes].find((error) => error instanceof S3ServiceError);
+  const answer = [...causes].find((error) => error instanceof S3Refusal);
   if (answer === undefined) return { error: networkError([...causes].at(-1), what), isAnswer: false, isLocked: false };
-  const { status, body = "" } = answer;
+  const { status, body } = answer;
   const [, name = ""] = /<Code>(X?(?:[A-Z][a-z]+){1,8})</.exec(body) ?? [];
   const message = `${what}: the server answers with status ${status}${name === "" ? "" : ` (${name})`}`;
   const [, text = ""] = /<Message>([^<]*)/.exec(body) ?? [];
@@ -59,4 +73,10 @@ function answerError(status: number, name: string, message: string): UserError {
   if ((status >= 500 && status !== 501) || status === 408 || status === 429 || passingCodes.includes(name))
     return new UserError("UNREACHABLE", message, { next: "Check the server." });
   return new UserError("FAILED", message, { next: "Check the endpoint, the region, the key and its rights." });
+}
+
+/** For a field that each answer of its kind must have. The SDK leaves all of them optional. */
+export function required<Value>(field: Value | undefined): Value {
+  if (field === undefined) throw new Error("the answer lacks a field");
+  return field;
 }

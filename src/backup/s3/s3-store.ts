@@ -1,7 +1,18 @@
 /** Files in a bucket of S3. Paths have the form `s3://BUCKET/KEY`. Only the given endpoint is ever asked. */
 
-import { createHash } from "node:crypto";
-import { type S3mini, S3ServiceError, type UploadPart } from "s3mini";
+import {
+  AbortMultipartUploadCommand,
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  type S3Client,
+  UploadPartCommand,
+} from "@aws-sdk/client-s3";
 import { UserError } from "../../base/errors.ts";
 import type { S3Access } from "../../machine/model/disks/schedule-record.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
@@ -18,7 +29,7 @@ import {
   type StoreOptions,
 } from "../file-store.ts";
 import { S3Bucket } from "./s3-bucket.ts";
-import { s3FailureOf } from "./s3-failure.ts";
+import { required, s3FailureOf, S3Refusal } from "./s3-failure.ts";
 import { deleteVersion, firstVersion, type FirstVersion, uploadLock } from "./s3-versions.ts";
 
 const mib = 2 ** 20;
@@ -35,7 +46,7 @@ export function partBytesFor(mostBytes: number): number {
 
 export class S3Store implements FileStore {
   readonly #bucket: S3Bucket;
-  readonly #client: S3mini;
+  readonly #client: S3Client;
   readonly #beforeChange: () => Promise<void>;
   readonly #isLocking: boolean;
 
@@ -53,9 +64,12 @@ export class S3Store implements FileStore {
 
   /** Opens the current object, or this version of it. */
   async open(path: string, version?: Pick<FirstVersion, "id" | "bytes">): Promise<StoredFile> {
-    const bytes = version?.bytes ?? (await this.#bucket.ask("read", path, (key) => this.#client.getContentLength(key)));
-    const query = version === undefined ? {} : { versionId: version.id };
-    let block = Buffer.alloc(0);
+    const bytes =
+      version?.bytes ??
+      (await this.#bucket.ask("read", path, async (object) =>
+        required((await this.#client.send(new HeadObjectCommand(object))).ContentLength),
+      ));
+    let block: Buffer = Buffer.alloc(0);
     let blockStart = 0;
     let readEnd = -1;
     // The read-ahead grows with the sequence of reads, so that scattered reads fetch little else.
@@ -66,10 +80,12 @@ export class S3Store implements FileStore {
       sequenceBytes = (position === readEnd ? sequenceBytes : 0) + length;
       if (position < blockStart || end > blockStart + block.length) {
         const fetchEnd = Math.min(bytes, position + Math.max(length, Math.min(sequenceBytes, blockBytes)));
-        block = await this.#bucket.ask("read", path, async (key) => {
-          const data = await (await this.#client.getObjectRaw(key, false, position, fetchEnd, query)).arrayBuffer();
-          if (data.byteLength !== fetchEnd - position) throw new Error("the answer has another length");
-          return Buffer.from(data);
+        block = await this.#bucket.ask("read", path, async (object) => {
+          const range = { Range: `bytes=${position}-${fetchEnd - 1}`, VersionId: version?.id };
+          const { Body } = await this.#client.send(new GetObjectCommand({ ...object, ...range }));
+          const data = await required(Body).transformToByteArray();
+          if (data.length !== fetchEnd - position) throw new Error("the answer has another length");
+          return Buffer.from(data.buffer, data.byteOffset, data.length);
         });
         blockStart = position;
       }
@@ -83,22 +99,22 @@ export class S3Store implements FileStore {
   async create(path: string, _replace: boolean, mostBytes = 0): Promise<Draft> {
     const client = this.#client;
     const lock = this.#isLocking ? await uploadLock(this.#bucket) : {};
-    const id = await this.#bucket.ask("write", path, (key) =>
-      client.getMultipartUploadId(key, undefined, undefined, lock),
+    const id = await this.#bucket.ask("write", path, async (object) =>
+      required((await client.send(new CreateMultipartUploadCommand({ ...object, ...lock }))).UploadId),
     );
     const partBytes = partBytesFor(mostBytes);
-    const parts: UploadPart[] = [];
+    const parts: CompletedPart[] = [];
     // Only the pages that are written take memory.
     const pending = Buffer.allocUnsafe(partBytes);
     let pendingBytes = 0;
     let bytes = 0;
     let isComplete = false;
     const sendPart = async (): Promise<void> => {
-      const data = pending.subarray(0, pendingBytes);
-      // Buckets with Object Lock refuse parts without a checksum.
-      const headers = { "content-md5": createHash("md5").update(data).digest("base64") } as Record<string, string>;
-      const send = (key: string) => client.uploadPart(key, id, data, parts.length + 1, {}, undefined, headers);
-      parts.push(await this.#bucket.ask("write", path, send));
+      const part = { UploadId: id, PartNumber: parts.length + 1, Body: pending.subarray(0, pendingBytes) };
+      const { ETag } = await this.#bucket.ask("write", path, (object) =>
+        client.send(new UploadPartCommand({ ...object, ...part })),
+      );
+      parts.push({ PartNumber: part.PartNumber, ETag });
       bytes = bytes + pendingBytes;
       pendingBytes = 0;
     };
@@ -123,23 +139,30 @@ export class S3Store implements FileStore {
       },
       close: async () => {
         // The next backup of the VM removes an upload that is left.
-        if (!isComplete) await this.#abort(this.#bucket.keyOf(path), id);
+        if (!isComplete) await this.#abort(path, id);
       },
     };
   }
 
   /** The server may have removed the upload already. */
-  async #abort(key: string, id: string): Promise<void> {
-    await this.#client.abortMultipartUpload(key, id).catch((thrown: unknown) => {
-      const { error } = s3FailureOf(thrown, `cannot abort the upload of ${key}`);
+  async #abort(path: string, UploadId: string): Promise<void> {
+    const aborting = this.#bucket.askOnce(path, (object) =>
+      this.#client.send(new AbortMultipartUploadCommand({ ...object, UploadId })),
+    );
+    await aborting.catch((thrown: unknown) => {
+      const { error } = s3FailureOf(thrown, `cannot abort the upload of ${path}`);
       if (!isMissing(error)) logUnexpected(error);
     });
   }
 
   /** A retry after a lost response finds no upload. That counts as success if the object has the expected size. */
-  async #complete(path: string, id: string, parts: UploadPart[], bytes: number): Promise<void> {
+  async #complete(path: string, id: string, parts: CompletedPart[], bytes: number): Promise<void> {
     try {
-      await this.#bucket.ask("write", path, (key) => this.#client.completeMultipartUpload(key, id, parts));
+      await this.#bucket.ask("write", path, (object) =>
+        this.#client.send(
+          new CompleteMultipartUploadCommand({ ...object, UploadId: id, MultipartUpload: { Parts: parts } }),
+        ),
+      );
     } catch (error) {
       const stored = isMissing(error) ? await this.open(path).catch(fallBack(null, "UserError")) : null;
       if (stored?.bytes !== bytes) throw error;
@@ -160,50 +183,53 @@ export class S3Store implements FileStore {
   }
 
   async list(folder: string): Promise<readonly FolderEntry[]> {
-    const prefix = this.#bucket.keyOf(`${folder}/`);
-    const objects = await this.#bucket.ask("list", folder, () =>
-      this.#client.listObjects("/", prefix, undefined, { delimiter: "/" }),
-    );
-    if (objects === null)
-      throw new UserError("NOT_FOUND", `${this.#bucket.endpoint} has no bucket ${this.#bucket.root}`, {
-        next: "Create the bucket, or correct its name.",
+    const { Bucket, Key: Prefix } = this.#bucket.objectAt(`${folder}/`);
+    const entries: FolderEntry[] = [];
+    const add = (key: string, bytes = 0): void => {
+      const name = key.slice(Prefix.length).replace(/\/$/, "");
+      if (name !== "") entries.push({ name, bytes, isFolder: key.endsWith("/") });
+    };
+    let token: string | undefined;
+    do {
+      const request = { Bucket, Prefix, Delimiter: "/", ContinuationToken: token };
+      const listing = this.#bucket.ask("list", folder, async () => {
+        const page = await this.#client.send(new ListObjectsV2Command(request));
+        return { ...page, next: page.IsTruncated === true ? required(page.NextContinuationToken) : undefined };
       });
-    return objects
-      .map(({ Key, Size }) => ({
-        name: Key.slice(prefix.length).replace(/\/$/, ""),
-        bytes: Size,
-        isFolder: Key.endsWith("/"),
-      }))
-      .filter(({ name }) => name !== "");
+      const page = await listing.catch((error: unknown) => Promise.reject(isMissing(error) ? this.#noBucket() : error));
+      for (const { Key = "", Size } of page.Contents ?? []) add(Key, Size);
+      for (const { Prefix: key = "" } of page.CommonPrefixes ?? []) add(key);
+      token = page.next;
+    } while (token !== undefined);
+    return entries;
+  }
+
+  #noBucket(): UserError {
+    return new UserError("NOT_FOUND", `${this.#bucket.endpoint} has no bucket ${this.#bucket.root}`, {
+      next: "Create the bucket, or correct its name.",
+    });
   }
 
   /** Returns none if the server or the key cannot list uploads. */
   async remnants(folder: string): Promise<readonly Remnant[]> {
-    const prefix = this.#bucket.keyOf(`${folder}/`);
-    const listing = this.#client.listMultipartUploads("/", "", "GET", { prefix });
-    const answer = (await listing.catch(fallBack({}, S3ServiceError))) as {
-      readonly ListMultipartUploadsResult?: { readonly Upload?: Upload | Upload[] };
-    };
-    return [answer.ListMultipartUploadsResult?.Upload ?? []]
-      .flat()
-      .filter(({ Key }) => Key.startsWith(prefix))
-      .map(({ Key, UploadId }) => ({
-        name: Key.slice(prefix.length),
-        remove: () => this.#abort(Key, UploadId),
-      }));
+    const { Bucket, Key: Prefix } = this.#bucket.objectAt(`${folder}/`);
+    const listing = this.#bucket.askOnce(folder, () =>
+      this.#client.send(new ListMultipartUploadsCommand({ Bucket, Prefix })),
+    );
+    const uploads = (await listing.catch(fallBack(null, S3Refusal)))?.Uploads ?? [];
+    return uploads.flatMap(({ Key = "", UploadId = "" }) =>
+      Key.startsWith(Prefix)
+        ? [{ name: Key.slice(Prefix.length), remove: () => this.#abort(`${this.#bucket.root}${Key}`, UploadId) }]
+        : [],
+    );
   }
 
   remove(path: string): Promise<Removal> {
-    return this.#bucket.ask("delete", path, (key) =>
-      this.#client.deleteObject(key, { versionInfo: true }).then(
-        ({ deleteMarker }) => (deleteMarker === true ? "versioned" : "deleted"),
+    return this.#bucket.ask("delete", path, (object) =>
+      this.#client.send(new DeleteObjectCommand(object)).then(
+        ({ DeleteMarker }) => (DeleteMarker === true ? "versioned" : "deleted"),
         (error: unknown) => (s3FailureOf(error, "").isLocked ? "locked" : Promise.reject(error)),
       ),
     );
   }
-}
-
-interface Upload {
-  readonly Key: string;
-  readonly UploadId: string;
 }

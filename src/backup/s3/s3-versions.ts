@@ -6,14 +6,22 @@
  * schedule has written, and all later ones are not.
  */
 
-import type { ListObject } from "s3mini";
+import {
+  DeleteObjectCommand,
+  GetObjectLockConfigurationCommand,
+  GetObjectRetentionCommand,
+  ListObjectVersionsCommand,
+  type ObjectLockConfiguration,
+  type ObjectVersion,
+  PutObjectRetentionCommand,
+} from "@aws-sdk/client-s3";
 import { UserError } from "../../base/errors.ts";
 import { groupBy } from "../../base/lists.ts";
 import { dayMs } from "../../schedule/time-zone.ts";
 import { recover } from "../../system/expected-errors.ts";
 import type { Removal } from "../file-store.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
-import { s3FailureOf } from "./s3-failure.ts";
+import { required, s3FailureOf } from "./s3-failure.ts";
 
 export interface FirstVersion {
   readonly path: string;
@@ -33,23 +41,34 @@ export interface VersionListing {
   readonly folders: readonly string[];
 }
 
-const pageEntries = 1_000;
+type Entry = ObjectVersion & { readonly isMarker?: true };
 
 /** Lists the paths that begin with `prefix`. Returns null if the server or the key cannot list versions. */
 export async function listVersions(bucket: S3Bucket, prefix: string): Promise<VersionListing | null> {
-  const entries: ListObject[] = [];
-  const options = { versions: true, delimiter: "/" };
-  for (let isFirst = true, token: string | undefined; isFirst || token !== undefined; isFirst = false) {
-    const after = token;
-    const listing = bucket.ask("list the versions of", prefix, (key) =>
-      bucket.client.listObjectsPaged("/", key, pageEntries, after, options),
+  const entries: Entry[] = [];
+  let after: { readonly KeyMarker: string; readonly VersionIdMarker: string | undefined } | undefined;
+  do {
+    const start = after;
+    const listing = bucket.ask("list the versions of", prefix, async ({ Bucket, Key: Prefix }) => {
+      const page = await bucket.client.send(
+        new ListObjectVersionsCommand({ Bucket, Prefix, Delimiter: "/", ...start }),
+      );
+      const { IsTruncated, NextKeyMarker, NextVersionIdMarker } = page;
+      if (IsTruncated !== true) return { ...page, next: undefined };
+      return {
+        ...page,
+        next: { KeyMarker: required(NextKeyMarker), VersionIdMarker: NextVersionIdMarker || undefined },
+      };
+    });
+    const page = await (start === undefined ? listing.catch(recover(null, "FAILED")) : listing);
+    if (page === null || page.Versions?.some(({ VersionId }) => VersionId === undefined) === true) return null;
+    entries.push(
+      ...(page.Versions ?? []),
+      ...(page.DeleteMarkers ?? []).map((marker) => ({ ...marker, isMarker: true as const })),
+      ...(page.CommonPrefixes ?? []).map(({ Prefix }) => ({ Key: Prefix })),
     );
-    const page = await (isFirst ? listing.catch(recover(null, "FAILED")) : listing);
-    // A server without versions may answer with an ordinary list.
-    if (!page?.objects?.every(({ Key, VersionId }) => Key.endsWith("/") || VersionId !== undefined)) return null;
-    entries.push(...page.objects);
-    token = page.nextContinuationToken;
-  }
+    after = page.next;
+  } while (after !== undefined);
   const histories = [...groupBy(entries, ({ Key }) => `${bucket.root}${Key}`)];
   return {
     versions: histories.flatMap(([path, history]) => (path.endsWith("/") ? [] : firstOf(path, history))),
@@ -58,20 +77,20 @@ export async function listVersions(bucket: S3Bucket, prefix: string): Promise<Ve
 }
 
 /** A server lists the newest version of a name first. */
-function firstOf(path: string, history: readonly ListObject[]): readonly FirstVersion[] {
-  const contents = history.filter(({ IsDeleteMarker }) => IsDeleteMarker !== true);
-  const markers = history.filter(({ IsDeleteMarker }) => IsDeleteMarker === true);
+function firstOf(path: string, history: readonly Entry[]): readonly FirstVersion[] {
+  const contents = history.filter(({ isMarker }) => isMarker !== true);
+  const markers = history.filter(({ isMarker }) => isMarker === true);
   const first = contents.at(-1);
   if (first === undefined) return [];
   const isDeleted = markers.some(({ IsLatest }) => IsLatest === true);
   return [
     {
       path,
-      id: first.VersionId ?? "",
-      bytes: first.Size,
-      receivedMs: first.LastModified.getTime(),
+      id: required(first.VersionId),
+      bytes: required(first.Size),
+      receivedMs: required(first.LastModified).getTime(),
       state: isDeleted ? "deleted" : contents.length > 1 ? "overwritten" : "current",
-      ownMarkers: contents.length > 1 ? [] : markers.map(({ VersionId = "" }) => VersionId),
+      ownMarkers: contents.length > 1 ? [] : markers.map(({ VersionId }) => required(VersionId)),
     },
   ];
 }
@@ -82,9 +101,9 @@ export async function firstVersion(bucket: S3Bucket, path: string): Promise<Firs
 
 /** Frees the space of a version. Its markers go last, so that an interruption does not make it visible again. */
 export async function deleteVersion(bucket: S3Bucket, { path, id, ownMarkers }: FirstVersion): Promise<Removal> {
-  for (const versionId of [id, ...ownMarkers]) {
-    const isLocked = await bucket.ask("delete", path, (key) =>
-      bucket.client.deleteObject({ key, versionId }).then(
+  for (const VersionId of [id, ...ownMarkers]) {
+    const isLocked = await bucket.ask("delete", path, (object) =>
+      bucket.client.send(new DeleteObjectCommand({ ...object, VersionId })).then(
         () => false,
         (error: unknown) => s3FailureOf(error, "").isLocked || Promise.reject(error),
       ),
@@ -94,43 +113,47 @@ export async function deleteVersion(bucket: S3Bucket, { path, id, ownMarkers }: 
   return "deleted";
 }
 
-function lockSettings(bucket: S3Bucket): Promise<string> {
-  return bucket.ask("read the lock settings of", bucket.root, () => bucket.send("GET", "", { "object-lock": "" }));
+async function lockSettings(bucket: S3Bucket): Promise<ObjectLockConfiguration> {
+  const answer = await bucket.ask("read the lock settings of", bucket.root, ({ Bucket }) =>
+    bucket.client.send(new GetObjectLockConfigurationCommand({ Bucket })),
+  );
+  return answer.ObjectLockConfiguration ?? {};
 }
 
 /**
- * Returns the headers with which an upload replaces the default retention of the bucket, if it has one. No request can
+ * Returns the fields with which an upload replaces the default retention of the bucket, if it has one. No request can
  * change the mode of that lock or shorten it, and it would keep a file that fails its verification for its whole time.
  */
-export async function uploadLock(bucket: S3Bucket): Promise<Record<string, string>> {
-  const xml = await lockSettings(bucket).catch(recover("", "NOT_FOUND", "FAILED"));
-  if (elementIn(xml, "Mode") === "") return {};
-  const until = new Date((bucket.serverMs ?? Date.now()) + dayMs).toISOString();
-  return { "x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-retain-until-date": until };
+export async function uploadLock(bucket: S3Bucket) {
+  const settings = await lockSettings(bucket).catch(recover(null, "NOT_FOUND", "FAILED"));
+  if (settings?.Rule?.DefaultRetention?.Mode === undefined) return {};
+  const until = new Date((bucket.serverMs ?? Date.now()) + dayMs);
+  return { ObjectLockMode: "COMPLIANCE", ObjectLockRetainUntilDate: until } as const;
 }
 
 /** Returns whether the bucket has Object Lock; null if the server or the key does not say. */
 export function hasObjectLock(bucket: S3Bucket): Promise<boolean | null> {
   return lockSettings(bucket)
-    .then((xml) => elementIn(xml, "ObjectLockEnabled") === "Enabled", recover(false, "NOT_FOUND"))
+    .then(({ ObjectLockEnabled }) => ObjectLockEnabled === "Enabled", recover(false, "NOT_FOUND"))
     .catch(recover(null, "FAILED"));
 }
 
 /** Returns the end of the lock, or 0. A lock in the mode `GOVERNANCE` does not count, because some keys can lift it. */
 export async function readLock(bucket: S3Bucket, { path, id }: FirstVersion): Promise<number> {
-  const xml = await bucket
-    .ask("read the lock of", path, (key) => bucket.send("GET", key, { retention: "", versionId: id }))
-    .catch(recover("", "NOT_FOUND"));
-  return (elementIn(xml, "Mode") === "COMPLIANCE" && Date.parse(elementIn(xml, "RetainUntilDate"))) || 0;
+  const answer = await bucket
+    .ask("read the lock of", path, (object) =>
+      bucket.client.send(new GetObjectRetentionCommand({ ...object, VersionId: id })),
+    )
+    .catch(recover(null, "NOT_FOUND"));
+  return (answer?.Retention?.Mode === "COMPLIANCE" && answer.Retention.RetainUntilDate?.getTime()) || 0;
 }
 
 /** Locks a version until `untilMs`, and returns the end of the lock as the server then reports it. */
 export async function extendLock(bucket: S3Bucket, version: FirstVersion, untilMs: number): Promise<number> {
   const { path, id } = version;
-  const until = new Date(untilMs).toISOString();
-  const body = `<Retention xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Mode>COMPLIANCE</Mode><RetainUntilDate>${until}</RetainUntilDate></Retention>`;
+  const lock = { VersionId: id, Retention: { Mode: "COMPLIANCE", RetainUntilDate: new Date(untilMs) } } as const;
   const refusal = await bucket
-    .ask("lock", path, (key) => bucket.send("PUT", key, { retention: "", versionId: id }, body))
+    .ask("lock", path, (object) => bucket.client.send(new PutObjectRetentionCommand({ ...object, ...lock })))
     .then(
       () => undefined,
       (error: unknown) => error,
@@ -144,8 +167,4 @@ export async function extendLock(bucket: S3Bucket, version: FirstVersion, untilM
       next: "Use a server that supports Object Lock in the mode COMPLIANCE.",
     })
   );
-}
-
-function elementIn(xml: string, name: string): string {
-  return new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? "";
 }

@@ -1,11 +1,14 @@
 /** The rules and failures of S3 services (row D10). */
 
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { partBytesFor, S3Store } from "../../../src/backup/s3/s3-store.ts";
+import { S3Bucket } from "../../../src/backup/s3/s3-bucket.ts";
+import { extendLock, listVersions } from "../../../src/backup/s3/s3-versions.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { sampleBytes } from "../../seeds.ts";
 import { refusal, type Step, StrictS3 } from "./strict-s3.ts";
@@ -113,4 +116,73 @@ test("a certificate is trusted if the system trusts its authority", async (conte
   await expect(list()).rejects.toThrow("its certificate is not trusted");
   vi.stubEnv("SSL_CERT_FILE", cert);
   expect(await list()).toEqual([]);
+});
+
+test("a list has all its pages, and one that is cut off without a next page is none", async () => {
+  const { server, store } = await start();
+  server.pageEntries = 2;
+  const names = ["a", "b", "c", "007", "e"];
+  for (const name of names) server.objects.set(`folder/${name}`, small);
+  expect((await store.list("s3://bucket/folder")).map(({ name }) => name)).toEqual(names);
+  server.intercept = () => [200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>"];
+  await expect(store.list("s3://bucket/folder")).rejects.toMatchObject({ code: "UNREACHABLE" });
+});
+
+test("an ordinary list in place of versions is no bucket without files", async () => {
+  const { server, store } = await start();
+  server.objects.set("folder/file", small);
+  expect(await listVersions(store.bucket, "s3://bucket/folder/")).toBeNull();
+});
+
+test("a redirect is not followed", async () => {
+  const { server, store } = await start();
+  server.intercept = () => [307, "", { location: "/other" }];
+  await expect(store.list("s3://bucket/folder")).rejects.toThrow("status 307");
+  expect(server.requests).toHaveLength(1);
+});
+
+test("requests take the time of a server that refuses ours, with one warning", async () => {
+  const { server, upload, waits } = await start();
+  server.aheadMs = 2 * 3_600_000;
+  expect(await upload(small)).toBe(true);
+  expect(waits).toEqual([expect.stringContaining("correct the clock that is wrong")]);
+  expect(server.requests).toHaveLength(4);
+});
+
+test.for(["us-east-1", "my_region", "fips-lab", "auto"])("a lock has MD5, and is signed for %s", async (region) => {
+  const server = new StrictS3();
+  const bucket = new S3Bucket(path, { ...(await server.start()), region });
+  const xml = "<Mode>COMPLIANCE</Mode><RetainUntilDate>2030-01-01T00:00:00Z</RetainUntilDate>";
+  server.intercept = () => [200, `<Retention>${xml}</Retention>`];
+  const version = { path, id: "null", bytes: 1, receivedMs: 0, state: "current", ownMarkers: [] } as const;
+  expect(await extendLock(bucket, version, Date.UTC(2030, 0))).toBe(Date.UTC(2030, 0));
+  const { headers } = server.requests[0]!;
+  expect(headers.authorization).toMatch(new RegExp(`/${region}/s3/aws4_request, SignedHeaders=.*content-md5`));
+  expect(Object.keys(headers).join()).not.toContain("checksum");
+});
+
+test("the client reads no variable and no file of AWS", async () => {
+  const server = new StrictS3();
+  const program = `
+    const { default: fs } = await import("node:fs/promises");
+    const read = [];
+    const readFile = fs.readFile;
+    fs.readFile = (file, ...more) => (/aws.(config|credentials)/.test(file) && read.push(file), readFile(file, ...more));
+    (await import("node:module")).syncBuiltinESMExports();
+    // The SDK asks for three variables when it loads, none of which changes a request.
+    const note = (env, name) => (/^_?(AWS|X_AMZN)_(?!LAMBDA_(NODEJS|BENCHMARK)|SDK_JS_NODE_VERSION)/.test(String(name)) && read.push(name), env[name]);
+    process.env = new Proxy(process.env, { get: note, has: (env, name) => note(env, name) !== undefined });
+    const { S3Store } = await import("${new URL("../../../src/backup/s3/s3-store.ts", import.meta.url)}");
+    const store = new S3Store("${path}", ${JSON.stringify(await server.start())});
+    const draft = await store.create("${path}");
+    await draft.append(Buffer.from("content"));
+    await draft.publish(async () => (await store.open("${path}")).read(0, 7));
+    await store.list("s3://bucket/folder");
+    await store.remove("${path}");
+    console.log(JSON.stringify([...new Set(read)]));`;
+  // Should a later SDK ask for metadata, then only the server of this test.
+  const env = { ...process.env, AWS_EC2_METADATA_SERVICE_ENDPOINT: (await server.start()).endpoint };
+  const args = ["--input-type=module", "--eval", program];
+  expect(await promisify(execFile)(process.execPath, args, { env, timeout: 60_000 })).toEqual({ stdout: "[]\n", stderr: "" });
+  expect(server.requests).toHaveLength(7);
 });

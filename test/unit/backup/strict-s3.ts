@@ -25,6 +25,10 @@ export class StrictS3 {
   readonly archived = new Set<string>();
   readonly locked = new Set<string>();
   isVersioned = false;
+  /** How far its clock is ahead. */
+  aheadMs = 0;
+  pageEntries = 1_000;
+  readonly requests: IncomingMessage[] = [];
   /** May answer in place of the server; `proceed` carries the request out. */
   intercept: (step: Step, proceed: () => Reply) => Reply = (_step, proceed) => proceed();
   readonly #uploads = new Map<string, Buffer[]>();
@@ -43,14 +47,31 @@ export class StrictS3 {
     const url = new URL(request.url ?? "", "http://s3.invalid");
     const body = Buffer.concat(await request.toArray());
     const step = stepOf(request.method ?? "", url.searchParams);
-    const [status, content, headers] = this.intercept(step, () => this.#reply(step, url, request, body));
-    response.writeHead(status, headers).end(content);
+    this.requests.push(request);
+    const [status, content, headers] =
+      this.#refusalOf(request) ?? this.intercept(step, () => this.#reply(step, url, request, body));
+    response.writeHead(status, { date: new Date(Date.now() + this.aheadMs).toUTCString(), ...headers }).end(content);
+  }
+
+  /** Many servers know none of the newer checksums. */
+  #refusalOf({ headers }: IncomingMessage): Reply | undefined {
+    if (Object.keys(headers).some((name) => name.includes("checksum"))) return refusal(501, "NotImplemented");
+    const signed = String(headers["x-amz-date"]).replace(/(....)(..)(..T..)(..)/, "$1-$2-$3:$4:");
+    const isOnTime = Math.abs(Date.now() + this.aheadMs - Date.parse(signed)) < 900_000;
+    return isOnTime ? undefined : refusal(403, "RequestTimeTooSkewed");
   }
 
   #reply(step: Step, { pathname, searchParams: query }: URL, { headers }: IncomingMessage, body: Buffer): Reply {
     const key = pathname.split("/").slice(2).join("/");
     const id = query.get("uploadId") ?? randomUUID();
-    if (step === "list") return [200, this.#listing(query.has("uploads") ? null : (query.get("prefix") ?? ""))];
+    if (step === "list")
+      return [
+        200,
+        this.#listing(
+          query.has("uploads") ? null : (query.get("prefix") ?? ""),
+          Number(query.get("continuation-token")),
+        ),
+      ];
     if (step === "begin") {
       this.#uploads.set(id, []);
       return [200, `<InitiateMultipartUploadResult><UploadId>${id}</UploadId></InitiateMultipartUploadResult>`];
@@ -86,15 +107,18 @@ export class StrictS3 {
     return [204, "", this.isVersioned ? { "x-amz-delete-marker": "true" } : {}];
   }
 
-  #listing(prefix: string | null): string {
+  #listing(prefix: string | null, first: number): string {
     const found = [...this.objects].filter(([key]) => prefix !== null && key.startsWith(prefix));
     const contents = found.map(([key, { length }]) => `<Contents><Key>${key}</Key><Size>${length}</Size></Contents>`);
-    return `<ListBucketResult><IsTruncated>false</IsTruncated>${contents.join("")}</ListBucketResult>`;
+    const end = first + this.pageEntries;
+    const next = end < found.length ? `<NextContinuationToken>${end}</NextContinuationToken>` : "";
+    const page = contents.slice(first, end).join("");
+    return `<ListBucketResult><IsTruncated>${next !== ""}</IsTruncated>${next}${page}</ListBucketResult>`;
   }
 }
 
 function stepOf(method: string, query: URLSearchParams): Step {
   if (query.has("uploadId")) return method === "PUT" ? "part" : method === "POST" ? "complete" : "abort";
-  if (method === "GET") return query.has("uploads") || query.has("list-type") ? "list" : "read";
+  if (method === "GET") return ["uploads", "list-type", "versions"].some((name) => query.has(name)) ? "list" : "read";
   return method === "POST" ? "begin" : method === "HEAD" ? "head" : "delete";
 }
