@@ -10,7 +10,7 @@ import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import { pieceOf, type Section, SectionClient, type SectionRequest, type VolumePiece } from "../system/disk-section.ts";
-import { fallBack } from "../system/expected-errors.ts";
+import { fallBack, recover } from "../system/expected-errors.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
@@ -160,6 +160,13 @@ class VmReader {
       return null;
     };
     const image = withImage === true ? await this.#imageOf(spec).catch(withoutImage) : null;
+    let parts = imageFiles(image);
+    // A VM that has its own disk starts without that of its image.
+    if (diskBytes > 0 && (await this.#isLost(image, "image-disk"))) {
+      parts = parts.filter(({ part }) => part !== "image-disk");
+      const lack = `it lacks the disk of the image ${spec.image}, which no node can send and a restore does not need`;
+      warning = [warning, lack].filter(Boolean).join("; ");
+    }
     const base = this.#base;
     const head: ArchiveHead = {
       blixard: "vm",
@@ -169,7 +176,7 @@ class VmReader {
       uuid,
       spec,
       frozen,
-      files: [...imageFiles(image), ...(diskBytes === 0 ? [] : [{ part: "disk", bytes: diskBytes } as const])],
+      files: [...parts, ...(diskBytes === 0 ? [] : [{ part: "disk", bytes: diskBytes } as const])],
       ...(image === null ? {} : { image }),
       ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),
       ...(schedule === undefined ? {} : { schedule }),
@@ -231,9 +238,23 @@ class VmReader {
     return until;
   }
 
+  #isInBase(part: ArchivedFile["part"], sha256: string): boolean {
+    const { files = [], image = null } = this.#base?.head ?? {};
+    return files.some((file) => file.part === part) && blobOf(image, part)?.sha256 === sha256;
+  }
+
+  /** Returns whether the image has this file, and neither the base nor a node can provide it. */
+  async #isLost(image: ArchivedImage | null, part: ArchivedFile["part"]): Promise<boolean> {
+    const blob = blobOf(image, part);
+    if (blob === undefined || this.#isInBase(part, blob.sha256)) return false;
+    const lastByte = { sha256: blob.sha256, offset: Math.max(0, blob.bytes - 1), anywhere: true };
+    const pieces = this.#daemon.stream((client, options) => client.image.fetch(lastByte, options));
+    return Array.fromAsync(pieces).then(() => false, recover(true, "UNREACHABLE", "NOT_FOUND", "TIMEOUT"));
+  }
+
   async #copyImageFile(writer: ArchiveWriter, file: ArchivedFile, image: ArchivedImage | null): Promise<void> {
     const sha256 = blobOf(image, file.part)?.sha256 ?? "";
-    if (this.#base !== null && blobOf(this.#base.head.image ?? null, file.part)?.sha256 === sha256)
+    if (this.#base !== null && this.#isInBase(file.part, sha256))
       return writer.keepAll(file.part, 0, piecesOf(file), this.#base);
     let chunkIndex = 0;
     let rest: Buffer = Buffer.alloc(0);

@@ -1,13 +1,14 @@
 /** `vm restore` and `vm import`: create a VM from its archive. If that fails, nothing of the VM remains. */
 
 import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
+import { builtInImage, type ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { type ArchiveHead, pieceBytes } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal } from "../client/disks/volume-sending.ts";
 import { guestOf, hasOriginal, withOwnMachineId, withSameMachineId } from "./copy-identity.ts";
-import { copyOf, liftedPin, type Wishes, withIdentity } from "./copy-settings.ts";
+import { type Copy, copyOf, liftedPin, type Wishes, withIdentity } from "./copy-settings.ts";
 import type { CopiedVm } from "./copy-notes.ts";
 import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "../client/disks/image-import.ts";
@@ -88,10 +89,8 @@ export async function restoreVm(
   });
   const fitted = await copyInProject(daemon, saved, options, head);
   await options.permit?.(fitted.spec);
-  const original: VmSpec = {
-    ...fitted.spec,
-    ...(head.image === undefined ? {} : await provideImage(daemon, archive, head.image, progress)),
-  };
+  const imaged = await withImage(daemon, archive, fitted.spec, progress);
+  const original = imaged.spec;
   const { lacksPool = false, isCephPool = false } = await poolOfCopy(daemon, original);
   const { spec, leftOut } = await copyOf(original, {
     publish,
@@ -117,22 +116,59 @@ export async function restoreVm(
     isForTeam: options.team !== undefined,
   };
   const created = await createVmWithVolume(daemon, wanted, (send) => sendPieces(archive, chunkIndexes, send, progress));
-  return { spec, leftOut: [...fitted.leftOut, ...leftOut, ...liftedPin(spec, created)], created, machineId };
+  return {
+    spec,
+    leftOut: [...fitted.leftOut, ...imaged.leftOut, ...leftOut, ...liftedPin(spec, created)],
+    created,
+    machineId,
+  };
 }
 
-/** Returns the image of the VM as this cluster names it. Imports it if no image has the same content. */
-async function provideImage(
+/** Gives the VM its image as this cluster names it. An archive may lack the disk of the image, which was lost. */
+async function withImage(
+  daemon: DaemonSession,
+  archive: VmArchive,
+  spec: VmSpec,
+  progress: ProgressReport,
+): Promise<Copy> {
+  const { image, files } = archive.head;
+  if (image === undefined) return { spec, leftOut: [] };
+  const { images } = await daemon.read((client, options) => client.image.list({ read: { consistent: true } }, options));
+  // Release 0.2.0 gave different ISO images one digest, so their manifests decide.
+  const find = (manifest: ImageManifest, digest?: string) =>
+    images.find((one) =>
+      manifest.iso === undefined && digest !== undefined
+        ? one.digest === digest
+        : one.manifest === JSON.stringify(manifest),
+    );
+  const using = (found: NamedImage) => ({ ...spec, image: found.name as VmSpec["image"], imageDigest: found.digest });
+  const same = find(image.manifest, image.digest);
+  if (same !== undefined) return { spec: using(same), leftOut: [] };
+  const { disk, ...manifest } = image.manifest;
+  if (disk === undefined || files.some(({ part }) => part === "image-disk"))
+    return { spec: using(await addImage(daemon, archive, image, images, progress)), leftOut: [] };
+  if (manifest.boot === undefined || manifest.iso !== undefined) {
+    const rest = find(manifest) ?? (await addImage(daemon, archive, { ...image, manifest }, images, progress));
+    const text = `the disk of the image ${rest.name}, which the backup lacks; the VM has its own`;
+    return { spec: using(rest), leftOut: [{ setting: "image", text }] };
+  }
+  const { imageDigest: _, ...own } = spec;
+  const text = `the image ${image.name}, which the backup lacks; the VM boots from its own disk, and counts as ready like an imported one`;
+  return {
+    spec: { ...own, image: builtInImage as VmSpec["image"], boot: manifest.boot },
+    leftOut: [{ setting: "image", text }],
+  };
+}
+
+type NamedImage = Pick<ArchivedImage, "name" | "digest">;
+
+async function addImage(
   daemon: DaemonSession,
   archive: VmArchive,
   { name, digest, manifest }: ArchivedImage,
+  images: readonly NamedImage[],
   progress: ProgressReport,
-): Promise<Pick<VmSpec, "image" | "imageDigest">> {
-  const { images } = await daemon.read((client, options) => client.image.list({ read: { consistent: true } }, options));
-  // Release 0.2.0 gave different ISO images one digest, so their manifests decide.
-  const same = images.find((image) =>
-    manifest.iso === undefined ? image.digest === digest : image.manifest === JSON.stringify(manifest),
-  );
-  if (same !== undefined) return { image: same.name as VmSpec["image"], imageDigest: same.digest };
+): Promise<NamedImage> {
   const isTaken = images.some((image) => image.name === name);
   const chosen = isTaken ? `${name.slice(0, 50)}-${(manifest.iso?.sha256 ?? digest).slice(0, 8)}` : name;
   for (const { part } of archive.head.files.filter((file) => file.part !== "disk")) {
@@ -154,5 +190,5 @@ async function provideImage(
       client.image.add({ request, name: chosen, manifest: JSON.stringify(manifest) }, options),
     { defaultMs: checkMs(bytes) },
   );
-  return { image: chosen as VmSpec["image"], imageDigest: added.digest };
+  return { name: chosen, digest: added.digest };
 }

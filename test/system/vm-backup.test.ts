@@ -1,6 +1,6 @@
 /** VMs are backed up, restored, and imported by another cluster, with their disks (row D6). */
 
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   closeSync,
@@ -10,6 +10,7 @@ import {
   readSync,
   readdirSync,
   readFileSync,
+  rmSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -284,3 +285,51 @@ test(
   },
   waitMs,
 );
+
+test("VMs whose images have died with their machine are exported, and start in another cluster", async ({ skip }) => {
+  skip(withoutQemu !== null, withoutQemu ?? "");
+  const own = await run.cluster(3, steadyVms);
+  await own.work();
+  const [n1, , n3] = own.nodes as [TestNode, TestNode, TestNode];
+  const disk = join(run.directory, "os.raw");
+  // A boot sector that prints a line with "!" on the serial port.
+  const sector = Buffer.from("baf803b00aeeb021eeb00aeef4ebfd".padEnd(1_020, "0") + "55aa", "hex");
+  writeFileSync(disk, Buffer.concat([sector], 2 ** 20));
+  await n3.json(["image", "import", disk, "--name", "os", "--memory", "16", "--ready", "!"]);
+  await n3.json(["image", "list"]); // creates the built-in image
+  const initrd = readdirSync(join(n3.dataDir, "images")).find((name) => name.endsWith(".cpio")) ?? "";
+  const files = [await findKernel("/boot"), join(n3.dataDir, "images", initrd), disk];
+  await n3.json(["image", "import", ...files, "--name", "direct"]);
+  for (const name of ["os", "direct"]) {
+    await n3.json(["vm", "create", name, "--image", name, "--disk", "2", "--offline", "--node", n3.name, "--wait"]);
+    await n3.json(["vm", "stop", name, "--force", "--wait"]);
+    await n3.json(["vm", "migrate", name, "--to", n1.name, "--wait"]);
+  }
+  const holders = async () => (await n1.json(["image", "list"])).images.find(({ name }: Json) => name === "direct");
+  await eventually(async () => (await holders()).holders.length === 2, 30_000, "the kernel has followed its VM");
+  await n3.kill9();
+  await own.leader();
+  // The two images have the same disk, and it has come with the kernel.
+  rmSync(join(n1.dataDir, "images/blobs", createHash("sha256").update(readFileSync(disk)).digest("hex")));
+
+  const other = await run.cluster(1, steadyVms);
+  await other.work();
+  for (const name of ["os", "direct"]) {
+    const file = join(run.directory, `${name}.vm`);
+    expect((await n1.json(["vm", "export", name, file])).warning).toContain(`lacks the disk of the image ${name}`);
+    const { stderr } = succeeded(await other.any.cli(["vm", "import", file, "--start", "--wait"]));
+    expect(stderr).toMatch(new RegExp(`left out the .*image ${name}, which the backup lacks`));
+    expect(await other.vm(name)).toMatchObject({ observed: "running" });
+  }
+  await n1.json([
+    "vm",
+    "import",
+    join(run.directory, "os.vm"),
+    "--name",
+    "back",
+    "--node",
+    n1.name,
+    "--start",
+    "--wait",
+  ]);
+});

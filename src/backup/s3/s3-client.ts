@@ -31,7 +31,7 @@ export function createS3Client(access: S3Access, onDate: (timeMs: number) => voi
     region: "us-east-1",
     endpointProvider: ({ Bucket }) => ({
       url: new URL(`${access.endpoint}/${Bucket}`),
-      properties: { authSchemes: [{ name: "sigv4", signingName: "s3", signingRegion: access.region }] },
+      properties: { authSchemes: [{ name: "sigv4", signingName: "s3", signingRegion: access.region, properties: {} }] },
     }),
     credentials: { accessKeyId: access.accessKey, secretAccessKey: access.secretKey },
     requestHandler: { handle: (request: SdkRequest) => exchange(outbound, access.endpoint, request, onDate) },

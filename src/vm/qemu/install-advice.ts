@@ -24,7 +24,7 @@ export function kernelAdvice(osRelease = readOsRelease()): string {
   if (!/ubuntu|debian/.test(family))
     return `Unpack a kernel with virtio modules into ${unpackedKernels}: boot/vmlinuz-VERSION and lib/modules/VERSION.`;
   const name = family.includes("ubuntu") ? "linux-image-virtual" : "linux-image-cloud-amd64";
-  const packages = `apt-cache depends --recurse --important ${name} | grep -E '^linux-(image|modules)-[0-9]'`;
+  const packages = `apt-cache depends --recurse --important ${name} | grep -E '^linux-(image|binary|modules)-[0-9]'`;
   const unpack = `for deb in *.deb; do dpkg-deb -x $deb ${unpackedKernels}; done`;
   return `Unpack a kernel for guests, which this machine does not boot. Run as root: cd "$(mktemp -d)" && apt-get download $(${packages}) && ${unpack}`;
 }

@@ -1,12 +1,13 @@
 /**
  * Fetches the images of the VMs that may fail over to this worker: their replica is here, or it reaches their pool in
- * Ceph. At the failover, the only other holder of the image may be the machine that was lost.
+ * Ceph. At the failover, the only other holder of the image may be the machine that was lost. The same holds for a VM
+ * that has come here while it was stopped, so that no start has fetched its image.
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
 import { lacksBootFiles, missingImage } from "../../machine/decisions/failover/takeover.ts";
 import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
-import { getVmByUuid, listImages, successorOf } from "../../machine/state/query.ts";
+import { getVmByUuid, listImages, listVms, successorOf } from "../../machine/state/query.ts";
 import { listCephVolumes, reachesPool } from "../../machine/state/ceph-volumes.ts";
 import { pause } from "./replica.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
@@ -25,7 +26,8 @@ function missingImages({ machine, options: { self } }: Worker): readonly ImageRe
   const inCeph = listCephVolumes(machine).filter(
     ({ state, pool }) => state === "used" && reachesPool(machine, self, pool),
   );
-  return [...copied, ...inCeph.map(({ uuid }) => uuid)].flatMap((uuid) => {
+  const resting = listVms(machine, self).filter(({ desired }) => desired === "stopped");
+  return [...copied, ...[...inCeph, ...resting].map(({ uuid }) => uuid)].flatMap((uuid) => {
     const vm = getVmByUuid(machine, uuid);
     return (vm && missingImage(machine, vm, self)) ?? [];
   });

@@ -121,7 +121,9 @@ async function* fetchFromHolder(
     imageParts.some((part) => manifest[part]?.sha256 === sha256),
   );
   const holders = image?.holders ?? [];
-  if (holders.length === 0 || holders.includes(self)) {
+  // A worker that has started a VM has its kernel, also if it does not hold the whole image.
+  const blob = imageParts.map((part) => image?.manifest[part]).find((one) => one?.sha256 === sha256);
+  if (blob === undefined || holders.length === 0 || holders.includes(self) || (await images.store.has(blob))) {
     for await (const data of images.store.read(sha256, offset)) yield { data };
     return;
   }

@@ -37,6 +37,16 @@ test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool
   expect(run.ask(pools("n2", reportedPool("big")))).toEqual(["keep-image"]);
 });
 
+test("the worker of a stopped VM fetches its kernel before a start needs it", () => {
+  const run = new Scenario("n2", takeoverLevel);
+  run.deferred.add("keep-image");
+  run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
+  const stopped = (vm: string, node: string): Command =>
+    ({ ...create(vm, { node, diskMib: 8, driver: "qemu", image: image.name }), start: false }) as Command;
+  expect(run.ask(stopped("far", "n1"))).not.toContain("keep-image");
+  expect(run.ask(stopped("near", "n2"))).toContain("keep-image");
+});
+
 test("a copy leaves a worker that could not start the VM, but only for one that could", () => {
   const run = new Scenario("n1", takeoverLevel);
   run.deferred.add("watch-link");
