@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
 import { WritingVm } from "../chaos/writing-vm.ts";
@@ -134,6 +135,8 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a replica whose worker is 
     expect([(await cluster.vm("db")).observed, fileOn(next).equals(fileOn(owner))]).toEqual(["paused", true]);
     await says("vm", "resume", "db", "--wait");
     await expectAllOn(next);
+    // QEMU may still hold back an event of the former link, so a stop within two seconds is followed by a comparison.
+    await delay(2_000);
     await says("vm", "restart", "db", "--wait");
     await expectAllOn(next);
     expect([await exclusions(), (await says("vm", "status", "db")).includes("damage")]).toEqual([before, false]);
