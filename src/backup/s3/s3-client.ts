@@ -64,7 +64,7 @@ export function createS3Client(access: S3Access, onDate: (timeMs: number) => voi
   return client;
 }
 
-/** Buckets with Object Lock demand a checksum, and MD5 is the only one that all servers know. The signature covers it. */
+/** Buckets with Object Lock demand a checksum, and all servers know only MD5. The signature covers it. */
 function useMd5({ method, headers, body }: SdkRequest): void {
   for (const name of Object.keys(headers)) if (/^x-amz-(?:sdk-)?checksum-/.test(name)) delete headers[name];
   if (method !== "PUT" || body === undefined) return;

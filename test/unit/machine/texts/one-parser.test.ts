@@ -36,11 +36,13 @@ function searchesIn(code: string): readonly string[] {
 /** By reason, the files that may search, and how often. */
 const exceptions: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   "the words are those of a library or a standard": {
+    "backup/files/left-out.ts": 1,
     "base/pem-certificates.ts": 1,
     "forms/cloud-config.ts": 2,
     "forms/settings-file.ts": 2,
     "forms/usage-error.ts": 1,
     "importers/file-tool.ts": 1,
+    "system/lost-files.ts": 1,
   },
   "grpc-js passes on only the text of a failed handshake, which has a constant of this process": {
     "client/logins/clock-difference.ts": 1,

@@ -49,6 +49,7 @@ test("a field that looks like a program or a path on a worker has a rule, or is 
     "HealthCheck.path", // of a URL
     "TraceRequest.file", // a name among the traces
     "RestoreBackupRequest.file", // a name in the target of a schedule
+    "ForgetBackupsRequest.files", // names in the catalogue of the cluster; no file is touched
     ...["Begin", "Continue", "End"].map((verb) => `${verb}ValidationRequest.run`), // an id
   ];
   const suspects: string[] = [];

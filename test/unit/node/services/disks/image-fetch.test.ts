@@ -27,6 +27,7 @@ test("if the node that sends an image fails, the next one continues", async () =
     clusterId: () => "c",
     self: "n1",
     dialNode,
+    images: { store: { has: async () => false } },
     groupMember: { machine: { images: { keys: () => ["web"], get: () => image } } },
   } as unknown as ImageServiceParts;
   const pieces: Buffer[] = [];
