@@ -2,13 +2,26 @@
 
 /**
  * Machine code for the BIOS, which loads it at 0x7c00. At each tick of the clock it sends the bytes behind it to port
- * 0x3f8, up to a zero. The BIOS itself still writes there when the boot loader begins.
+ * 0x3f8, up to a zero. The BIOS itself still writes there when the boot loader begins. The power button switches the
+ * machine off, so that a stop need not wait for Ctrl-Alt-Del.
+ *
+ *            xor ax, ax; mov ds, ax; sti; mov dx, 0x602; mov ax, 0x100; out dx, ax
+ *     again: mov si, text; mov dx, 0x3f8
+ *     print: lodsb; test al, al; jz wait; out dx, al; jmp print
+ *     wait:  hlt; mov dx, 0x600; in ax, dx; test ah, 1; jz again
+ *            mov dx, 0x604; mov ax, 0x2000; out dx, ax; jmp again
  */
-const bootLoader = Buffer.from("31c08ed8fbbe167cbaf803ac84c07403eeebf8f4ebef", "hex");
+const bootLoader = Buffer.from(
+  "31c08ed8fbba0206b80001efbe2d7cbaf803ac84c07403eeebf8f4ba0006edf6c40174e8ba0406b80020efebdf",
+  "hex",
+);
 
-export function bootDisk(text: string, bytes = 1024 * 1024): Buffer {
+/** The same without the power button. */
+export const deafLoader = Buffer.from("31c08ed8fbbe167cbaf803ac84c07403eeebf8f4ebef", "hex");
+
+export function bootDisk(text: string, bytes = 1024 * 1024, loader = bootLoader): Buffer {
   const disk = Buffer.alloc(bytes);
-  Buffer.concat([bootLoader, Buffer.from(`${text}\0`, "latin1")]).copy(disk);
+  Buffer.concat([loader, Buffer.from(`${text}\0`, "latin1")]).copy(disk);
   disk.writeUInt16BE(0x55aa, 510);
   return disk;
 }

@@ -9,7 +9,7 @@ import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync 
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { isoImage } from "../../src/vm/images/iso-image.ts";
-import { bootDisk, bootIso } from "./boot-disk.ts";
+import { bootDisk, bootIso, deafLoader } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";
@@ -156,7 +156,7 @@ test.skipIf(reason !== null)(
   "a VM boots from a qcow2 disk, gets its size, and is up when it asks for a login",
   async () => {
     const [n1] = cluster.nodes as [TestNode];
-    const disk = write("boot.raw", bootDisk("\r\ncloud login: ", 3 * 1024 * 1024));
+    const disk = write("boot.raw", bootDisk("\r\ncloud login: ", 3 * 1024 * 1024, deafLoader));
     execFileSync("qemu-img", ["convert", "-O", "qcow2", "-c", disk, `${disk}.qcow2`]);
     await n1.json(["image", "import", `${disk}.qcow2`, "--name", "cloud"]);
     const waits = ["--wait", "--timeout", `${bootMs}ms`];

@@ -266,13 +266,13 @@ test(
     expect(await incidents()).toEqual([]);
 
     for (const name of fs.readdirSync(folder)) fs.rmSync(join(folder, name));
-    expect(await night()).toMatchObject({ status: 1, stderr: expect.stringContaining("earlier ones have vanished") });
+    expect(await night()).toMatchObject({ status: 1, stderr: expect.stringContaining("vanished from the target") });
     expect(fs.readdirSync(folder)).toEqual([basename((await backupsAt(node))[0].lastGood.file)]);
     expect((await node.json(["cluster", "health", "--members"])).warnings).toContainEqual(
-      expect.stringContaining("have vanished"),
+      expect.stringContaining("vanished from the target"),
     );
     const incident = await eventually(async () => (await incidents())[0], waitMs, "an incident begins");
-    expect(JSON.stringify(incident)).toMatch(/backup-failed.*have vanished/);
+    expect(JSON.stringify(incident)).toMatch(/backup-failed.*vanished from the target/);
     succeeded(await night());
   },
   2 * waitMs,
