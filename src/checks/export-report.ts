@@ -1,4 +1,4 @@
-/** Runs `trace check-export --html`: checks an export also against the specification, and writes the page. */
+/** Runs `trace check-export`: checks an export, replays its traces against the specification, and may write a page. */
 
 import { existsSync, mkdtempSync, readSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,7 +7,7 @@ import { readExport } from "../audit/export-reader.ts";
 import { ExportUnpacking } from "../audit/export-unpacking.ts";
 import { withFileSync } from "../system/open-file.ts";
 import { writeWholeSync } from "../system/whole-file.ts";
-import { conclusionOf } from "./audit-page/conclusion.ts";
+import { conclusionOf, hasReportedViolation } from "./audit-page/conclusion.ts";
 import { ExportSummary } from "./audit-page/export-summary.ts";
 import type { Findings, SpecificationCheck } from "./audit-page/findings.ts";
 import { pageBeginning, refusalPage, reportPage, unfinishedPage } from "./audit-page/report-page.ts";
@@ -19,14 +19,18 @@ import type { Answer } from "../cli/terminal/answer.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { detailOf, userErrorOf } from "../client/session/user-error.ts";
 import { printable } from "../client/values/printable.ts";
+import { compressedSuffix } from "../trace/reading/trace-bytes.ts";
 import { errorOf } from "../verify/check.ts";
 import { unmetRequirements } from "../verify/required-invariants.ts";
 import { checkedAnswer } from "./export-answers.ts";
-import { type ExportCheckOptions, requireFile } from "./export-check.ts";
 import { Interruption } from "./interruption.ts";
 
-export interface ExportReportOptions extends ExportCheckOptions {
-  readonly html: string;
+export interface ExportReportOptions {
+  /** Fingerprints of the authorities that the user trusts. */
+  readonly signer?: readonly string[] | undefined;
+  readonly unpack?: string | undefined;
+  readonly html?: string | undefined;
+  readonly replay: boolean;
   readonly specDirectory: string;
   /** The release of this program. */
   readonly release: string;
@@ -44,28 +48,32 @@ export async function reportExport(file: string, options: ExportReportOptions): 
   const { html, unpack, release, specDirectory } = options;
   const signers = (options.signer ?? []).map(parseFingerprint);
   requireFile(file);
-  if (!existsSync(dirname(html)))
+  if (html !== undefined && !existsSync(dirname(html)))
     throw new UserError("NOT_FOUND", `there is no directory ${dirname(html)}`, {
       next: "Name another file with --html.",
     });
-  writePageFile(html, unfinishedPage(file));
+  const writePage = (page: () => string): void => void (html === undefined || writePageFile(html, page()));
+  writePage(() => unfinishedPage(file));
   const temporary = mkdtempSync(join(tmpdir(), "blixard-export-"));
   let interruption: Interruption | undefined;
   try {
     const traces = unpack ?? join(temporary, "traces");
     const summary = new ExportSummary(join(temporary, "events.jsonl"));
-    const checked = readAndUnpack(file, signers, traces, summary);
+    const compress = unpack === undefined || html !== undefined || file.endsWith(compressedSuffix);
+    const unpacking = options.replay || unpack !== undefined ? new ExportUnpacking(traces, { compress }) : undefined;
+    const checked = readAndUnpack(file, signers, unpacking, summary);
     summary.finish();
+    if (!options.replay) return reportWithoutReplay({ checked, summary }, unpack);
     // Handle signals only from here on. Reading blocks the event loop, so a handler would have delayed Ctrl-C.
     interruption = new Interruption(undefined);
     const check = await checkWithProgress(traces, specDirectory, interruption.signal, checked.lines);
     const findings: Findings = { ...check, file, checked, summary, release, nowMs: Date.now() };
-    writePageFile(html, reportPage(findings));
+    writePage(() => reportPage(findings));
     return reportOf(findings, options);
   } catch (error) {
     if (interruption?.signal.aborted === true) return stoppedReport(interruption);
     const refusal = userErrorOf(error);
-    if (refusal?.exit === exitStatus.verificationFailed) writePageFile(html, refusalPage(file, refusal));
+    if (refusal?.exit === exitStatus.verificationFailed) writePage(() => refusalPage(file, refusal));
     throw error;
   } finally {
     interruption?.end();
@@ -76,22 +84,22 @@ export async function reportExport(file: string, options: ExportReportOptions): 
 function readAndUnpack(
   file: string,
   signers: readonly string[],
-  traces: string,
+  unpacking: ExportUnpacking | undefined,
   summary: ExportSummary,
 ): CheckedExport {
-  const unpacking = new ExportUnpacking(traces, { compress: true });
   try {
     const checked = readExport(file, {
       signers,
       onRecord: (record) => {
-        unpacking.add(record);
+        unpacking?.add(record);
         summary.add(record);
       },
     });
-    unpacking.finish();
+    unpacking?.finish();
     return checked;
   } catch (error) {
-    unpacking.discard();
+    // Remove the unpacked lines, so that `verify` cannot accept the lines of a refused export.
+    unpacking?.discard();
     throw error;
   }
 }
@@ -117,8 +125,7 @@ function checkWithProgress(
 function reportOf(findings: Findings, { html, unpack }: ExportReportOptions): ExportReport {
   const { checked, verdict, specification } = findings;
   const { title, sentence, reservations } = conclusionOf(findings);
-  const ofFile = checkedAnswer(checked, unpack);
-  const error = errorOf(verdict) ?? unmetRequirements(verdict, [])[0]?.error;
+  const error = errorOf(verdict) ?? unmetRequirements(verdict, [])[0]?.error ?? reportedError(findings);
   const check = {
     kind: verdict.kind,
     steps: verdict.steps,
@@ -127,18 +134,53 @@ function reportOf(findings: Findings, { html, unpack }: ExportReportOptions): Ex
     conclusion: `${title}. ${sentence}`,
     reservations: reservations.map(({ text }) => text),
   };
+  const lines = [
+    ...check.reservations.map((text) => `  ${text}`),
+    ...(html === undefined ? [] : [`The page is ${html}.`]),
+  ];
+  return reportWith(checkedAnswer(checked, unpack), { html, check }, error, lines);
+}
+
+function reportWithoutReplay(read: Pick<Findings, "checked" | "summary">, unpack: string | undefined): ExportReport {
+  const check = { kind: "skipped", conclusion: "The traces were not checked against the specification." };
+  return reportWith(checkedAnswer(read.checked, unpack), { check }, reportedError(read), []);
+}
+
+function reportWith(
+  ofFile: Answer,
+  fields: { readonly html?: string | undefined; readonly check: { readonly conclusion: string } },
+  error: UserError | undefined,
+  more: readonly string[],
+): ExportReport {
   const failure = error === undefined ? {} : { ok: false, error: detailOf(error) };
   const lines = [
-    check.conclusion,
+    fields.check.conclusion,
     ...(error === undefined ? [] : [`  ${error.message} (${error.code})`]),
-    ...check.reservations.map((text) => `  ${text}`),
-    `The page is ${html}.`,
+    ...more,
   ];
   const answer: Answer = {
-    json: { ...(ofFile.json as object), html, check, ...failure },
+    json: { ...(ofFile.json as object), ...fields, ...failure },
     text: (paint) => [ofFile.text(paint), "", ...lines.map(printable)].join("\n"),
   };
   return { answer, exit: error?.exit ?? exitStatus.ok };
+}
+
+function reportedError(read: Pick<Findings, "checked" | "summary">): UserError | undefined {
+  if (!hasReportedViolation(read)) return undefined;
+  return new UserError("INVARIANT_VIOLATED", "the cluster has reported a violation in the period of this export", {
+    next: "Read about it on the page that --html writes.",
+  });
+}
+
+function requireFile(path: string): void {
+  if (!existsSync(path))
+    throw new UserError("NOT_FOUND", `there is no file ${path}`, {
+      next: "Name a file that `trace export --audit` wrote.",
+    });
+  if (statSync(path).isDirectory())
+    throw new UserError("INVALID_ARGUMENT", `${path} is a directory, not an export`, {
+      next: "Name a file that `trace export --audit` wrote. `blixard verify` checks directories of traces.",
+    });
 }
 
 function stoppedReport(interruption: Interruption): ExportReport {

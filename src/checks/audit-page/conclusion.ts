@@ -50,12 +50,18 @@ export function unnamedGaps({ gaps }: Findings["summary"], verdict: Verdict): re
 }
 
 /** Whether the time is in the export's period. An export also contains acknowledgements from outside its period. */
-export function isInPeriod(timeMs: number, { checked: { head } }: Findings): boolean {
+export function isInPeriod(timeMs: number, { checked: { head } }: Pick<Findings, "checked">): boolean {
   return head.form !== clusterForm || (timeMs >= (head.period.fromMs ?? 0) && timeMs < head.period.toMs);
 }
 
+/** Whether the period has the report of a violation by the cluster itself, or its acknowledgement. */
+export function hasReportedViolation(read: Pick<Findings, "checked" | "summary">): boolean {
+  const { reportedViolations, acknowledgements } = read.summary;
+  return reportedViolations > 0 || acknowledgements.items.some(({ timeMs }) => isInPeriod(timeMs, read));
+}
+
 export function conclusionOf(findings: Findings): Conclusion {
-  const { verdict, checked, summary } = findings;
+  const { verdict, checked } = findings;
   const reservations = reservationsOf(findings);
   const steps = counted(checkedSteps(verdict), "recorded step");
   if (verdict.kind === "rejected") {
@@ -75,8 +81,7 @@ export function conclusionOf(findings: Findings): Conclusion {
     const sentence = `A recorded step violates ${which}, and the steps after it were not checked.`;
     return { tone: "bad", title: "Violation found", sentence, reservations };
   }
-  const isAcknowledged = summary.acknowledgements.items.some(({ timeMs }) => isInPeriod(timeMs, findings));
-  if (summary.reportedViolations > 0 || isAcknowledged) {
+  if (hasReportedViolation(findings)) {
     const sentence = `This check found no violation in ${steps}, but the cluster itself has reported one.`;
     return { tone: "bad", title: "Violation reported by the cluster", sentence, reservations };
   }

@@ -164,11 +164,21 @@ describe("an export that the specification accepts", () => {
     const lines = [{ node: n1, seq: 9_000, law: "AssertionsWereTrue" }];
     const acknowledgements = [{ timeMs, by: "alice", text: "n1 was only cut off", lines }];
     const period = { fromMs: startMs, toMs: signedMs };
-    const { title, text } = await checkText(exportOf({ head: { ...head, period }, acknowledgements }));
-    expect(title).toBe(expected);
+    const { exit, title, text } = await checkText(exportOf({ head: { ...head, period }, acknowledgements }));
+    expect([title, exit]).toEqual([expected, timeMs > startMs ? 8 : 0]);
+    for (const flags of [[], ["--no-replay"]])
+      expect((await blixard("trace", "check-export", file, ...flags)).exit).toBe(exit);
     expect(text).toContain(
       `“a machine that was declared dead runs no VM” in line 9000 of ${nameOf(n1)} n1 was only cut off`,
     );
+  });
+
+  test("has its verdict without a page too, unless the user skips the replay", async () => {
+    await blixard("trace", "export", "--audit", file, samplePath("rejected/leader-without-votes"));
+    const run = (...flags: string[]) => blixard("trace", "check-export", file, ...flags);
+    expect(await run()).toMatchObject({ exit: 8, stdout: expect.stringContaining("Violation found") });
+    expect(await run("--no-replay")).toMatchObject({ exit: 0, stdout: expect.stringContaining("were not checked") });
+    expect((await run("--no-replay", "--html", `${file}.html`)).exit).toBe(2);
   });
 
   test("in the former format gets its VMs from the traces, and claims no period", async () => {

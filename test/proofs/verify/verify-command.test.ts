@@ -91,7 +91,10 @@ test("an export for TLC, and evidence with its check", async () => {
   const evidence = join(scratch, "evidence.jsonl");
   const written = await blixard("trace", "export", "--audit", evidence, "--redact", good, "--json");
   const checked = await blixard("trace", "check-export", evidence, "--json");
-  expect([written.exit, JSON.parse(checked.stdout)]).toEqual([0, JSON.parse(written.stdout)]);
+  expect([written.exit, JSON.parse(checked.stdout)]).toEqual([
+    0,
+    { ...JSON.parse(written.stdout), check: expect.objectContaining({ kind: "accepted" }) },
+  ]);
   const unpacked = join(scratch, "unpacked");
   expect((await blixard("trace", "check-export", evidence, "--unpack", unpacked)).exit).toBe(0);
   expect(await blixard("verify", unpacked)).toMatchObject({

@@ -7,7 +7,7 @@ import { afterAll, expect, test } from "vitest";
 import { readExport } from "../../../src/audit/export-reader.ts";
 import { type ExportContent, exportText } from "../../../src/audit/export-writer.ts";
 import type { ExportEvent, ExportGap } from "../../../src/audit/records.ts";
-import { checkExport } from "../../../src/checks/export-check.ts";
+import { reportExport } from "../../../src/checks/export-report.ts";
 import { exportTrace } from "../../../src/checks/trace-export.ts";
 import { writeEvidence } from "../../../src/trace/exports/evidence.ts";
 import { ExportFile } from "../../../src/trace/exports/export-file.ts";
@@ -26,6 +26,9 @@ import {
   signed,
   signingNode,
 } from "./sample-export.ts";
+
+const checkExport = (path: string, flags: { unpack: string; signer?: string[] }) =>
+  reportExport(path, { ...flags, replay: false, specDirectory: "", release: "" });
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-records-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));

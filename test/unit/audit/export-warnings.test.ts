@@ -28,7 +28,7 @@ const lines = sampleLines.slice(0, 3);
 function check(text: string, ...flags: readonly string[]) {
   const file = join(directory, "export.jsonl");
   writeFileSync(file, text);
-  return blixard("trace", "check-export", file, ...flags);
+  return blixard("trace", "check-export", file, "--no-replay", ...flags);
 }
 
 const sign = (text: string): string => signed(text, authority.issue());
@@ -45,7 +45,7 @@ test.each<[string, Partial<ExportContent>, boolean]>([
   ["an event has removed it", { events: [removalOf(signingNode)] }, true],
   ["an event has removed another node", { events: [removalOf(others[0]!.node)] }, false],
 ])("the signer is a former member if %s", async (_title, changes, isFormer) => {
-  const text = sign(sampleText({ lines, ...changes }));
+  const text = sign(sampleText({ acknowledgements: [], lines, ...changes }));
   const { exit, stdout } = await check(text, "--signer", authority.fingerprint);
   expect(exit).toBe(0);
   expect(/^Warning: The signer, node \S+, is a former member/m.test(stdout)).toBe(isFormer);
@@ -76,14 +76,16 @@ test.each([
   ["end", "{", '{"gaps":0,', "gaps"],
 ])("a signed %s in which %s becomes %s is refused", async (kind, before, after, key) => {
   const { exit, stderr } = await check(
-    sign(withEdited(sampleText({ lines }), kind, (body) => body.replace(before, after))),
+    sign(withEdited(sampleText({ acknowledgements: [], lines }), kind, (body) => body.replace(before, after))),
   );
   expect(exit).toBe(8);
   expect(stderr).toContain(`it has the key "${key}" twice`);
 });
 
 test("a repeated key in the signature is refused, and spaces are not", async () => {
-  const text = sign(withEdited(sampleText({ lines }), "event", (body) => body.replaceAll('":', '" : ')));
+  const text = sign(
+    withEdited(sampleText({ acknowledgements: [], lines }), "event", (body) => body.replaceAll('":', '" : ')),
+  );
   expect((await check(text)).exit).toBe(0);
   const twice = text.replace('"signature","body":{', '"signature","body":{"authority":"AA==",');
   expect((await check(twice)).stderr).toContain('the key "authority" twice');
