@@ -2,6 +2,7 @@
 
 import type { TracedDiskChange, TraceLine } from "../../trace/event.ts";
 import { brokenCause } from "./broken-cause.ts";
+import { diskChangeText } from "./disk-rules.ts";
 import type { Facts } from "./state-facts.ts";
 import type { BrokenInvariant } from "../verdict.ts";
 
@@ -66,7 +67,7 @@ function ofDiskChanges({ index, diskChanges = [] }: Step<"Apply">, conjunct: str
       "NoFillOfNewer",
       `${entry} moves a disk over a copy with data of its own, or misstates the age of a copy`,
     );
-  if (conjunct.includes("IsDiskChange")) return named(diskChanges, "changes a disk in a way that its command may not");
+  if (conjunct.includes("IsDiskChange")) return named(diskChanges, diskChanges.map(diskChangeText).join("; or it "));
   if (!conjunct.includes("unfilled")) return undefined;
   const reports = diskChanges.filter(({ op }) =>
     ["volume-made", "volume-copied", "volume-in-sync", "volume-swap"].includes(op),

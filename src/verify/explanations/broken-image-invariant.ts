@@ -5,7 +5,10 @@ import type { BrokenInvariant } from "../verdict.ts";
 
 /** The keys are the names of the conditions in the specification's operator `Broken`. */
 const ofEntries: Readonly<Record<string, readonly [law: string, does: string]>> = {
-  life: ["ImageHasEntry", "creates, uses or gives up an image in a way that its command may not"],
+  life: [
+    "ImageHasEntry",
+    "breaks the order of an image: it is a draft, is used, is dropped, and is gone, each by its own command",
+  ],
   doubt: ["OneWriter", "uses an image of a recovered cluster without the writers in its metadata"],
   fence: ["OneWriter", "stops counting a writer that Ceph has not blocked, and that has not closed the image"],
   admission: ["OneWriter", "admits a process that has started before all other writers were fenced"],
@@ -19,7 +22,9 @@ export function brokenImageInvariant(line: TraceLine, conjunct: string): BrokenI
     if (conjunct.includes("ImagesAgree"))
       return { law: "VmsAgree", facts: `${line.node} and another node differ in what ${entry} does in Ceph` };
     const [invariant, does] = ofEntries[/"(\w+)" \\notin outcome\.broken/.exec(conjunct)?.[1] ?? ""] ?? [];
-    return invariant === undefined ? undefined : { law: invariant, facts: `${entry} ${does}` };
+    const changes = (line.imageChanges ?? []).map(({ op, image, state }) => `\`${op}\` leaves ${image} as ${state}`);
+    const which = invariant === "ImageHasEntry" ? ` (${changes.join("; ")})` : "";
+    return invariant === undefined ? undefined : { law: invariant, facts: `${entry} ${does}${which}` };
   }
   if (!("vm" in line)) return undefined;
   const { node } = line;

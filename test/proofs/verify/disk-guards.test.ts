@@ -8,6 +8,8 @@ import type { Name } from "../../../src/machine/model/records.ts";
 import { successorOf } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
+import { verifyLines } from "../../../src/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { append, type Files, find, type Line, type NewLine, type Location } from "../../conformance/sample-files.ts";
 import type { Steps } from "../simulation/pinned-vms.ts";
 import { CopyOperator, name as db, uuid as dbId } from "../simulation/replicas.ts";
@@ -305,4 +307,14 @@ test.each([
   const files = filesOf(runs[model]);
   lie(files);
   expect(await invariantBrokenBy(files)).toBe(invariant);
+});
+
+test("a wrong change of a disk is explained by its command, the copy and the rule", async () => {
+  const files = filesOf(runs.Replicas);
+  for (const change of applied<{ op: string }>(files, "diskChanges"))
+    if (change.op === "volume-in-sync") change.op = "volume-exclude";
+  const verdict = await verifyLines([...files.values()] as never, { specDirectory: ownSpecDirectory() });
+  expect(JSON.stringify(verdict)).toMatch(
+    /is `volume-exclude` of \S+, and changes the copy on \S+ from empty since entry \d+ to in-sync since entry \d+; but only the worker/,
+  );
 });
