@@ -169,6 +169,23 @@ Readmits(i, e) ==
     /\ origin.isShard /\ ToSet(e.voters) = Voters(i)
     /\ \E j \in Server \ Members(i) : ToSet(e.learners) = Learners(i) \cup {j}
 
+(* From level 10 on, the line has the request, and the new members are the *)
+(* former ones with that change.  The entry that is committed is this one. *)
+ChangesAsAsked(i, e) ==
+    Has(e, "asked") =>
+        LET kind     == e.asked.kind
+            named    == ToSet(e.asked.nodes)
+            entering == IF Has(e.asked, "entering") THEN ToSet(e.asked.entering) ELSE {}
+            Are(voters, learners) == ToSet(e.voters) = voters /\ ToSet(e.learners) = learners
+        IN  /\ kind = "replace" <=> e.event = "EnterJoint"
+            /\ kind = "replace" <=> Has(e.asked, "entering")
+            /\ kind # "replace" => Cardinality(named) = IF kind = "keep" THEN 0 ELSE 1
+            /\ CASE kind = "add-learner" -> named \cap Members(i) = {} /\ Are(Voters(i), Learners(i) \cup named)
+                 [] kind = "promote"     -> named \subseteq Learners(i) /\ Are(Voters(i) \cup named, Learners(i) \ named)
+                 [] kind = "demote"      -> named \subseteq Voters(i) /\ Are(Voters(i) \ named, Learners(i) \cup named)
+                 [] OTHER                -> /\ named \subseteq Members(i) /\ entering \subseteq Learners(i)
+                                            /\ Are((Voters(i) \ named) \cup entering, Learners(i) \ (named \cup entering))
+
 (* Below level 8, daemons also passed an expiry on to the next leader.     *)
 ExpiriesAreFresh(l, entries) ==
     expiries # <<>> /\ HasEvidence(applied[l]) =>
@@ -194,9 +211,10 @@ RaftAction(i, e) ==
                                                     IN  /\ ReportsAreMade(i, entries)
                                                         /\ ExpiriesAreFresh(i, entries)
                                                         /\ ClientRequest(i, entries)
-      [] e.event = "ChangeConfiguration"         -> IF Readmits(i, e) THEN \E j \in ToSet(e.learners) : Readmit(i, j)
-                                                    ELSE ChangeConfiguration(i, ToSet(e.voters), ToSet(e.learners))
-      [] e.event = "EnterJoint"                  -> EnterJoint(i, ToSet(e.voters), ToSet(e.learners))
+      [] e.event = "ChangeConfiguration"         -> /\ IF Readmits(i, e) THEN \E j \in ToSet(e.learners) : Readmit(i, j)
+                                                       ELSE ChangeConfiguration(i, ToSet(e.voters), ToSet(e.learners))
+                                                    /\ ChangesAsAsked(i, e)
+      [] e.event = "EnterJoint"                  -> EnterJoint(i, ToSet(e.voters), ToSet(e.learners)) /\ ChangesAsAsked(i, e)
       [] e.event = "LeaveJoint"                  -> LeaveJoint(i)
       [] e.event = "AppendEntries"               -> IF Resumed(i) THEN AppendAssumed(i, e) ELSE AppendEntriesAs(i, e)
       [] e.event = "HandleAppendEntriesRequest"  -> AnswersAsTold(i, e) /\ HandleAppendEntriesRequest(i, AppendEntriesIn(e), e.matchIndex)
@@ -687,11 +705,13 @@ RequestEvents == (ProcessEvents \ {"Apply", "AdoptVm"}) \cup {"AskDriver", "Paus
 
 AskAsTold(i, e) ==
     IF e.request \in DiskRequests
-    THEN /\ ~Has(e, "generation")
+    THEN /\ ~Has(e, "generation") /\ ~Has(e, "force")
          /\ AskAboutDisk(i, e.vm, e.uuid, IF Has(e, "image") THEN e.image ELSE "", e.request)
          /\ UNCHANGED guestState
     ELSE /\ ~Has(e, "image")
          /\ e.request = "launch" => HasRecordedDisk(i, e.uuid)
+         /\ Has(e, "force") => e.request = "stop"
+         /\ Has(e, "force") => ForcesWhatStands(i, e.uuid, e.force)
          /\ AskDriver(i, e.vm, e.uuid, e.request, IF Has(e, "generation") THEN e.generation ELSE 0)
 
 RequestAction(i, e) ==

@@ -43,6 +43,9 @@ MayResume(i, vm, uuid) ==
         /\ \/ Wants(i, vm, uuid, "running")
            \/ Wants(i, vm, uuid, "paused") /\ (StateOf(p) = "continuing" \/ MayBeUnseen(p))
 
+(* Without force, a driver resumes the guest so that it can shut down.     *)
+ForcesWhatStands(i, uuid, force) == force \/ StandingAt(i, uuid) = {}
+
 HasReasonToEnd(p) == KillsOf(p).reasons # {} \/ (~IsFollowed(p) /\ UnseenAt(p.server).isSameDaemon)
 
 (* An earlier daemon may have freed the process, and its VM may have left. *)

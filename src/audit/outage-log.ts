@@ -1,6 +1,6 @@
 /** Derives from the events of one VM when it did not run, although no user had stopped or paused it. */
 
-import { causeIn } from "../machine/texts/former-texts.ts";
+import { causeIn, matchText } from "../machine/texts/former-texts.ts";
 import type { ExportEvent, ExportOutage } from "./records.ts";
 
 type Cause = ExportOutage["cause"];
@@ -49,6 +49,8 @@ export class OutageLog {
     if (this.#returnedMs !== undefined && timeMs - this.#returnedMs > reportMs) this.#end(this.#returnedMs, "up");
     const cause = stops.get(what);
     if (what === "running") this.#end(timeMs, "up");
+    else if (what === "frozen")
+      this.#addFreeze(timeMs - Number(matchText(text, "vm-frozen")?.[1] ?? 0) * 1_000, timeMs);
     else if (what === "stop-asked" && causeIn(text) !== undefined) this.#begin(timeMs, "moved");
     else if (["stop-asked", "paused-asked", "delete-asked", "deleted"].includes(what))
       this.#end(this.#returnedMs ?? timeMs, "unwanted");
@@ -69,6 +71,14 @@ export class OutageLog {
   /** Call it at a gap, and after the last event. */
   breakOff(): void {
     this.#end(this.#returnedMs ?? null, "unknown");
+  }
+
+  /** The event comes with the thaw. An outage that is open covers that time already. */
+  #addFreeze(fromMs: number, toMs: number): void {
+    const state = this.#state;
+    if (this.#open !== undefined || state === "unwanted" || state === "down") return;
+    this.#open = { fromMs, cause: "frozen" };
+    this.#end(toMs, state === "starting" ? "up" : state);
   }
 
   #begin(fromMs: number, cause: Cause): void {

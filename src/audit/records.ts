@@ -145,7 +145,7 @@ export interface ExportOutage {
   readonly fromMs: number;
   /** Null: no event up to the end of the period shows its end. */
   readonly toMs: number | null;
-  readonly cause: "node-failed" | "interrupted" | "failed" | "stopped" | "paused" | "moved" | "restarted";
+  readonly cause: "node-failed" | "interrupted" | "failed" | "stopped" | "paused" | "moved" | "restarted" | "frozen";
 }
 
 /** An event as `blixard events` shows it. A text that is not known, or does not apply, is empty. */

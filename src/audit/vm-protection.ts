@@ -16,6 +16,8 @@ export interface ProtectionScope {
   readonly fromMs: number;
   /** From this time on, each end of a replica in sync has an event (`replica-events.ts`). */
   readonly replicaEventsFromMs: number;
+  /** From this time on, each freeze has an event. */
+  readonly freezeEventsFromMs: number;
 }
 
 const replicaStates = new Map([
@@ -83,7 +85,8 @@ export class VmProtection {
     this.#withoutBackup.isExact &&= this.#lastBackup.isExact;
     if (this.#isInSync === false) this.#withoutReplica.ms += spanMs;
     this.#withoutReplica.isExact &&= this.#isInSync !== undefined;
-    this.#hasAllOutages &&= this.outages.isKnown;
+    const mayHideFreeze = timeMs - spanMs < this.#scope.freezeEventsFromMs && !this.outages.isUnwanted;
+    this.#hasAllOutages &&= this.outages.isKnown && !mayHideFreeze;
   }
 
   /** The events of this time are missing. */

@@ -220,6 +220,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ],
   ["lease-expire", shape({ kind: isKind, node: isIdentifier, epoch: isCount(1) }, { asserted: isMessage })],
   ["lease-off", shape({ kind: isKind, node: isIdentifier, epoch: isCount(1), asserted: isMessage })],
+  ["freeze-report", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier, frozenMs: isCount(0) })],
   ["survivor-report", shape({ kind: isKind, name: isName, node: isIdentifier, asserted: isMessage })],
   [
     "vm-report",

@@ -27,6 +27,7 @@ import { withVolume } from "./decisions/disks/volume-rules.ts";
 import { decideVolume } from "./decisions/disks/volume.ts";
 import { decideLeaseTimes } from "./decisions/failover/lease-terms.ts";
 import { decideAcquire, decideExpire, decideReassign } from "./decisions/failover/lease.ts";
+import { decideFreeze } from "./decisions/failover/freeze-report.ts";
 import { decideOff, decideSurvivor } from "./decisions/failover/pinning.ts";
 import { decideRescue } from "./decisions/failover/rescue.ts";
 import { decideSpanning } from "./decisions/kv/batch.ts";
@@ -134,6 +135,7 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "lease-expire": decideExpire,
   "lease-off": decideOff,
   "vm-reassign": ofVm(decideReassign),
+  "freeze-report": decideFreeze,
   "survivor-report": decideSurvivor,
   "failover-set": atIndex(decideLeaseTimes),
   "freeze-set": atIndex(decideLeaseTimes),

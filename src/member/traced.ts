@@ -3,6 +3,7 @@
 import { type Entry, payloadOf } from "../base/entry.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../machine/apply.ts";
+import { argumentTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { type Pinning, pinningOf } from "../machine/model/vms/pinning.ts";
@@ -13,12 +14,14 @@ import { neededSize } from "../machine/model/vms/vm-size.ts";
 import { startWithinMs } from "../machine/model/placement/reservation.ts";
 import type { Command } from "../machine/model/commands.ts";
 import { type Configuration, configurationOf, type Member, type PlacedConfiguration } from "../raft/configuration.ts";
+import type { ConfigurationChange } from "../raft/event.ts";
 import type { RaftTrace } from "../raft/trace-event.ts";
 import type {
   TracedConfiguration,
   TracedEntries,
   TraceEvent,
   TracedLease,
+  TracedMemberRequest,
   TracedMembers,
   TracedMove,
   TracedRoomChange,
@@ -73,11 +76,28 @@ export function tracedStep(step: RaftTrace, machine: MachineState): TraceEvent {
     }
     case "ChangeConfiguration":
     case "EnterJoint": {
-      const { configuration, ...rest } = step;
-      return { ...rest, voters: idsOf(configuration.voters), learners: idsOf(configuration.learners) };
+      const { configuration, change, ...rest } = step;
+      const asked = levelOf(machine) >= argumentTraceLevel && { asked: askedBy(change) };
+      return { ...rest, voters: idsOf(configuration.voters), learners: idsOf(configuration.learners), ...asked };
     }
     default:
       return step;
+  }
+}
+
+function askedBy(change: ConfigurationChange): TracedMemberRequest {
+  switch (change.kind) {
+    case "add-learner":
+      return { kind: change.kind, nodes: [change.member.id] };
+    case "promote":
+    case "demote":
+    case "remove":
+      return { kind: change.kind, nodes: [change.id] };
+    case "replace":
+      return { kind: change.kind, nodes: change.leaving, entering: change.entering };
+    case "prefer":
+    case "readdress":
+      return { kind: "keep", nodes: [] };
   }
 }
 

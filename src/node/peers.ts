@@ -203,6 +203,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "boot-report",
   "address-report",
   "survivor-report",
+  "freeze-report",
   "volume-made",
   "volume-copied",
   "volume-found",

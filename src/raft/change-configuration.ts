@@ -60,7 +60,7 @@ export function changeConfiguration(state: RaftState, id: number, change: Config
     state.options.maxPromoteLag,
   );
   if ("code" in next) return refuse(state, id, next.code, next.message);
-  appendAndSend(state, next, isJoint(next) ? "EnterJoint" : "ChangeConfiguration", timeMs, () => {
+  appendAndSend(state, next, change, timeMs, () => {
     state.effects.push({ kind: "accepted", proposals: [{ id }], index: state.log.lastIndex, term: state.currentTerm });
   });
 }
@@ -92,19 +92,21 @@ export function leaveJoint(state: RaftState): void {
   if (!isJoint(configuration) || index > state.commitIndex) return;
   if (state.log.termAt(state.commitIndex) !== state.currentTerm) return;
   const { voters, learners } = configuration;
-  appendAndSend(state, { voters, learners }, "LeaveJoint", state.ownEntryTimeMs());
+  appendAndSend(state, { voters, learners }, "leave-joint", state.ownEntryTimeMs());
 }
 
 function appendAndSend(
   state: RaftState,
   next: Configuration,
-  event: "ChangeConfiguration" | "EnterJoint" | "LeaveJoint",
+  change: ConfigurationChange | "leave-joint",
   timeMs: number,
   accept = (): void => {},
 ): void {
   const entries = appendConfiguration(state, next, timeMs);
   const members = configurationInForce(state);
-  trace(state, event === "LeaveJoint" ? { event, members } : { event, configuration: members.configuration });
+  const event = isJoint(next) ? "EnterJoint" : "ChangeConfiguration";
+  if (change === "leave-joint") trace(state, { event: "LeaveJoint", members });
+  else trace(state, { event, configuration: members.configuration, change });
   persist(state, { hardState: false, entries });
   accept();
   state.effects.push({ kind: "configuration", configuration: next, index: state.log.lastIndex });

@@ -5,6 +5,7 @@
 
 import type { Entry } from "../base/entry.ts";
 import type { Configuration, PlacedConfiguration } from "./configuration.ts";
+import type { ConfigurationChange } from "./event.ts";
 import type { NodeId, Role } from "./message.ts";
 
 /** State after the step, which each line contains. */
@@ -63,7 +64,11 @@ export type RaftStep =
     } & FromMessage)
   | ({ readonly event: "HandleRequestVoteResponse"; readonly granted: boolean } & FromMessage)
   | { readonly event: "ClientRequest"; readonly entries: readonly Entry[] }
-  | { readonly event: "ChangeConfiguration" | "EnterJoint"; readonly configuration: Configuration }
+  | {
+      readonly event: "ChangeConfiguration" | "EnterJoint";
+      readonly configuration: Configuration;
+      readonly change: ConfigurationChange;
+    }
   | ({ readonly event: "LeaveJoint" } & WithMembers)
   | {
       readonly event: "AppendEntries";

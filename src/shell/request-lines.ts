@@ -8,7 +8,7 @@
  */
 
 import { noDeadlineMs } from "../base/time-limits.ts";
-import { actionTraceLevel, levelOf } from "../machine/model/level.ts";
+import { actionTraceLevel, argumentTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -105,6 +105,8 @@ export class RequestLines {
     if (request.kind === "freeze") return [];
     if (request.kind === "thaw") return this.#thawLines(request, machine, nowMs);
     if (request.kind === "renew") return this.#deadlineLines(request.uuid, request.untilMs, machine);
+    if (request.kind === "stop" && levelOf(machine) >= argumentTraceLevel)
+      return [{ ...lineFor(request, machine), force: request.force }];
     if (request.kind !== "launch") return [lineFor(request, machine)];
     const { uuid, generation, leaseUntilMs } = request;
     this.forget(uuid);

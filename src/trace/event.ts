@@ -218,6 +218,14 @@ export interface TracedResumption {
   readonly shard?: number;
 }
 
+/** The change that the leader was asked for, from level 10 on. `keep` changes only addresses or the preference. */
+export interface TracedMemberRequest {
+  readonly kind: "add-learner" | "promote" | "demote" | "remove" | "replace" | "keep";
+  /** For `replace`, those that leave. */
+  readonly nodes: readonly string[];
+  readonly entering?: readonly string[];
+}
+
 /**
  * The steps of `spec/Raft.tla`. `Bootstrap`, `ChangeConfiguration` and `EnterJoint` contain the ids of voters and
  * learners after the change.
@@ -267,6 +275,7 @@ export type TracedRaftStep =
       readonly event: "ChangeConfiguration" | "EnterJoint";
       readonly voters: readonly string[];
       readonly learners: readonly string[];
+      readonly asked?: TracedMemberRequest;
     }
   | {
       readonly event: "AppendEntries";
@@ -421,6 +430,8 @@ export type TracedClusterStep =
       readonly generation?: number;
       /** Present if the request is about this image in Ceph. */
       readonly image?: string;
+      /** Of `stop`, from level 10 on. Without force, the driver lets the guest run so that it can shut down. */
+      readonly force?: boolean;
     }
   /** The driver has carried out a request on whose result a later line relies. From level 9 on. */
   | {

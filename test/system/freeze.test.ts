@@ -86,6 +86,15 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", () 
     }
     await shows(n1, "early", { observed: "running", generation: early.generation + 1, onLeaseLoss: "freeze" });
     expect([count(n1, "ThawVm"), count(n2, "ThawVm")]).toEqual([1, 1]);
+    const file = join(run.directory, "frozen.jsonl");
+    await give(n1, `trace export --audit ${file}`);
+    const records = readFileSync(file, "utf8")
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line));
+    const { outages } = records.find(({ kind, body }) => kind === "protection" && body.name === "web").body;
+    expect(outages).toMatchObject([{ cause: "frozen" }]);
+    expect(outages[0].toMs - outages[0].fromMs).toBeGreaterThanOrEqual(5_000);
     expect((await cluster.verifyTraces()).stdout).toContain("no VM runs on two nodes: held");
   });
 

@@ -51,6 +51,7 @@ type CommandKind = Exclude<
   | "terms-set"
   | "stop-report"
   | "access-report"
+  | "freeze-report"
   | "guest-access"
   | "node-addresses"
   | `validation-${string}`

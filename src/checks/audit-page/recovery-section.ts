@@ -26,6 +26,7 @@ const causes: Readonly<Record<ExportOutage["cause"], string>> = {
   paused: "it was paused",
   moved: "it moved to another node",
   restarted: "it was restarted",
+  frozen: "it was frozen",
 };
 
 export function recoverySection(findings: Findings, wording: Wording): Markup {
@@ -110,7 +111,7 @@ function outagesText({ outages, outageCount, hasAllOutages }: ExportProtection):
 }
 
 function outageText({ fromMs, toMs, cause }: ExportOutage): Markup {
-  const beganEarlier = cause === "node-failed" || cause === "interrupted";
+  const beganEarlier = cause === "node-failed" || cause === "interrupted" || cause === "frozen";
   const start = markup`${beganEarlier && "before "}${timeText(fromMs)}`;
   if (toMs === null) return markup`${start}, ${causes[cause]}; the end is ${unknown}`;
   return markup`${start}, ${causes[cause]}; ${beganEarlier && "over "}${formatDuration(Math.max(0, toMs - fromMs))}`;

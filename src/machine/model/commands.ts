@@ -346,6 +346,14 @@ export type LeaseCommand =
   /** Fencing confirmation: the machine of an expired lease is off, so its pinned VMs may fail over. */
   | { readonly kind: "lease-off"; readonly node: NodeId; readonly epoch: number; readonly asserted: string };
 
+/** Reports that a guest was frozen for at least this time, and is being thawed. */
+export interface FreezeReport {
+  readonly kind: "freeze-report";
+  readonly uuid: string;
+  readonly node: NodeId;
+  readonly frozenMs: number;
+}
+
 /** Reports that a worker still ran a VM which had failed over after the wrong fencing confirmation `asserted`. */
 export interface SurvivorReport {
   readonly kind: "survivor-report";
@@ -436,6 +444,7 @@ export type Command =
   | WorkerCommand
   | LeaseCommand
   | SurvivorReport
+  | FreezeReport
   | ClusterCommand
   | SettingCommand
   | GuestAccessCommand

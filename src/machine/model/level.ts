@@ -374,7 +374,15 @@ export const levels: Readonly<Record<number, Level>> = {
   10: {
     summary:
       "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, ports and links change at once, and after a week guests reach no service of a node",
-    commands: ["volume-swap", "volume-withdraw", "access-report", "node-addresses", "guest-access", "backup-forget"],
+    commands: [
+      "volume-swap",
+      "volume-withdraw",
+      "access-report",
+      "node-addresses",
+      "guest-access",
+      "backup-forget",
+      "freeze-report",
+    ],
     fields: [
       ...settingsAddedBy(10),
       "vm-create.spec.isPinChosen",
@@ -598,6 +606,12 @@ export const actionTraceLevel = 9;
 
 /** From this level on, the line about an overdue process says when it got SIGKILL (`spec/Deadlines.tla`). */
 export const killTraceLevel = 10;
+
+/** From this level on, lines say which change of members was asked for, and whether a stop is forced. */
+export const argumentTraceLevel = 10;
+
+/** From this level on, each freeze that ends with a thaw is an event. */
+export const freezeEventLevel = 10;
 
 /** From this level on, a replica stays in sync until the copy that replaces it is (`successor.ts`). */
 export const successorLevel = 10;

@@ -45,6 +45,7 @@ export const eventWordings = {
   "bound-vms-kept": (vms: string) => `it has a lease again, and has kept ${vms}`,
   "vm-survived": (worker: string, vm: string, asserted: string) =>
     `${worker} still ran ${vm} and has ended it; its machine was not off, as said by ${asserted}`,
+  "vm-frozen": (seconds: number) => `for at least ${seconds} s, because its worker had no lease`,
   token: (tokenId: string) => `token ${tokenId}`,
   "image-content": (digest: string) => `sha256:${digest}`,
   "member-at": (role: string, address: string) => `${role} at ${address}`,

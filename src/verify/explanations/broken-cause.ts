@@ -86,6 +86,12 @@ function ofKill(line: TraceLine, facts: Facts, conjunct: string): BrokenInvarian
 
 function ofAgreement(line: TraceLine, conjunct: string): BrokenInvariant | undefined {
   const { node } = line;
+  if ("asked" in line && line.asked !== undefined && /ChangesAsAsked|Are\(/.test(conjunct)) {
+    const { kind, nodes } = line.asked;
+    const request = kind === "keep" ? "keep all members" : `${kind.replace("-", " the ")} ${nodes.join(" and ")}`;
+    const members = `the voters ${line.voters.join(", ")}, and the learners ${line.learners.join(", ") || "none"}`;
+    return invariant("MembershipAgreedAfterRemove", `${node} was asked to ${request}, and appends ${members}`);
+  }
   if (line.event === "Resume" && /IsLatestConfiguration|FitsCommittedMembers/.test(conjunct))
     return invariant(
       "MembershipAgreedAfterRemove",

@@ -39,6 +39,7 @@ const ofWorkloads: Readonly<Record<string, string>> = {
   stays: "stays on @",
   "copy-excluded": "runs without its replica",
   "copy-ended": "has no replica in sync any more",
+  frozen: "was frozen",
   "ended-twice": "may have run twice",
   "disk-attached": "has a disk attached",
   "disk-detached": "has a disk detached",

@@ -19,9 +19,11 @@
 import { longestFreezeMs } from "../../base/time-limits.ts";
 import { onLeaseLossOf, usualLeaseMs } from "../../machine/decisions/failover/lease-terms.ts";
 import { isMigratingLive } from "../../machine/decisions/migrations/live-migration.ts";
+import { freezeEventLevel, levelOf } from "../../machine/model/level.ts";
 import type { FreezePermit, VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { isFrozen } from "./freezer-state.ts";
+import { submitted } from "./restart.ts";
 import { stopAtOnce } from "./vm-end.ts";
 import { log, request, RequestFailed, wakeAt, watchOnce, workBeside } from "./work.ts";
 import type { Freezer, Process, Steps, Worker } from "./worker.ts";
@@ -112,6 +114,9 @@ function* thaw(worker: Worker, running: Process, freezer: Freezer, untilMs: numb
   const { uuid, name: vm } = running;
   freezer.phase = "thawing";
   freezer.permit = null;
+  const frozenMs = Math.round(worker.nowMs - freezer.frozenMs);
+  if (levelOf(worker.machine) >= freezeEventLevel)
+    workBeside(worker, submitted(worker, { kind: "freeze-report", uuid, node: worker.options.self, frozenMs }));
   try {
     yield* request(worker, { kind: "thaw", uuid, untilMs });
   } catch (error) {
@@ -121,7 +126,7 @@ function* thaw(worker: Worker, running: Process, freezer: Freezer, untilMs: numb
   if (freezer.phase === "thawing") freezer.phase = "runs";
   freezer.thaws += 1;
   worker.isDue = true;
-  log(worker, "info", "VM thawed", { vm, uuid, frozenMs: Math.round(worker.nowMs - freezer.frozenMs) });
+  log(worker, "info", "VM thawed", { vm, uuid, frozenMs });
   yield* adjustPermit(worker, running, freezer);
 }
 

@@ -144,7 +144,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "vm-reassign", "vm-report", "health-report", "steady-report", "address-report", "lease-acquire"),
   ...row(byCluster, "volume-made", "volume-copied", "volume-found", "volume-dropped", "image-hold", "access"),
   ...row(byCluster, "stop-report", "survivor-report", "volume-place", "volume-in-sync", "volume-exclude"),
-  ...row(byCluster, "volume-swap", "volume-withdraw", "access-report"),
+  ...row(byCluster, "volume-swap", "volume-withdraw", "access-report", "freeze-report"),
   ...row(
     byCluster,
     "volume-damage",

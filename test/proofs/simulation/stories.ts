@@ -126,6 +126,8 @@ function* kills(it: Narrator): Steps {
   delete trouble.probe;
   delete trouble.start;
   yield* it.order({ kind: "vm-start", name }, "running");
+  // Only a guest that has passed a check is stopped for failing one.
+  yield 500;
   trouble.stop = "hangs";
   trouble.probe = "fails";
   yield 500;

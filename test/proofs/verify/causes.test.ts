@@ -287,6 +287,16 @@ describe("a request to a driver", () => {
     expect(await run.outcome()).toEqual({ kind: "rejected", event: "AskDriver", law });
   });
 
+  test("to stop the source of a live migration is rejected without force, which would let its guest run", async () => {
+    const files = play(stories["live-migrations"]);
+    const isDiscard = (line: Line, at: number, all: Line[]): boolean =>
+      isAsked("stop")(line) && all[at - 1]?.["reason"] === "move-over";
+    const stops = [...files.values()].flatMap((lines) => lines.filter(isDiscard));
+    expect(new Set(stops.map((line) => line["force"]))).toEqual(new Set([true]));
+    for (const stop of stops) stop["force"] = false;
+    expect(await invariantBrokenBy(files)).toBe(twice);
+  });
+
   test.each([
     ["launch", "ReportVm"],
     ["pause", "PauseVm"],

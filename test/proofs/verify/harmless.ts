@@ -185,6 +185,11 @@ export const reasons: Readonly<Record<string, string>> = {
     "the worker has a reason for this request, too, or it is one of those that need none",
     ...each("field AskDriver", "request", "uuid"),
   ),
+  ...because(
+    "the line then has the form of level 9, which does not say what was asked for",
+    ...["ChangeConfiguration.asked", "EnterJoint.asked", "AskDriver.force"].map((field) => `omit ${field}`),
+  ),
+  "field AskDriver.force": "a guest that is not suspended may be stopped in either way",
   "omit AskDriver.image": "the request is then one about files of the worker, and the VM has none",
   "hidden drop SetDeadline": "cannot be seen: most deadlines have no line, and no later line rests on one",
   "field ExpireLease.leaseMs": waitedEnough,

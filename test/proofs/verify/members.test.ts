@@ -6,8 +6,8 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import type { Files, Line, NewLine } from "../../conformance/sample-files.ts";
-import { play } from "../simulation/stories.ts";
-import { applied } from "./changed-run.ts";
+import { play, stories } from "../simulation/stories.ts";
+import { applied, invariantBrokenBy } from "./changed-run.ts";
 import { again, consensusOf, RecordedRun } from "./recorded-run.ts";
 
 const invariant = "MembershipAgreedAfterRemove";
@@ -38,6 +38,16 @@ describe.each([
     change(line, line["members"] as Members);
     expect(await run.outcome()).toEqual({ kind: "rejected", event, law: invariant });
   });
+});
+
+test.each<[string, string, (asked: { kind: string; nodes: string[] }) => unknown]>([
+  ["ChangeConfiguration", "of another kind", (asked) => (asked.kind = asked.kind === "remove" ? "demote" : "remove")],
+  ["ChangeConfiguration", "that changes nothing", (asked) => Object.assign(asked, { kind: "keep", nodes: [] })],
+  ["EnterJoint", "that lets nobody leave", (asked) => (asked.nodes = [])],
+])("%s is rejected after a request %s", async (event, _what, change) => {
+  const files = play(stories.members);
+  change([...files.values()].flat().findLast((line) => line.event === event && "asked" in line)!["asked"] as never);
+  expect(await invariantBrokenBy(files)).toBe(invariant);
 });
 
 describe("a leader that has committed its own removal", () => {

@@ -43,6 +43,24 @@ plantedBug("a follower ignores an entry that removes a member", {
   },
 });
 
+plantedBug("a leader removes another member than it was asked to", {
+  patches: [
+    {
+      file: "raft/next-configuration.js",
+      right: "voters.filter(({ id }) => !leaving.includes(id))",
+      wrong: "voters.filter(({ id }) => leaving.length === 0 || leaving.includes(id))",
+    },
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["ChangeConfiguration"],
+  says: /n1 was asked to remove n2, and appends the voters n2,/,
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true }, {});
+    await n1.cli(["cluster", "remove", "n2", "--timeout", "10s"]);
+    await eventually(async () => (await votersAt(n2)).join() === "n2", waitMs, "n2 is the only voter");
+  },
+});
+
 plantedBug("a leader goes on leading after its removal", {
   patches: [
     {

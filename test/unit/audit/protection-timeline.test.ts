@@ -10,12 +10,17 @@ import { phrase, textOf } from "../../../src/machine/texts/wording.ts";
 type Story = Readonly<Record<number, string | number>>;
 
 const texts: Readonly<Record<string, string>> = {
+  frozen: "for at least 60 s, because its worker had no lease",
   locked: textOf(phrase("backup-of", "away", phrase("backup-locked", 900_000))),
   "stop-asked!": textOf(phrase("asked-for", "migration")),
 };
 
-function protectionsOf(story: Story | readonly (readonly [number, string | number])[], replicaEventsFromMs = 0) {
-  const timeline = new ProtectionTimeline({ fromMs: 100_000, replicaEventsFromMs }, 200_000);
+function protectionsOf(
+  story: Story | readonly (readonly [number, string | number])[],
+  replicaEventsFromMs = 0,
+  freezeEventsFromMs = 0,
+) {
+  const timeline = new ProtectionTimeline({ fromMs: 100_000, replicaEventsFromMs, freezeEventsFromMs }, 200_000);
   for (const [index, [second, step]] of (Array.isArray(story) ? story : Object.entries(story)).entries()) {
     const timeMs = Number(second) * 1_000;
     if (typeof step === "number") timeline.addGap({ fromMs: timeMs, toMs: step * 1_000 });
@@ -89,6 +94,8 @@ test.for<[Story, readonly string[]]>([
   [{ 110: "worker:failed", 120: "worker:returned" }, ["node-failed 110-120"]],
   [{ 110: "worker:failed", 120: "worker:returned", 121: "interrupted", 125: "running" }, ["node-failed 110-125"]],
   [{ 110: "stop-asked!", 112: "stopped", 115: "moved start-asked", 118: "running" }, ["moved 110-118"]],
+  [{ 170: "frozen" }, ["frozen 110-170"]],
+  [{ 105: "paused-asked", 106: "paused", 170: "frozen" }, []],
   [{ 110: "stopped", 150: "stop-asked" }, ["stopped 110-150"]],
   [{ 110: "stop-asked", 115: "worker:failed", 120: "start-asked", 130: "failed" }, ["failed 130-?"]],
   [{ 110: "interrupted", 120: 130, 140: "running" }, ["interrupted 110-?"]],
@@ -98,6 +105,13 @@ test.for<[Story, readonly string[]]>([
     ({ cause, fromMs, toMs }) => `${cause} ${fromMs / 1_000}-${toMs === null ? "?" : toMs / 1_000}`,
   );
   expect([shown, outageCount]).toEqual([wanted, wanted.length]);
+});
+
+test("before level 10, a guest that should run may have been frozen without an event", () => {
+  const isComplete = (story: Story, fromMs: number) =>
+    protectionsOf({ 1: "created", 2: "running", ...story }, 0, fromMs)[0]!.hasAllOutages;
+  expect([100_000, 100_001, Infinity].map((fromMs) => isComplete({}, fromMs))).toEqual([true, false, false]);
+  expect(isComplete({ 3: "stop-asked" }, Infinity)).toBe(true);
 });
 
 test("below level 9, a stop before a move may have been an outage", () => {
