@@ -181,6 +181,8 @@ plantedBug("a daemon that restarts resumes every guest that it adopts", {
     await command(n1, "vm", "pause", "web", "--wait");
     const isPaused = (): boolean => / T /.test(readFileSync(`/proc/${cluster.guests(uuid)[0]!.pid}/stat`, "utf8"));
     expect(isPaused()).toBe(true);
+    // A backup waits until the rows on disk have the pause. Otherwise the next daemon may not know of it yet.
+    await command(n1, "cluster", "backup", join(n1.dataDir, "..", "paused.backup"));
     await n1.stop();
     await cluster.start(n1, { hasBug: true, elections: earlyElections });
     await eventually(() => !isPaused(), waitMs, "the guest runs");

@@ -95,9 +95,10 @@ plantedBug("a candidate does not raise its term", {
 plantedBug("a leader commits what half of the voters have", {
   patches: [
     {
-      file: "raft/configuration.js",
-      right: "Math.floor(values.length / 2)",
-      wrong: "Math.floor((values.length - 1) / 2)",
+      // Not in `quorumValue`, where a read could show the bug before a commit does.
+      file: "raft/commit.js",
+      right: "quorumValue(configuration, (id) => matchIndexOf(state, id))",
+      wrong: "Math.max(...configuration.voters.map(({ id }) => matchIndexOf(state, id)))",
     },
   ],
   law: "LeaderHasCommitted",
