@@ -72,7 +72,7 @@ function trace(maker: string, wanted: string): void {
 
 function vms(): void {
   const counts = ["100", "1000", "10000"];
-  const times = work(["vms", join(root, "traces/accepted/networks"), join(root, "spec"), ...counts]);
+  const times = work(["vms", join(root, "test/samples/accepted/networks"), join(root, "spec"), ...counts]);
   for (const count of counts) log(`${whole(times[count])} µs  (a change of one VM among ${whole(Number(count))})`);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Makes test/samples/rejected from traces/accepted/leader-killed. Each sample has one false statement and correct sequence
+ * Makes test/samples/rejected from test/samples/accepted/leader-killed. Each sample has one false statement and correct sequence
  * numbers, so that only the specification can detect it. Run it when the format of trace lines changes: `npx tsx
  * test/conformance/damaged-samples.ts`. It prints all verdicts; check them before you commit.
  */

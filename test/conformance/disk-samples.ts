@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/second-copy and damaged versions of it. The copy of a disk fails and comes back, takes over
+ * Makes test/samples/accepted/second-copy and damaged versions of it. The copy of a disk fails and comes back, takes over
  * from a lost machine, and is deleted. Run it when the format of trace lines changes:
  * `npx tsx test/conformance/disk-samples.ts`. It prints all verdicts; check them before you commit.
  */

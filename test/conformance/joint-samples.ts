@@ -1,5 +1,5 @@
 /**
- * Makes damaged versions of traces/accepted/joint-change, a run of real daemons. Each has one false statement about a
+ * Makes damaged versions of test/samples/accepted/joint-change, a run of real daemons. Each has one false statement about a
  * change of several members. Run it when the format of trace lines changes: `npx tsx
  * test/conformance/joint-samples.ts`. It prints all verdicts; check them before you commit.
  */

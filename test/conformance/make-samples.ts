@@ -34,7 +34,7 @@ export async function damage(source: string, damages: readonly Damage[]): Promis
 }
 
 /**
- * Writes a simulated run as a sample of `traces/accepted`, which replaces one with the same name. Returns its
+ * Writes a simulated run as a sample of `test/samples/accepted`, which replaces one with the same name. Returns its
  * directory.
  */
 export function keep(name: string, result: SimulationResult, about: string): string {

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/lease-lost-in-a-move and damaged versions of it. The daemon of a worker restarts and keeps its
+ * Makes test/samples/accepted/lease-lost-in-a-move and damaged versions of it. The daemon of a worker restarts and keeps its
  * VM. Later the worker loses the VM together with its lease while the VM is suspended for a live migration. Run it when
  * the format of trace lines changes: `npx tsx test/conformance/move-samples.ts`. It prints all verdicts; check them
  * before you commit.

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/networks and damaged versions of it. Two VMs get addresses and ports, and one of them another
+ * Makes test/samples/accepted/networks and damaged versions of it. Two VMs get addresses and ports, and one of them another
  * address with its next start. Run it when the format of trace lines changes:
  * `npx tsx test/conformance/network-samples.ts`. It prints all verdicts; check them before you commit.
  */

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/bound-vm and damaged versions of it. A bound VM outlives the lease of its worker; later the
+ * Makes test/samples/accepted/bound-vm and damaged versions of it. A bound VM outlives the lease of its worker; later the
  * machine is off, and the VM leaves. Run it when the format of trace lines changes:
  * `npx tsx test/conformance/pinning-samples.ts`. It prints all verdicts; check them before you commit.
  */

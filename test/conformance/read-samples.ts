@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/reads and damaged versions of it, each with one false statement about a read. Run it when the
+ * Makes test/samples/accepted/reads and damaged versions of it, each with one false statement about a read. Run it when the
  * format of trace lines changes: `npx tsx test/conformance/read-samples.ts`. It prints all verdicts; check them before
  * you commit.
  */

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/every-node-restarted, in which lines contain the whole state of their node, and damaged
+ * Makes test/samples/accepted/every-node-restarted, in which lines contain the whole state of their node, and damaged
  * versions of it. In some of them, all nodes have removed their first files unchecked, so the check begins at such
  * lines. Run it when the format of trace lines changes: `npx tsx test/conformance/resumption-samples.ts`. It prints all
  * verdicts; check them before you commit.

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/vm-settings, vm-priority and damaged versions of them: a VM gets other settings.
+ * Makes test/samples/accepted/vm-settings, vm-priority and damaged versions of them: a VM gets other settings.
  * Run it when the format of trace lines changes: `npx tsx test/conformance/settings-samples.ts`. It prints all verdicts;
  * check them before you commit.
  */

@@ -1,84 +1,15 @@
 /**
- * Makes traces/accepted/shards with three real daemons, and damaged versions of it. Run it when the format of trace
+ * Makes test/samples/accepted/shards with three real daemons, and damaged versions of it. Run it when the format of trace
  * lines changes: `node bin/build.js && npx tsx test/conformance/shard-samples.ts`; with `damage` as argument, it keeps
  * the run. It prints all verdicts; check them before you commit.
  */
 
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
-import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
-import { Cluster, steadyLeader } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { newId } from "../system/every-call.ts";
-import { setShards, settledShards, shardsOf, votersOf } from "../system/sharded-cluster.ts";
 import { damage } from "./make-samples.ts";
+import { record, runs } from "./recorded-runs.ts";
 import { append, type Files, type Line, type NewLine, renumber } from "./sample-files.ts";
 import { samplePath } from "../samples/sample-path.ts";
 
 const sample = samplePath("accepted", "shards");
-
-const keyIn = (slot: number): string =>
-  Array.from({ length: 200 }, (_, at) => `/d${at}/k`).find((key) => shardOf(key, { count: 16, depth: 1 }) === slot)!;
-
-async function play(cluster: Cluster): Promise<void> {
-  const a = keyIn(1);
-  const b = keyIn(2);
-  const put = (key: string) => cluster.any.ask(({ kv }) => kv.put({ ...newId(), key, value: "1" }));
-  const batch = (kind: "put" | "putIfAbsent") => {
-    const operations = [
-      { operation: { kind: "put" as const, value: { key: a, value: "2" } } },
-      { operation: { kind, value: { key: b, value: "2" } } },
-    ];
-    return cluster.any.ask(({ kv }) => kv.batch({ ...newId(), operations }));
-  };
-  const hasVoters = async (count: number): Promise<void> => {
-    await setShards(cluster, 2, count);
-    const isDone = async () => (await settledShards(cluster, 2)).every(({ voterIds }) => voterIds.length === count);
-    await eventually(isDone, 60_000, `each shard has ${count} voters`);
-  };
-  await put(a);
-  await setShards(cluster, 1, 2);
-  await put(b);
-  await setShards(cluster, 2, 2);
-  await put(a);
-  await batch("put");
-  await batch("putIfAbsent");
-  await hasVoters(1);
-  await batch("put");
-  await hasVoters(2);
-  const lost = (await votersOf(cluster, "shard-2")).at(-1)!;
-  await lost.kill9();
-  await cluster.leader();
-  for (const { group } of (await shardsOf(cluster)).filter(({ voterIds }) => voterIds.includes(lost.id)))
-    await cluster.any.ask((client) => client.cluster.recoverShard({ ...newId(), group }));
-  await lost.start();
-  await settledShards(cluster, 2);
-  await batch("put");
-  await put(b);
-}
-
-async function record(): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), "blixard-sample-"));
-  const cluster = new Cluster(directory);
-  try {
-    await play(await cluster.form(3, steadyLeader));
-  } finally {
-    await Promise.all(cluster.live.map((node) => node.stop()));
-  }
-  rmSync(sample, { recursive: true, force: true });
-  for (const { name, traces } of cluster.nodes) {
-    mkdirSync(join(sample, name), { recursive: true });
-    for (const file of readdirSync(traces)) {
-      const bytes = readFileSync(join(traces, file));
-      writeFileSync(join(sample, name, file.replace(/\.gz$/, "")), file.endsWith(".gz") ? gunzipSync(bytes) : bytes);
-    }
-  }
-  const about = "two shards are founded, get batches, lose and regain a member, and are recovered after a kill";
-  writeFileSync(join(sample, "verdict.json"), `${JSON.stringify({ verdict: "accepted", about }, null, 2)}\n`);
-  rmSync(directory, { recursive: true });
-}
 
 const all = (files: Files): Line[] => [...files.values()].flat().sort((one, other) => one.clock - other.clock);
 
@@ -191,7 +122,7 @@ function partWhileLocked(files: Files): void {
   endAfterSplit(files);
 }
 
-if (process.argv[2] !== "damage") await record();
+if (process.argv[2] !== "damage") await record(runs.shards, sample);
 await damage(sample, [
   {
     name: "shard-without-sessions",

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/vm-interrupted and a damaged version of it. A daemon stands still until its lease is over, and
+ * Makes test/samples/accepted/vm-interrupted and a damaged version of it. A daemon stands still until its lease is over, and
  * then starts its VM again. Run it when the format of trace lines changes: `npx tsx test/conformance/start-samples.ts`.
  * It prints all verdicts; check them before you commit.
  */

@@ -1,5 +1,5 @@
 /**
- * Makes traces/accepted/tasks and damaged versions of it, each with one false statement about an attempt of a task. Run
+ * Makes test/samples/accepted/tasks and damaged versions of it, each with one false statement about an attempt of a task. Run
  * it when the format of trace lines changes: `npx tsx test/conformance/task-samples.ts`. It prints all verdicts; check
  * them before you commit.
  */

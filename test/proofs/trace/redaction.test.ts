@@ -96,7 +96,7 @@ test("a correct run with preemptions is still accepted after its redaction", asy
 });
 
 test("the addresses of VMs are replaced, and the lines are still accepted", async () => {
-  const sample = fileURLToPath(new URL("../../../traces/accepted/networks", import.meta.url));
+  const sample = fileURLToPath(new URL("../../samples/accepted/networks", import.meta.url));
   const { nodes, lines } = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });
   const redact = redaction();
   const all = [...lines];

@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { damageReport, damageText, type DamageReport, joined } from "../../unit/verify/damage.ts";
 
-const accepted = resolve(import.meta.dirname, "../../../traces/accepted");
+const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 const samples = process.argv.length > 2 ? process.argv.slice(2) : readdirSync(accepted).sort();
 const reports: DamageReport[] = [];
 for (const sample of samples) {

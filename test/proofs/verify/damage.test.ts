@@ -23,7 +23,7 @@ import { Replay } from "../../unit/verify/replay.ts";
 import { filesOf, writeFiles } from "../../unit/verify/run-files.ts";
 import { argumentFor } from "./harmless.ts";
 
-const accepted = resolve(import.meta.dirname, "../../../traces/accepted");
+const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 const samples = [...readdirSync(accepted).sort(), "../../test/samples/worker-paused"];
 const specDirectory = ownSpecDirectory();
 /** The number of damages for each sample, which takes a few seconds. `damage-report.ts` checks all. */

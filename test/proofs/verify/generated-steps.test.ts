@@ -12,7 +12,7 @@ import { load } from "../../unit/tla/specify.ts";
 import { changesOf, type Line } from "../../unit/verify/line-change.ts";
 import { linesOf } from "../../unit/verify/many-vms.ts";
 
-const samples = fileURLToPath(new URL("../../../traces/accepted", import.meta.url));
+const samples = fileURLToPath(new URL("../../samples/accepted", import.meta.url));
 const runs = readdirSync(samples).map((name) => ({ name, lines: linesOf(join(samples, name)) as unknown as Line[] }));
 const servers = setOf(runs.flatMap(({ lines }) => lines.map(({ node }) => node)));
 const { constants, invariants } = parseConfiguration(

@@ -6,7 +6,7 @@ import { verifyRuns } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { runModelApart } from "../../../src/verify/model/model-apart.ts";
 
-const traces = resolve(import.meta.dirname, "../../../traces");
+const traces = resolve(import.meta.dirname, "../../samples");
 const scratch = mkdtempSync(join(tmpdir(), "blixard-interruption-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 

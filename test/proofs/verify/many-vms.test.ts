@@ -5,7 +5,7 @@ import { workOf } from "../../unit/tla/evaluation-work.ts";
 import { changesVm, otherVms, type Stretch, stretchOf, withNewVms, withVms } from "../../unit/verify/many-vms.ts";
 
 const sample = (name: string): Promise<Stretch> =>
-  stretchOf(fileURLToPath(new URL(`../../../traces/accepted/${name}`, import.meta.url)));
+  stretchOf(fileURLToPath(new URL(`../../samples/accepted/${name}`, import.meta.url)));
 
 /** Returns the work for each line in a third pass. The first two evaluations of an expression visit all VMs. */
 function workWith(stretch: Stretch, vms: number): number[] {

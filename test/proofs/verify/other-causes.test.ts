@@ -8,7 +8,7 @@ import { verifyTraces } from "../../../src/verify/check.ts";
 import { followTraces } from "../../../src/verify/follow/follow.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 
-const accepted = resolve(import.meta.dirname, "../../../traces/accepted");
+const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 
 let root: string;
 beforeEach(() => {

@@ -11,7 +11,7 @@ import { Replay } from "../../unit/verify/replay.ts";
 import type { Line } from "../../unit/verify/line-change.ts";
 import { type Files, filesOf } from "../../unit/verify/run-files.ts";
 
-const accepted = resolve(import.meta.dirname, "../../../traces/accepted");
+const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 
 /** Yields pairs of consecutive lines with this event on one node, in the same term. */
 function* neighbours(

@@ -1,9 +1,10 @@
 /**
- * Checks the verdict of every sample trace. `traces/accepted` has runs of real daemons and of the simulator;
+ * Checks the verdict of every sample trace. `test/samples/accepted` has runs of real daemons and of the simulator;
  * `test/samples/rejected` has damaged versions of them, and runs of an implementation with a bug.
  */
 
-import { readFileSync, readdirSync } from "node:fs";
+import { globSync, readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
@@ -37,6 +38,20 @@ describe("accepted", () => {
     expect(verdict).toMatchObject({ kind: "accepted", warnings: [] });
     expect(verdict.steps).toBeGreaterThan(50);
   });
+});
+
+test("the runs in `traces` are of this level, and show its main mechanisms", async () => {
+  const root = join(import.meta.dirname, "../../../traces");
+  expect(await verifyTraces({ paths: [root], specDirectory: ownSpecDirectory() })).toMatchObject({
+    kind: "accepted",
+    warnings: [],
+  });
+  const texts = globSync(`${root}/**/*.jsonl`).map((file) => readFileSync(file, "utf8"));
+  for (const word of ["ExpireLease", "ThawVm", "ContinueVm", "Removed", "ReplaceDisk", "asked", "force"])
+    expect(
+      texts.some((text) => text.includes(`"${word}"`)),
+      word,
+    ).toBe(true);
 });
 
 describe("rejected", () => {

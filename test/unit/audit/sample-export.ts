@@ -11,7 +11,7 @@ import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { certifyAuthority, certifySubject, createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
 import type { Json } from "../../system/program.ts";
 
-const sample = resolve(import.meta.dirname, "../../../traces/accepted/leader-killed");
+const sample = resolve(import.meta.dirname, "../../samples/accepted/leader-killed");
 const run = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });
 export const sampleLines = [...run.lines];
 export const signingNode = run.nodes[0]!.node;

@@ -12,7 +12,7 @@ import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 
-const sample = resolve(import.meta.dirname, "../../../traces/accepted/leader-killed");
+const sample = resolve(import.meta.dirname, "../../samples/accepted/leader-killed");
 const size = sizeOf(sample);
 const scratch = mkdtempSync(join(tmpdir(), "blixard-evidence-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));

@@ -5,7 +5,7 @@ import { openRun } from "../../../src/trace/reading/merge.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 
 test("in a real run every handled message was sent before by another node", () => {
-  const sample = resolve(import.meta.dirname, "../../../traces/accepted/leader-killed");
+  const sample = resolve(import.meta.dirname, "../../samples/accepted/leader-killed");
   const { lines } = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });
   const all = [...lines].map(({ line }) => line);
   const matcher = new MessageMatcher();

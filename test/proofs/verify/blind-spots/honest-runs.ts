@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { samplePath } from "../../../samples/sample-path.ts";
 import { type Files, filesOf } from "../../../unit/verify/run-files.ts";
 
-/** Of `traces/accepted`: the runs with what no story has. */
+/** Of `test/samples/accepted`: the runs with what no story has. */
 const samples = ["every-node-restarted", "joint-change", "second-copy", "shards"];
 
 /** `test/conformance/story-samples.ts` records the stories. */
