@@ -89,11 +89,13 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
     "too-many-targets",
     "passed-over",
     "rank-risk",
+    "moved-live",
     "asked-for",
     "guest-killed",
     "bound-vms-stay",
     "bound-vms-kept",
     "vm-survived",
+    "vm-frozen",
     "trace-violation",
   ]);
   expect(differing, "refusals with another text").toBeGreaterThan(500);
