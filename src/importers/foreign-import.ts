@@ -20,6 +20,7 @@ import { type Mapped, type Mapping, specFrom } from "./foreign-spec.ts";
 import { type ForeignDisk, type ForeignVm, namesOfFile, type Omitted } from "./foreign-vm.ts";
 import { describedVmIn, readForeignVm } from "./foreign-description.ts";
 import { Archive } from "./ova-archive.ts";
+import { verifyLoose } from "./ovf-manifest.ts";
 import { withScratch } from "./scratch-directory.ts";
 
 export interface ForeignOptions extends Pick<DescribedVm, "unpacked"> {
@@ -194,6 +195,11 @@ export async function withForeign(
     const { spec } = specFrom(vm, { sizesMib, boot: { firmware: vm.firmware, machine } }, mapping);
     await options.admit(withoutAddresses(spec));
   }
+  await verifyLoose(
+    description,
+    found.map(({ path }) => path),
+    options.signal,
+  );
   return withDisks(all, options.signal, async (disks, firmware) => {
     const sizesMib = disks.map(({ bytes }) => Math.ceil(bytes / pieceBytes));
     if (firmware === null)

@@ -6,8 +6,10 @@
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { basename, join, posix } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { sizeOf } from "../system/open-file.ts";
 import { type FileJob, runTool } from "./file-tool.ts";
 import { type ForeignDisk, namesOfFile } from "./foreign-vm.ts";
+import { Manifest } from "./ovf-manifest.ts";
 
 /** macOS packs the attributes of a file as `._NAME`, or below `__MACOSX`. */
 const isAttributeFile = (name: string): boolean => /(?:^|\/)(?:\._[^/]*$|__MACOSX\/)/.test(name);
@@ -18,12 +20,14 @@ export class Archive {
   readonly #scratch: string;
   /** The names as the archive has them, by their normal form. */
   readonly #members: ReadonlyMap<string, string>;
+  readonly #manifest: Manifest;
   #copies = 0;
 
   private constructor(job: FileJob, path: string, scratch: string, names: readonly string[]) {
     this.#job = job;
     this.#path = path;
     this.#scratch = scratch;
+    this.#manifest = new Manifest(job.original);
     this.#members = new Map(names.map((name) => [posix.normalize(name), name]));
   }
 
@@ -34,7 +38,10 @@ export class Archive {
     const names = (await readFile(list, "utf8")).split("\n");
     await rm(list);
     const files = names.filter((name) => name !== "" && !name.endsWith("/") && !isAttributeFile(name));
-    return new Archive(job, path, scratch, files);
+    const archive = new Archive(job, path, scratch, files);
+    for (const name of archive.names.filter((one) => /\.mf$/i.test(one)))
+      await archive.#manifest.add(await archive.copy([name], name), name);
+    return archive;
   }
 
   get names(): readonly string[] {
@@ -67,15 +74,20 @@ export class Archive {
     });
   }
 
-  /** Writes these members into one new file, which has the last part of `name`. Returns its path. */
+  /** Writes these members into one new file, named like `name`, and verifies them. Returns its path. */
   async copy(parts: readonly string[], name: string): Promise<string> {
     const directory = join(this.#scratch, `file-${++this.#copies}`);
     await mkdir(directory);
     const to = join(directory, basename(name).replace(/^\.*$/, "disk"));
     for (const [at, part] of parts.entries()) {
       const options = ["--force-local", "--no-unquote", "--occurrence=1", "-xOf", this.#path];
+      const start = await sizeOf(to);
       await runTool(this.#job, "tar", [...options, "--", this.#members.get(part) ?? part], { to, appends: at > 0 });
+      await this.#manifest.verify(part, { path: to, start }, this.#job.signal);
     }
+    // A manifest may also list the whole of a file that is split into chunks.
+    const whole = parts[0]?.replace(/\.0{9}$/, "");
+    if (whole !== undefined && whole !== parts[0]) await this.#manifest.verify(whole, { path: to }, this.#job.signal);
     return to;
   }
 }

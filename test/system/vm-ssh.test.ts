@@ -5,10 +5,11 @@
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect } from "vitest";
+import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { makeNetwork } from "./machine-network.ts";
@@ -78,7 +79,18 @@ afterAll(() => {
 const step = story("a tunnel leads to port 22 of the guest", { skip: reason !== null });
 
 step("on the user network it waits for the server, is audited, and leaves no port open", async () => {
-  await create("box");
+  // Nothing waits for the built-in image, which is known to have no server.
+  await create("plain");
+  const hopeless = await blixard("vm", "ssh", "plain", "--timeout", "1h");
+  expectRefusal(hopeless, 1, "DRIVER_FAILED", /The built-in image has no SSH server/);
+  succeeded(await blixard("vm", "delete", "plain", "--yes", "--wait"));
+  const images = join(cluster.node("n1").dataDir, "images");
+  const initrd = join(
+    images,
+    readdirSync(images).find((name) => name.endsWith(".cpio"))!,
+  );
+  succeeded(await blixard("image", "import", await findKernel("/boot"), initrd, "--name", "own"));
+  await create("box", "--image", "own");
   const listeners = inSpace("ss", "-Htln");
   const refused = await blixard("vm", "ssh", "box", "--timeout", "5s");
   expectRefusal(refused, 1, "DRIVER_FAILED", /no SSH server of VM box answers/);

@@ -1,6 +1,7 @@
 /** Archives and packed images as other programs write them. */
 
 import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import {
   appendFileSync,
   mkdirSync,
@@ -182,5 +183,50 @@ test("a scratch directory without space is named, with the way out", async () =>
     code: "DISK_FULL",
     message: expect.stringContaining(scratch),
     place: { next: expect.stringContaining("TMPDIR") },
+  });
+});
+
+describe("a manifest", () => {
+  const plain = (): Files => ({ "vm.ovf": description('ovf:href="os.vmdk"'), "os.vmdk": converted("-O", "vmdk") });
+  const manifestOf = (files: Files, word = "SHA256", algorithm = "sha256"): string =>
+    Object.entries(files)
+      .map(([name, content]) => `${word}(${name})= ${createHash(algorithm).update(content).digest("hex")}\r\n`)
+      .join("");
+  const damaged = (files: Files, name: string): Files => {
+    const content = Buffer.from(files[name]!);
+    content[content.length - 1]! ^= 1;
+    return { ...files, [name]: content };
+  };
+
+  test.for([
+    ["SHA1", "sha1"],
+    ["SHA2-256", "sha256"],
+    ["SHA512 ", "sha512"],
+  ] as const)("with %s lets an intact archive pass", async ([word, algorithm]) => {
+    const files = plain();
+    expect(await importsWhole(pack({ ...files, "vm.mf": `\ufeff${manifestOf(files, word, algorithm)}` }))).toBe(true);
+  });
+
+  test("shows a damaged disk, in an archive, in an image and beside a description", async () => {
+    const intact = plain();
+    const files = { ...damaged(intact, "os.vmdk"), "vm.mf": manifestOf(intact) };
+    const refusal = { code: "IMAGE_DAMAGED", message: expect.stringMatching(/^os.vmdk of .* sha256/) };
+    await expect(importsWhole(pack(files))).rejects.toMatchObject(refusal);
+    await expect(imageIsWhole(pack(files))).rejects.toMatchObject(refusal);
+    await expect(importsWhole(join(folderWith(files), "vm.ovf"))).rejects.toMatchObject(refusal);
+  });
+
+  test("shows a damaged chunk, by its own checksum or by that of the whole", async () => {
+    const disk = vmdk();
+    const chunks = inChunks(disk);
+    for (const manifest of [manifestOf(chunks), manifestOf({ "os.vmdk": disk })]) {
+      expect(await importsWhole(pack({ ...chunks, "vm.mf": manifest }))).toBe(true);
+      const files = { ...damaged(chunks, "os.vmdk.000000001"), "vm.mf": manifest };
+      await expect(importsWhole(pack(files))).rejects.toMatchObject({ code: "IMAGE_DAMAGED" });
+    }
+  });
+
+  test("with a line that is no checksum is refused", async () => {
+    await expect(importsWhole(pack({ ...plain(), "vm.mf": "\nCRC(os.vmdk)= 12" }))).rejects.toThrow("line 2 of");
   });
 });

@@ -8,6 +8,7 @@ import { hostOf } from "../../../base/ip-address.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { isOnUserNetwork, macOf, nicsOf, portNic } from "../../../machine/model/networks/nic.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
+import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { ignore } from "../../../system/expected-errors.ts";
 import type { VmExecChunk, VmSshRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -65,10 +66,15 @@ async function connectInTime(parts: VmServiceParts, vm: VmRecord, waitMs: number
       if (typeof found !== "string") return found;
       reason = found;
     }
-    if (performance.now() + retryMs >= endMs || signal.aborted)
+    // The built-in guest starts no server of its own.
+    const isBuiltIn = now.spec.image === builtInImage && now.spec.boot === undefined;
+    const isHopeless = isBuiltIn && now.observed === "running" && now.observedGeneration === now.generation;
+    if (isHopeless || performance.now() + retryMs >= endMs || signal.aborted)
       throw new UserError("DRIVER_FAILED", `no SSH server of ${titleOf(name)} answers at port 22: ${reason}`, {
         node: parts.self,
-        next: `Look at the guest with \`blixard vm console ${name}\`. The built-in image has no SSH server.`,
+        next: isBuiltIn
+          ? `The built-in image has no SSH server. Use \`blixard vm exec ${name}\` or \`blixard vm console ${name}\`.`
+          : `Look at the guest with \`blixard vm console ${name}\`.`,
       });
     await delay(retryMs);
   }

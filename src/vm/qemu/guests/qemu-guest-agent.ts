@@ -31,8 +31,11 @@ const interfacesMs = 2_000;
 /** After an unanswered traffic request, no further one is sent for this long. */
 const silentMs = 60_000;
 const inputLimit = 1024 * 1024;
+const outputLimit = 16 * 1024 * 1024;
 /** The output of a command is passed on in pieces, because a message has at most 4 MiB. */
 const pieceBytes = 256 * 1024;
+/** A clock of a guest that differs by less counts as set. */
+const toleratedMs = 2_000;
 const thawing = "guest-fsfreeze-thaw";
 const poll = { firstMs: 20, lastMs: 500 };
 
@@ -100,7 +103,11 @@ export class QemuGuestAgent implements Agent {
     yield* piecesOf("stdout", state["out-data"]);
     yield* piecesOf("stderr", state["err-data"]);
     const code = state.exitcode ?? 128 + (state.signal ?? 0);
-    const cut = state["out-truncated"] === true ? "stdout" : state["err-truncated"] === true ? "stderr" : null;
+    // Agents before late 2025 say that they have cut nothing.
+    const isCut = (stream: "out" | "err"): boolean =>
+      state[`${stream}-truncated`] === true ||
+      Buffer.byteLength(state[`${stream}-data`] ?? "", "base64") >= outputLimit;
+    const cut = isCut("out") ? "stdout" : isCut("err") ? "stderr" : null;
     if (cut === null) return yield { kind: "exit", code };
     const problem = `the output is incomplete: the guest agent of VM ${this.#name} keeps only 16 MiB of ${cut}`;
     throw new UserError("MESSAGE_TOO_LARGE", `${problem}; the command has exited with ${code}`, {
@@ -111,7 +118,17 @@ export class QemuGuestAgent implements Agent {
   async setClock(): Promise<void> {
     // The time is read when the agent listens, which may be seconds later.
     const now = (): object => ({ time: Date.now() * 1e6 });
-    await this.#askThawed("guest-set-time", now, presenceMs).catch(fallBack(null, UserError, AgentError));
+    const date = (): object => ({ path: "date", arg: ["-u", "-s", `@${Math.round(Date.now() / 1_000)}`] });
+    try {
+      // Without `hwclock`, as in Ubuntu 24.04, the agent refuses, whether or not it has set the time.
+      await this.#askThawed("guest-set-time", now, presenceMs).catch(fallBack(null, AgentError));
+      const guestMs = Number(await this.#askThawed("guest-get-time", {}, presenceMs)) / 1e6;
+      if (Math.abs(Date.now() - guestMs) < toleratedMs) return;
+      const { pid } = (await this.#askThawed("guest-exec", date, presenceMs)) as { readonly pid: number };
+      await this.#end(pid, AbortSignal.timeout(presenceMs));
+    } catch (error) {
+      fallBack(null, UserError, AgentError)(error);
+    }
   }
 
   /** Waits for the end of a command, which is killed when `signal` aborts. */

@@ -80,6 +80,20 @@ test("the clock of a guest is set to the time at which its agent listens, and a 
   expect([setMs >= beforeMs, setMs <= Date.now()]).toEqual([true, true]);
 });
 
+test.for([
+  [0, []],
+  [30_000, ["date"]],
+] as const)("a clock that is %i ms behind after a refusal is set with %j", async ([lagMs, programs]) => {
+  const { requests } = serve({
+    "guest-set-time": () => ({ error: { desc: "hwclock failed" } }),
+    "guest-get-time": () => ({ return: (Date.now() - lagMs) * 1e6 }),
+    "guest-exec": () => ({ return: { pid: 7 } }),
+    "guest-exec-status": () => ({ return: { exited: true, exitcode: 0 } }),
+  });
+  await agent.setClock();
+  expect(requests.flatMap((request) => request.arguments["path"] ?? [])).toEqual(programs);
+});
+
 test("only the end of a long pause, or of one that began before this daemon, sets the clock", () => {
   const pauses = new LongPauses();
   const ends: number[] = [];
@@ -117,6 +131,11 @@ describe("a command in a guest with QEMU's agent", () => {
   test.for(["out", "err"])("has no exit code if the agent has cut std%s", async (stream) => {
     endingWith({ [`${stream}-data`]: btoa("part"), [`${stream}-truncated`]: true });
     await expect(run(["dump"])).rejects.toThrow(`keeps only 16 MiB of std${stream}; the command has exited with 0`);
+  });
+
+  test("fails at 16 MiB of output, also if the agent says that it has cut nothing", async () => {
+    endingWith({ "out-data": Buffer.alloc(16 << 20).toString("base64"), "out-truncated": false });
+    await expect(run(["dump"])).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
   });
 
   test("outlasts a backup, during which the agent refuses everything about commands", async () => {
