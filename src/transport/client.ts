@@ -15,6 +15,7 @@ import {
 import type { Phrase } from "../base/phrase.ts";
 import { UserError } from "../base/errors.ts";
 import { commandLineOnly, either, flag, sentences, withFlags } from "../base/flagged-text.ts";
+import { isOwnAddress } from "../base/loopback-address.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, secretField, sourceField, writeCaller } from "./access/caller.ts";
@@ -156,6 +157,17 @@ const adviceAboutDaemon = sentences(
   ),
   commandLineOnly("If you have no cluster yet, run `blixard init`."),
 );
+const adviceAboutMachine = either(
+  "Check the network, and that the daemon runs on that machine",
+  withFlags`name another with ${flag("addr")}`,
+);
+
+/** Starting a daemon or a cluster here does not help if that of another machine is out of reach. */
+export function adviceAbout(address: string) {
+  const host = /^\[?([^/]*?)\]?:\d+$/.exec(address)?.[1] ?? "localhost";
+  return host === "localhost" || isOwnAddress(host) ? adviceAboutDaemon : adviceAboutMachine;
+}
+
 const adviceIfSilent = sentences(
   "Its machine may be busy, off or behind a firewall.",
   either("Try again", withFlags`name another with ${flag("addr")}`),
@@ -412,7 +424,7 @@ class Line {
   }
 
   #unreachable(address: string, reason: string): UserError {
-    const next = this.#needsOneNode ? adviceAboutNode : adviceAboutDaemon;
+    const next = this.#needsOneNode ? adviceAboutNode : adviceAbout(address);
     return new UserError("UNREACHABLE", `no daemon can be reached at ${address}: ${reason}`, { next });
   }
 }

@@ -36,6 +36,8 @@ export interface PollOptions {
 const pauses = { firstMs: 50, lastMs: 500, factor: 1.5 };
 /** Minimum time for the last check. With less time it would only fail. */
 const leastCheckMs = 250;
+/** A busy daemon may need this long for an answer. */
+const shortCheckMs = 2_000;
 
 /** Errors after which another check may succeed. */
 const passing = new Set([
@@ -59,7 +61,9 @@ export async function pollUntil<T>(
   let state = "";
   let extraMs = 0;
   for (let pauseMs = pauses.firstMs; ; pauseMs = nextBackoffMs(pauses, pauseMs)) {
-    const seen = await attempt(check, Math.max(leastCheckMs, endMs + extraMs - clock.now()));
+    const checkMs = Math.max(leastCheckMs, endMs + extraMs - clock.now());
+    // A check that only the end of the wait has cut short says nothing new.
+    const seen = await attempt(check, checkMs, checkMs < shortCheckMs && state !== "" ? state : undefined);
     if (seen.done) return seen.value;
     if (seen.state !== state) onState(seen.state);
     if (seen.state !== state && seen.showsProgress && options.isRenewed) endMs = clock.now() + timeoutMs;
@@ -78,12 +82,13 @@ export async function pollUntil<T>(
 async function attempt<T>(
   check: (timeoutMs: number) => Promise<CheckResult<T>>,
   timeoutMs: number,
+  stateAtTimeout: string | undefined,
 ): Promise<CheckResult<T>> {
   try {
     return await check(timeoutMs);
   } catch (thrown) {
     const error = userErrorOf(thrown);
     if (error === null || !passing.has(error.code)) throw thrown;
-    return { done: false, state: error.message };
+    return { done: false, state: error.code === "TIMEOUT" ? (stateAtTimeout ?? error.message) : error.message };
   }
 }

@@ -11,7 +11,7 @@ import { namesOfFields, ownText, withOwnAdvice } from "../../../../src/client/se
 import { phrase, phrasedError } from "../../../../src/machine/texts/wording.ts";
 import { ForeignNames } from "../../../../src/node/services/projects/foreign-names.ts";
 import { providerErrorOf } from "../../../../src/provider/provider.ts";
-import { connectClient } from "../../../../src/transport/client.ts";
+import { adviceAbout, connectClient } from "../../../../src/transport/client.ts";
 import { errorOf as errorOfPage } from "../../../../src/web/server/actions.ts";
 import { freeAddress } from "../../../system/free-port.ts";
 import { root } from "../../cli/captured.ts";
@@ -125,4 +125,18 @@ test("errors that other front ends get name their flags with `flag`, not in a pl
     });
   expect(found.length).toBeGreaterThan(20);
   expect(found.filter((line) => !ofCommandLine.test(line))).toEqual([]);
+});
+
+test.each([
+  ["127.0.0.1:7100", true],
+  ["[::1]:7100", true],
+  ["unix:/run/blixard/socket", true],
+  ["203.0.113.5:7100", false],
+  ["prod.example.org:7100", false],
+])("a new cluster is advised for %s: %s", (address, isAdvised) => {
+  const { text } = failureOf(
+    new UserError("UNREACHABLE", "no daemon", { next: adviceAbout(address) }),
+    "blixard vm list",
+  );
+  expect(text.includes("blixard init")).toBe(isAdvised);
 });

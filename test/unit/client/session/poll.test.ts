@@ -47,6 +47,14 @@ describe("waiting for a state", () => {
     expect(clock.timeMs).toBe(1000);
   });
 
+  test("keeps the last state if the end of the wait cuts a check short", async () => {
+    const { result } = poll([
+      standing("starting"),
+      new UserError("TIMEOUT", "the daemon did not answer within 258 ms"),
+    ]);
+    await expect(result).rejects.toThrow("the last known state: starting");
+  });
+
   test("continues after a temporary error", async () => {
     const { result, states } = poll([new UserError("NO_LEADER", "no leader"), { done: true, value: "running" }]);
     expect(await result).toBe("running");
