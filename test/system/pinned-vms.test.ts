@@ -74,12 +74,12 @@ test(`a VM with a disk (${driver}) outlives its daemon, its watchdog and the quo
   await Promise.all(cluster.live.map((node) => node.stop()));
 });
 
-test("programs that do not know the setting, and VMs without a disk, keep their lease", async () => {
+test("a VM with a disk is pinned, also through the API; one without keeps its lease", async () => {
   const cluster = await run.cluster(1, shortLeases());
   await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "1024");
   const node = cluster.any;
   const request = { client: randomUUID(), sequence: 1, acknowledged: 1 };
-  await node.ask((client) => client.vm.create({ request, name: "old", driver: "process", diskMib: 8 }));
+  await node.ask((client) => client.vm.create({ request, name: "api", driver: "process", diskMib: 8 }));
   await node.json(["vm", "create", "plain", "--driver", "process", "--no-start"]);
   await node.json([
     "vm",
@@ -96,8 +96,8 @@ test("programs that do not know the setting, and VMs without a disk, keep their 
   await node.json(["vm", "create", "db", "--driver", "process", "--disk", "8", "--no-start"]);
   await node.json(["vm", "clone", "db", "copy"]);
   const failoverOf = async (name: string) => (await cluster.vm(name)).failover;
-  expect(await Promise.all(["old", "plain", "leased", "db", "copy"].map(failoverOf))).toEqual([
-    undefined,
+  expect(await Promise.all(["api", "plain", "leased", "db", "copy"].map(failoverOf))).toEqual([
+    "never",
     undefined,
     "lease",
     "never",
