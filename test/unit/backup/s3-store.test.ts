@@ -183,6 +183,9 @@ test("the client reads no variable and no file of AWS", async () => {
   // Should a later SDK ask for metadata, then only the server of this test.
   const env = { ...process.env, AWS_EC2_METADATA_SERVICE_ENDPOINT: (await server.start()).endpoint };
   const args = ["--input-type=module", "--eval", program];
-  expect(await promisify(execFile)(process.execPath, args, { env, timeout: 60_000 })).toEqual({ stdout: "[]\n", stderr: "" });
+  expect(await promisify(execFile)(process.execPath, args, { env, timeout: 60_000 })).toEqual({
+    stdout: "[]\n",
+    stderr: "",
+  });
   expect(server.requests).toHaveLength(7);
 });
