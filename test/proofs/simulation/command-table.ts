@@ -257,7 +257,7 @@ export const states: Readonly<Record<string, VmState>> = {
   },
   "running until it gets another machine": {
     kinds: [withDisk],
-    reach: running(() => [{ kind: "vm-set", name, settings: otherMachine }]),
+    reach: running(() => [{ kind: "vm-set", name, settings: { ...otherMachine, clock: "local" } }]),
     holds: (vm) => vm.next?.settings !== undefined,
   },
   restarting: {

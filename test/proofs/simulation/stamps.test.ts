@@ -70,7 +70,7 @@ const expectations: Record<Cell["change"], Expectation> = {
   "file was only copied, with its time"(outcome, cell) {
     // A crash leaves no exact time, so the VM may go on with an earlier moment of its run.
     const isUsedAfterCrash = cell.place === "owner" && cell.moment === "in a short outage";
-    expect.soft(costOf(outcome), titleOf(cell)).toEqual(isUsedAfterCrash ? unverifiedCost : free);
+    expect.soft(costOf(outcome), titleOf(cell)).toEqual(isUsedAfterCrash ? unverifiedCost(cell) : free);
   },
   "file was only copied": (outcome, cell) =>
     expect.soft(costOf(outcome), titleOf(cell)).toEqual(isComparable(cell) ? free : unverifiedCost(cell)),

@@ -61,8 +61,11 @@ function startDaemon(node: SimulatedNode) {
         (await call(node, to, timeoutMs, (other, done) => done(statusOf(other)))) ??
         Promise.reject(new UserError("TIMEOUT", "no answer")),
     },
-    // Simulated files are never damaged.
+    // Simulated files are never damaged, and have no snapshots.
     vm: {
+      listLocalSnapshots: async () =>
+        (await call(node, to, timeoutMs, (_other, done) => done({ snapshots: [] }))) ??
+        Promise.reject(new UserError("UNREACHABLE", "no answer")),
       salvageDisk: async () =>
         (await call(node, to, timeoutMs, (_other, done) => done({ dataNote: "" }))) ??
         Promise.reject(new UserError("UNREACHABLE", "no answer")),
@@ -85,6 +88,7 @@ function startDaemon(node: SimulatedNode) {
     health: () => ({ health: "healthy", silentMs: 0 }),
     askOwner: ({ owner, uuid }: { owner: string; uuid: string }) => askOwner(node, owner, uuid),
     salvage: async () => "",
+    snapshots: { list: async () => [] },
     localPid: () => 0,
     isGone: () => false,
     reports: { guests: async () => () => ({}), offsets: async () => new Map() },
