@@ -13,8 +13,13 @@ import { listLeases, listVms, listWorkers } from "../machine/state/query.ts";
 import { neededSize } from "../machine/model/vms/vm-size.ts";
 import { startWithinMs } from "../machine/model/placement/reservation.ts";
 import type { Command } from "../machine/model/commands.ts";
-import { type Configuration, configurationOf, type Member, type PlacedConfiguration } from "../raft/configuration.ts";
-import type { ConfigurationChange } from "../raft/event.ts";
+import {
+  type Configuration,
+  configurationOf,
+  type Member,
+  type PlacedConfiguration,
+  type ConfigurationChange,
+} from "../raft/configuration.ts";
 import type { RaftTrace } from "../raft/trace-event.ts";
 import type {
   TracedConfiguration,

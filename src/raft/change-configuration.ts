@@ -14,8 +14,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import { advanceCommitIndex } from "./commit.ts";
-import { type Configuration, isJoint, type Member } from "./configuration.ts";
-import type { ConfigurationChange } from "./event.ts";
+import { type Configuration, isJoint, type Member, type ConfigurationChange } from "./configuration.ts";
 import { lagOf } from "./learner-rotation.ts";
 import { nextConfiguration } from "./next-configuration.ts";
 import { closed, refuse } from "./propose.ts";

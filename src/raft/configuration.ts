@@ -28,6 +28,19 @@ export interface AddressChange {
   readonly to: string;
 }
 
+export type ConfigurationChange =
+  | { readonly kind: "add-learner"; readonly member: Member }
+  | { readonly kind: "promote"; readonly id: NodeId }
+  /** Makes a voter a learner, which may become a voter again. */
+  | { readonly kind: "demote"; readonly id: NodeId }
+  | { readonly kind: "remove"; readonly id: NodeId }
+  /** Several members at once, by a joint configuration: removes `leaving` and promotes the learners in `entering`. */
+  | { readonly kind: "replace"; readonly leaving: readonly NodeId[]; readonly entering: readonly NodeId[] }
+  /** Sets the preferred leader; null removes the preference. */
+  | { readonly kind: "prefer"; readonly id: NodeId | null }
+  /** Several at once, so that members can exchange their addresses. */
+  | { readonly kind: "readdress"; readonly changes: readonly AddressChange[] };
+
 export interface Configuration {
   /** In a joint configuration: the voters after the change. */
   readonly voters: readonly Member[];

@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { Entry } from "../base/entry.ts";
-import type { AddressChange, Configuration, Member, PlacedConfiguration } from "./configuration.ts";
+import type { Configuration, ConfigurationChange, Member, PlacedConfiguration } from "./configuration.ts";
 import type { NodeId, RaftMessage, Role } from "./message.ts";
 import type { RaftTrace } from "./trace-event.ts";
 
@@ -12,19 +12,6 @@ export interface Proposal {
   readonly kind: "command" | "vm";
   readonly payload: Uint8Array;
 }
-
-export type ConfigurationChange =
-  | { readonly kind: "add-learner"; readonly member: Member }
-  | { readonly kind: "promote"; readonly id: NodeId }
-  /** Makes a voter a learner, which may become a voter again. */
-  | { readonly kind: "demote"; readonly id: NodeId }
-  | { readonly kind: "remove"; readonly id: NodeId }
-  /** Several members at once, by a joint configuration: removes `leaving` and promotes the learners in `entering`. */
-  | { readonly kind: "replace"; readonly leaving: readonly NodeId[]; readonly entering: readonly NodeId[] }
-  /** Sets the preferred leader; null removes the preference. */
-  | { readonly kind: "prefer"; readonly id: NodeId | null }
-  /** Several at once, so that members can exchange their addresses. */
-  | { readonly kind: "readdress"; readonly changes: readonly AddressChange[] };
 
 export interface Snapshot {
   readonly index: number;

@@ -1,9 +1,8 @@
 /** Computes the configuration that results from a membership change, or the reason to refuse the change. */
 
 import type { ErrorCode } from "../base/errors.ts";
-import type { AddressChange, Configuration, Member } from "./configuration.ts";
+import type { AddressChange, Configuration, Member, ConfigurationChange } from "./configuration.ts";
 import { isMember, isVoter, members, staysVoter } from "./configuration.ts";
-import type { ConfigurationChange } from "./event.ts";
 import type { NodeId } from "./message.ts";
 
 export interface RefusedChange {

@@ -4,8 +4,7 @@
  */
 
 import type { Entry } from "../base/entry.ts";
-import type { Configuration, PlacedConfiguration } from "./configuration.ts";
-import type { ConfigurationChange } from "./event.ts";
+import type { Configuration, PlacedConfiguration, ConfigurationChange } from "./configuration.ts";
 import type { NodeId, Role } from "./message.ts";
 
 /** State after the step, which each line contains. */

@@ -13,7 +13,8 @@
  */
 
 import type { Reply } from "../machine/model/commands.ts";
-import type { ConfigurationChange, Proposal, Refusal } from "../raft/event.ts";
+import type { ConfigurationChange } from "../raft/configuration.ts";
+import type { Proposal, Refusal } from "../raft/event.ts";
 import type { GroupId, NodeId } from "../raft/message.ts";
 import type { Output } from "../member/group-member.ts";
 import type { Loop } from "./loop.ts";

@@ -2,8 +2,8 @@
 
 import { responseReserveMs } from "../base/time-limits.ts";
 import { answersSince, type HasAnswered, type SilentVoters, silentVoters } from "../raft/change-guard.ts";
-import { isJoint } from "../raft/configuration.ts";
-import type { ConfigurationChange, Refusal } from "../raft/event.ts";
+import { isJoint, type ConfigurationChange } from "../raft/configuration.ts";
+import type { Refusal } from "../raft/event.ts";
 import { lagOf } from "../raft/learner-rotation.ts";
 import { nextConfiguration } from "../raft/next-configuration.ts";
 import { configurationInForce, type RaftState } from "../raft/state.ts";

@@ -2,8 +2,14 @@
 
 import type { NodeId } from "../machine/model/records.ts";
 import type { ShardMembers } from "../machine/model/kv/shard-record.ts";
-import { isMember, isVoter, members, type Configuration, type Member } from "../raft/configuration.ts";
-import type { ConfigurationChange } from "../raft/event.ts";
+import {
+  isMember,
+  isVoter,
+  members,
+  type Configuration,
+  type Member,
+  type ConfigurationChange,
+} from "../raft/configuration.ts";
 
 /** What the leader of the shard knows. */
 export interface ShardView {

@@ -6,9 +6,8 @@
 import { UserError } from "../../base/errors.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { getWorker, wantedVoters } from "../../machine/state/query.ts";
-import type { AddressChange, Configuration, Member } from "../../raft/configuration.ts";
+import type { AddressChange, Configuration, Member, ConfigurationChange } from "../../raft/configuration.ts";
 import { isJoint, isMember, members, staysVoter } from "../../raft/configuration.ts";
-import type { ConfigurationChange } from "../../raft/event.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { nextConfiguration } from "../../raft/next-configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";

@@ -19,7 +19,7 @@ import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Refusal, Reply } from "../../machine/model/commands.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import type { ConfigurationChange } from "../../raft/event.ts";
+import type { ConfigurationChange } from "../../raft/configuration.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import { isVmCommand } from "../../member/traced.ts";
 import type { GroupMember } from "../../member/group-member.ts";

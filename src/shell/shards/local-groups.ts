@@ -9,7 +9,7 @@ import type { NodeId } from "../../machine/model/records.ts";
 import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import { holdersOf, listShards } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import type { ConfigurationChange } from "../../raft/event.ts";
+import type { ConfigurationChange } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { GroupMember } from "../../member/group-member.ts";
 import type { StoredGroup } from "../../storage/storage.ts";

@@ -2,7 +2,7 @@
 
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
-import type { ConfigurationChange } from "../../raft/event.ts";
+import type { ConfigurationChange } from "../../raft/configuration.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import type { GroupMember } from "../../member/group-member.ts";
 import type { Attempt, Attempts } from "../../shell/attempts.ts";

@@ -5,10 +5,9 @@
 
 import type { Command } from "../../machine/model/commands.ts";
 import type { Name, WorkerRecord } from "../../machine/model/records.ts";
-import { isMember, isVoter } from "../../raft/configuration.ts";
+import { isMember, isVoter, type ConfigurationChange } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { ConfigurationChange } from "../../raft/event.ts";
 import { clusterId, type World } from "./world.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { freezeLevel } from "../../machine/model/level.ts";

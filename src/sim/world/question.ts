@@ -1,7 +1,7 @@
 /** Requests of clients and operators to nodes. They have the same names as in the daemon. */
 
 import type { Envelope } from "../../machine/model/commands.ts";
-import type { ConfigurationChange } from "../../raft/event.ts";
+import type { ConfigurationChange } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 
 export type Question =

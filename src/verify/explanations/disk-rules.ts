@@ -27,7 +27,8 @@ const ofMoves = "a disk with data gets another worker only where all of it is, a
 export function diskChangeText({ op, node, before, after }: TracedDiskChange): string {
   const nodes = new Set([before, after].flatMap(({ home, copies }) => [home, ...copies.map((copy) => copy.node)]));
   const changed = [...nodes].flatMap((at) => {
-    const [was, is] = [roleAt(before, at), roleAt(after, at)];
+    const was = roleAt(before, at);
+    const is = roleAt(after, at);
     return at === "" || was === is ? [] : [`the copy on ${at} from ${was} to ${is}`];
   });
   const command = `\`${op}\`${node === "" ? "" : ` of ${node}`}`;

@@ -24,7 +24,7 @@ import { filesOf, writeFiles } from "../../unit/verify/run-files.ts";
 import { argumentFor } from "./harmless.ts";
 
 const accepted = resolve(import.meta.dirname, "../../samples/accepted");
-const samples = [...readdirSync(accepted).sort(), "../../test/samples/worker-paused"];
+const samples = [...readdirSync(accepted).sort(), "../worker-paused"];
 const specDirectory = ownSpecDirectory();
 /** The number of damages for each sample, which takes a few seconds. `damage-report.ts` checks all. */
 const mostDamages = 3_333;

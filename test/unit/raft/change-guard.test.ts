@@ -2,8 +2,7 @@
 
 import { expect, test } from "vitest";
 import { isAnswerSince, silentVoters } from "../../../src/raft/change-guard.ts";
-import type { Configuration } from "../../../src/raft/configuration.ts";
-import type { ConfigurationChange } from "../../../src/raft/event.ts";
+import type { Configuration, ConfigurationChange } from "../../../src/raft/configuration.ts";
 import { nextConfiguration } from "../../../src/raft/next-configuration.ts";
 
 const listOf = (ids: string) => [...ids].map((id) => ({ id, name: id, address: `${id}:1` }));

@@ -1,9 +1,16 @@
 /** Changes of several members at once (Raft paper, section 6; dissertation, 4.3). */
 
 import { describe, expect, test } from "vitest";
-import { allVoters, hasQuorum, isJoint, isMember, members, quorumValue } from "../../../src/raft/configuration.ts";
+import {
+  allVoters,
+  hasQuorum,
+  isJoint,
+  isMember,
+  members,
+  quorumValue,
+  type ConfigurationChange,
+} from "../../../src/raft/configuration.ts";
 import type { Configuration } from "../../../src/raft/configuration.ts";
-import type { ConfigurationChange } from "../../../src/raft/event.ts";
 import { committedConfiguration, configurationInForce } from "../../../src/raft/state.ts";
 import { configurationEntry, entry, kinds, logOf, member, sent, TestMember, voters } from "./member.ts";
 

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Configuration } from "../../../src/raft/configuration.ts";
-import type { ConfigurationChange } from "../../../src/raft/event.ts";
+import type { Configuration, ConfigurationChange } from "../../../src/raft/configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../../src/raft/state.ts";
 import { configurationEntry, entry, kinds, logOf, member, sent, TestMember, voters } from "./member.ts";
 

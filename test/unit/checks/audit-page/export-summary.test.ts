@@ -177,7 +177,7 @@ describe("a VM on a worker that has failed", () => {
 });
 
 test("the traces show that a stop from before level 8 was for a migration", () => {
-  const lines = linesOf("../test/samples/stories-of-level-7/requests");
+  const lines = linesOf("stories-of-level-7/requests");
   const changes = lines.flatMap((line) => (line.event === "Apply" ? line.vmChanges : []));
   const { index, uuid } = changes.find(
     ({ move, fromDesired, toDesired }) => move !== undefined && fromDesired !== toDesired,

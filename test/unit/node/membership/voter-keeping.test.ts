@@ -6,8 +6,7 @@ import { voterSettingOf } from "../../../../src/machine/state/query.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { VoterKeeping } from "../../../../src/node/membership/voter-keeping.ts";
 import { replacedAfterMs } from "../../../../src/shell/voter-plan.ts";
-import type { Configuration, Member } from "../../../../src/raft/configuration.ts";
-import type { ConfigurationChange } from "../../../../src/raft/event.ts";
+import type { Configuration, Member, ConfigurationChange } from "../../../../src/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/raft/next-configuration.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
 
