@@ -168,7 +168,12 @@ async function chooseOfVm<File extends ListedBackup>(
   const choice = await firstUsable(early, choose, check);
   if (choice === null)
     throw suspectsError(vm, named, flags) ?? failedError(vm, candidates, early) ?? noBackup(vm, named, flags);
-  if (asksLatest(flags) && flags.from === undefined) requireLatest(choice.file, known.backups, flags);
+  // After a wrong clock, a file with a later date may be the earlier one.
+  const notNewer = new Set(
+    ordered.slice(ordered.findIndex(({ file }) => file === choice.file.file)).map(({ file }) => basename(file)),
+  );
+  const others = known.backups.filter(({ file }) => !notNewer.has(basename(file)));
+  if (asksLatest(flags) && flags.from === undefined) requireLatest(choice.file, others, flags);
   return { ...choice, vm, siblings: ordered.filter(({ tag }) => tag === choice.file.tag) };
 }
 
@@ -197,8 +202,7 @@ class UnreadLatest extends UserError {}
 /** Throws if the cluster knows of a newer good backup, as on a share that is not mounted here. */
 function requireLatest(chosen: ListedBackup, backups: readonly BackupView[], { schedule: only }: LookupFlags): void {
   // The name of a file has its time in whole seconds.
-  const isNewer = ({ file, takenMs }: BackupView): boolean =>
-    basename(file) !== basename(chosen.file) && takenMs >= chosen.takenMs + 1_000;
+  const isNewer = ({ takenMs }: BackupView): boolean => takenMs >= chosen.takenMs + 1_000;
   const newer = backups.find(
     (row) => tagOf(row.uuid) === chosen.tag && row.schedule === (only ?? row.schedule) && isNewer(row),
   );

@@ -86,7 +86,9 @@ step("a change is made in place; what waits for the next start is named, and is 
   expect(await status("db")).toMatchObject({ uuid, pid, memoryMib: 64 });
   expect(project.state["blixard_vm.db"].pending).toEqual(["memory"]);
   const { db, web } = await exported();
-  expect(db).toMatchObject({ memory: "96MiB", disk: "32MiB", failover: "never" });
+  expect(db).toMatchObject({ memory: "96MiB", disk: "32MiB" });
+  // An export leaves out a pin that nobody has chosen.
+  expect([db.failover, (await status("db")).failover]).toEqual([undefined, "never"]);
   expect([db.description, web.label, (await status("web")).observed]).toEqual([undefined, undefined, "stopped"]);
   await project.expectEmptyPlan();
 });

@@ -85,6 +85,9 @@ describe.skipIf(missingForQemu() !== null)("teams", () => {
     }
     const backdated = pathOf("last").replace(/diary\.\d{4}/, "diary.2000");
     renameSync(pathOf("last"), backdated);
+    // Otherwise the cluster would miss the file under its former name.
+    await admin("backup remove last");
+    await schedule("last", "--project dated");
     const { isOk, stderr } = await site.text("dora", "vm restore diary --at latest --name again");
     expect([isOk, stderr]).toEqual([
       true,
