@@ -264,7 +264,7 @@ const maintenanceCommands = [
 
 /** The same commands with daemons of the first release. */
 const unknownToFormer = (directory: string): readonly (readonly [string, number, string])[] => [
-  ...["failover", "web", "maintain --status", "balance", "shutdown --yes", "startup", "validate"].map(
+  ...["failover", "guest-access", "web", "maintain --status", "balance", "shutdown --yes", "startup", "validate"].map(
     (it) => [`cluster ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),
   ...["add ops --webhook http://127.0.0.1:1/", "list", "remove ops", "test ops"].map(

@@ -27,7 +27,12 @@ test("a former daemon gives an unsigned export, and both releases check the file
 
   const written = succeeded(await cli(`trace export --audit old.jsonl --allow-torn ${traces} --json`, sixth.directory));
   const checked = succeeded(await cli("trace check-export old.jsonl --json"));
-  expect(checked.json).toEqual({ ...written.json, redacted: false, signed: false });
+  expect(checked.json).toEqual({
+    ...written.json,
+    redacted: false,
+    signed: false,
+    check: expect.objectContaining({ kind: "accepted" }),
+  });
   for (const file of ["old.jsonl", "new.jsonl"])
     expect(linesOutsideSchema(readFileSync(join(run.directory, file), "utf8"))).toEqual([]);
   expectRefusal(await cli(`trace check-export old.jsonl ${anySigner}`), 8, "EXPORT_UNSIGNED");

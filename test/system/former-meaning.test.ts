@@ -128,17 +128,22 @@ test.skipIf(missing !== undefined)(`each change of ${level6Commit} is replayed, 
 test.skipIf(missing !== undefined)(
   `requests of ${level6Commit} keep their effects, also with zeros and missing fields${reason}`,
   async () => {
-    const [before, atSeventh, atEighth, atNinth, present] = await Promise.all([
+    const [before, atSeventh, atEighth, atNinth, pinned] = await Promise.all([
       replayRequests(former),
       replayRequests(seventh.directory!),
       replayRequests(eighth.directory!),
       replayRequests(ninth.directory!),
       replayRequests(),
     ]);
-    expect(present).toEqual(before);
-    expect(present).toEqual(atSeventh);
-    expect(present).toEqual(atEighth);
-    expect(present).toEqual(atNinth);
+    // The one change, which is in the changelog: a VM with a disk is pinned also if the API creates it.
+    const unpinned = (effects: Effects): Effects =>
+      JSON.parse(JSON.stringify(effects), (key, it) => (key === "failover" && it === "never" ? undefined : it));
+    const present = unpinned(pinned);
+    for (const earlier of [before, atSeventh, atEighth, atNinth]) {
+      expect(present).toEqual(unpinned(earlier));
+      // No pin is lost.
+      expect(pinned).toMatchObject(JSON.parse(JSON.stringify(earlier)));
+    }
     expect(present[zeroCpus].effect).toMatchObject({ memoryMib: 512, diskMib: "of the machine" });
     // A request that is refused in all variants would compare nothing.
     const methodOf = (title: string): string => title.split(",")[0]!;

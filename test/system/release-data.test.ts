@@ -48,10 +48,18 @@ const momentary = new Set([
   "failure",
 ]);
 
+/** A pin of a former release counts as a default one, which `export` leaves out. Lists of VMs still have it. */
+function withoutExportedPins(stored: Answers): Answers {
+  const isExported = (vm: Answers): boolean => typeof vm["disk"] === "string";
+  return JSON.parse(JSON.stringify(stored), function (key, value) {
+    return key === "failover" && value === "never" && isExported(this) ? undefined : value;
+  });
+}
+
 /** The present program may add fields, and events after the stored ones. */
 function expectAnswers(actual: Answers, stored: Answers): void {
   const { events, ...wanted } = JSON.parse(JSON.stringify(stored, (key, it) => (momentary.has(key) ? undefined : it)));
-  expect(actual).toMatchObject(wanted);
+  expect(actual).toMatchObject(withoutExportedPins(wanted));
   if (events !== undefined) expect(actual["events"].slice(0, events.length)).toMatchObject(events);
 }
 
@@ -124,7 +132,7 @@ describe.for(storedReleases())("the data of %s", (release) => {
   });
 
   test.for(Object.entries(vmBackups))("a VM is restored from %s", async ([source, stored]) => {
-    expect(await newReader().readVmBackup(source)).toMatchObject(stored);
+    expect(await newReader().readVmBackup(source)).toMatchObject(withoutExportedPins(stored));
   });
 
   test.for(Object.entries(checks))("%s", async ([line, stored]) => {
