@@ -37,7 +37,7 @@ jobs:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     # .ci/install needs Debian. Tests make network namespaces, loop devices and mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 8g
     steps:
       # The tests of upgrades build former releases from the history.
