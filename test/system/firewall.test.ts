@@ -355,6 +355,8 @@ describe.skipIf(reason !== null)("firewall rules", () => {
 
   step("nothing stays on the worker", async () => {
     await n2.json("vm", "delete", "plain", "--yes", ...patience);
+    // The rules that shield its tunnels last as long as a private network.
+    await n2.json("network", "delete", "lan");
     const isClean = () => expect(n2.do("nft list ruleset")).toBe(rulesOfHost) ?? true;
     await eventually(isClean, waitMs, "only the rules of the host are left");
   });
