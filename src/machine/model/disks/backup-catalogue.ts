@@ -9,14 +9,14 @@
 import { type Check, isListOf, isMessage, isShape, shape } from "../check-value.ts";
 
 export interface Catalogue {
-  /** Who has seen these files: the schedule in its epoch, and the worker of a local folder. */
+  /** The id of the schedule. For a local folder, the id of the worker follows, because each worker has other files. */
   readonly of: string;
   /** The oldest first. */
   readonly names: readonly string[];
 }
 
 export interface CatalogueChange {
-  /** A catalogue of another owner is replaced. */
+  /** If this differs from `of` in the stored catalogue, that catalogue is replaced. */
   readonly of: string;
   readonly added?: readonly string[];
   /** The files that are gone, and that the retention does not keep. */
