@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Epochs, Reads, Thaws, DiskRequests, Results, Readings
+EXTENDS Epochs, Reads, Thaws, DiskRequests, Results, Readings, Calls
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -240,7 +240,8 @@ StateAsTold(i, e) ==
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
                   "FindOverdueVm", "CloseTrace", "SetDeadline", "AskDriver", "DriverDone", "FreezeVm", "ThawVm",
-                  "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
+                  "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation",
+                  "ServeCall"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"}
 
@@ -325,6 +326,7 @@ ClusterAction(i, e) ==
       [] e.event = "ReceiveVm"     -> NameAsTold(i, e) /\ ReceiveVm(i, e.vm, e.uuid, e.generation, e.move)
       [] e.event = "AskHandOver"   -> NameAsTold(i, e) /\ AskHandOver(i, e.vm, e.uuid, e.generation, e.move)
       [] e.event = "ContinueVm"    -> ContinueVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "ServeCall"     -> ServeCall(i, e, e.index) /\ UNCHANGED clusterVars
       [] e.event = "AskLease"      -> AskLease(i, e.epoch)
       [] e.event = "HoldLease"     -> HoldLease(i, e.epoch)
       [] e.event = "LoseLease"     -> LoseLeaseBeside(i, e.epoch, frozen)

@@ -81,8 +81,8 @@ export function tracedStep(step: RaftTrace, machine: MachineState): TraceEvent {
     }
     case "ChangeConfiguration":
     case "EnterJoint": {
-      const { configuration, change, ...rest } = step;
-      const asked = levelOf(machine) >= argumentTraceLevel && { asked: askedBy(change) };
+      const { configuration, former, change, ...rest } = step;
+      const asked = levelOf(machine) >= argumentTraceLevel && { asked: askedBy(change, former) };
       return { ...rest, voters: idsOf(configuration.voters), learners: idsOf(configuration.learners), ...asked };
     }
     default:
@@ -90,16 +90,22 @@ export function tracedStep(step: RaftTrace, machine: MachineState): TraceEvent {
   }
 }
 
-function askedBy(change: ConfigurationChange): TracedMemberRequest {
+/** Looks up the names of a user's request anew, because the ids of the change are already a result of that request. */
+function askedBy(change: ConfigurationChange, { voters, learners }: Configuration): TracedMemberRequest {
+  const bearersOf = (names: readonly string[]): readonly string[] =>
+    idsOf([...voters, ...learners].filter(({ id, name }) => names.includes(id) || names.includes(name)));
   switch (change.kind) {
     case "add-learner":
       return { kind: change.kind, nodes: [change.member.id] };
-    case "promote":
     case "demote":
-    case "remove":
       return { kind: change.kind, nodes: [change.id] };
-    case "replace":
-      return { kind: change.kind, nodes: change.leaving, entering: change.entering };
+    case "promote":
+    case "remove":
+      return { kind: change.kind, nodes: bearersOf([change.named ?? change.id]) };
+    case "replace": {
+      const { leaving, entering } = change.named ?? change;
+      return { kind: change.kind, nodes: bearersOf(leaving), entering: bearersOf(entering) };
+    }
     case "prefer":
     case "readdress":
       return { kind: "keep", nodes: [] };

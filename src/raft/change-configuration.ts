@@ -101,11 +101,12 @@ function appendAndSend(
   timeMs: number,
   accept = (): void => {},
 ): void {
+  const former = configurationInForce(state).configuration;
   const entries = appendConfiguration(state, next, timeMs);
   const members = configurationInForce(state);
   const event = isJoint(next) ? "EnterJoint" : "ChangeConfiguration";
   if (change === "leave-joint") trace(state, { event: "LeaveJoint", members });
-  else trace(state, { event, configuration: members.configuration, change });
+  else trace(state, { event, configuration: members.configuration, former, change });
   persist(state, { hardState: false, entries });
   accept();
   state.effects.push({ kind: "configuration", configuration: next, index: state.log.lastIndex });

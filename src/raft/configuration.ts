@@ -28,14 +28,20 @@ export interface AddressChange {
   readonly to: string;
 }
 
+/** `named` has the members as a user has named them. Only the trace reads it, to show a wrong lookup of a name. */
 export type ConfigurationChange =
   | { readonly kind: "add-learner"; readonly member: Member }
-  | { readonly kind: "promote"; readonly id: NodeId }
+  | { readonly kind: "promote"; readonly id: NodeId; readonly named?: string }
   /** Makes a voter a learner, which may become a voter again. */
   | { readonly kind: "demote"; readonly id: NodeId }
-  | { readonly kind: "remove"; readonly id: NodeId }
+  | { readonly kind: "remove"; readonly id: NodeId; readonly named?: string }
   /** Several members at once, by a joint configuration: removes `leaving` and promotes the learners in `entering`. */
-  | { readonly kind: "replace"; readonly leaving: readonly NodeId[]; readonly entering: readonly NodeId[] }
+  | {
+      readonly kind: "replace";
+      readonly leaving: readonly NodeId[];
+      readonly entering: readonly NodeId[];
+      readonly named?: { readonly leaving: readonly string[]; readonly entering: readonly string[] };
+    }
   /** Sets the preferred leader; null removes the preference. */
   | { readonly kind: "prefer"; readonly id: NodeId | null }
   /** Several at once, so that members can exchange their addresses. */

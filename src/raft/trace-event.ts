@@ -66,6 +66,7 @@ export type RaftStep =
   | {
       readonly event: "ChangeConfiguration" | "EnterJoint";
       readonly configuration: Configuration;
+      readonly former: Configuration;
       readonly change: ConfigurationChange;
     }
   | ({ readonly event: "LeaveJoint" } & WithMembers)

@@ -3,6 +3,7 @@
  * action in the specification. `trace.schema.json` describes the same format for other tools; a test compares the two.
  */
 
+import type { TracedCallStep } from "./lines/traced-call.ts";
 import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./lines/traced-cause.ts";
 import type { TracedCapacityChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
@@ -581,5 +582,5 @@ export interface TracedExpiryReadings {
   readonly localMs: number;
 }
 
-export type TraceEvent = (TracedRaftStep & TracedConsensus) | TracedClusterStep | TracedShardStep;
+export type TraceEvent = (TracedRaftStep & TracedConsensus) | TracedClusterStep | TracedCallStep | TracedShardStep;
 export type TraceLine = TraceHeader | (TraceStamp & TraceEvent);

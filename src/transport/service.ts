@@ -25,6 +25,8 @@ export interface CallContext {
   readonly deadlineMs: number;
   /** Aborted when the client has disconnected or the deadline has passed. */
   readonly signal: AbortSignal;
+  /** Gets the index of each entry that is applied for the call, if the trace records its request. */
+  readonly noteEntry?: (index: number) => void;
 }
 
 /**

@@ -534,6 +534,8 @@ export interface WorkerAnswered {
 /** `value` of an accepted `lease-acquire` or `lease-expire`. */
 export interface LeaseGranted {
   readonly epoch: number;
+  /** The lease had expired before, so the leader has answered without an entry. */
+  readonly hadEnded?: true;
 }
 
 /** `value` of an accepted `cluster-init` or `token-use`. */

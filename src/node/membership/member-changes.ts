@@ -92,7 +92,7 @@ export class MemberChanges {
       if (isBegun(this.#inForce.configuration, change)) begun = true;
       if (begun)
         return change.leaving.includes(self) && isJoint(configuration) ? { index, complete: false } : undefined;
-      await requests.change(change, left);
+      await requests.change({ ...change, named: { leaving, entering } }, left);
       begun = true;
       return undefined;
     });
@@ -134,7 +134,7 @@ export class MemberChanges {
       const command: Command = { kind: "worker-remove", node: id };
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }
-    const removal = this.#removeMember(id, deadline);
+    const removal = this.#removeMember(id, node, deadline);
     const changed = await (id === this.#options.self ? Promise.race([removal, this.#ownRemoval]) : removal);
     await archive?.afterRemoval([id], deadline - clock());
     return { ...changed, id };
@@ -144,7 +144,7 @@ export class MemberChanges {
    * Removes a member. A leader that removes itself may stop before it has replied; then the next leader is asked
    * whether the member is gone.
    */
-  #removeMember(id: NodeId, deadline: number): Promise<Changed> {
+  #removeMember(id: NodeId, named: string, deadline: number): Promise<Changed> {
     const passing = new Set(["OUTCOME_UNKNOWN"]);
     let isAsked = false;
     const attempt = async (left: number): Promise<Changed> => {
@@ -153,7 +153,7 @@ export class MemberChanges {
       // After a repeated request, the next leader may know of the removal before it is committed.
       if (isAsked) passing.add("NOT_FOUND").add("CHANGE_PENDING");
       isAsked = true;
-      return { index: await this.#options.requests.change({ kind: "remove", id }, left), complete: true };
+      return { index: await this.#options.requests.change({ kind: "remove", id, named }, left), complete: true };
     };
     return this.#until(deadline, attempt, passing);
   }
@@ -172,7 +172,7 @@ export class MemberChanges {
     const attempt = async (left: number): Promise<Changed | undefined> => {
       const { configuration, index } = this.#committed;
       if (staysVoter(configuration, id)) return { index, complete: true };
-      await requests.change({ kind: "promote", id }, left);
+      await requests.change({ kind: "promote", id, named: node }, left);
       return undefined;
     };
     // With a higher number of voters, the leader may promote the learner by itself first.

@@ -129,11 +129,14 @@ export class Requests {
     const attempt = await this.#persist({ kind: "submit", envelope }, timeoutMs, this.#groupMember.appliedIndex);
     if (attempt.kind !== "replied") throw this.#failure(attempt, timeoutMs);
     const { reply } = attempt;
-    // At the deadline the reply is returned anyway: the command was applied, and only this node is behind.
-    while (reply.ok && this.#groupMember.appliedIndex < reply.index && this.clock() < deadline) {
-      await this.nextChange(deadline - this.clock());
-    }
+    if (reply.ok && this.#groupMember.appliedIndex < reply.index) await this.#catchUp(reply.index, deadline);
     return reply;
+  }
+
+  /** The deadline is no failure: the entry was applied, and only this node is behind. */
+  async #catchUp(index: number, deadline: number): Promise<void> {
+    while (this.#groupMember.appliedIndex < index && this.clock() < deadline)
+      await this.nextChange(deadline - this.clock());
   }
 
   /** Like `submit`, but throws if the command was refused. Returns the index and the value. */
@@ -206,8 +209,11 @@ export class Requests {
    * Declares the lease of a worker expired, because an operator asserts that its machine is off. Returns when the entry
    * has been applied.
    */
-  assertOff(node: NodeId, asserted: string, timeoutMs: number): Promise<Reply> {
-    return this.#carryOut({ kind: "assert-off", node, asserted }, timeoutMs);
+  async assertOff(node: NodeId, asserted: string, timeoutMs: number): Promise<Reply> {
+    const deadline = this.clock() + timeoutMs;
+    const reply = await this.#carryOut({ kind: "assert-off", node, asserted }, timeoutMs);
+    await this.#catchUp(reply.index, deadline);
+    return reply;
   }
 
   /** Raises the level of the cluster, or fixes it at its current value. Returns when the entry has been applied. */

@@ -46,8 +46,13 @@ export interface Asked {
 }
 
 /** Commits the command of a request within the time of its call. Throws if the state machine refuses it. */
-export function executeAsked<Value>(parts: ServiceParts, asked: Asked, command: Command, context: CallContext) {
-  return parts.requests.execute<Value>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+export async function executeAsked<Value>(parts: ServiceParts, asked: Asked, command: Command, context: CallContext) {
+  const result = await parts.requests.execute<Value>(
+    hashedEnvelope(parts, asked, command, context),
+    timeoutOf(context),
+  );
+  context.noteEntry?.(result.index);
+  return result;
 }
 
 /**

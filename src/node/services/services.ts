@@ -45,6 +45,7 @@ import type { BackupParts } from "./backups/backup-service.ts";
 import { serviceService, taskService } from "./vms/program-service.ts";
 import type { VmHere } from "../peers.ts";
 import { type AuditParts, exportAudit } from "./traces/audit-service.ts";
+import { type CallLineParts, withCallLines } from "./traces/call-lines.ts";
 import type { TraceReading } from "./traces/trace-reading.ts";
 import { restoreHandlers } from "./backups/restore-service.ts";
 import type { TargetReadings } from "../worker/backups/target-readings.ts";
@@ -96,6 +97,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly duplicateCheck: () => DuplicateCheck;
   readonly brought: BroughtDisks;
   readonly dialNode: DialNode;
+  readonly trace: CallLineParts["trace"];
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
   readonly checkDuty: CheckDuty;
@@ -132,7 +134,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
 }
 
 export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
-  return limitToProjects(parts, unlimitedHandlers(parts));
+  return limitToProjects(parts, withCallLines(parts, unlimitedHandlers(parts)));
 }
 
 function unlimitedHandlers(parts: DaemonParts): ServiceHandlers {

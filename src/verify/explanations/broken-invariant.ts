@@ -9,6 +9,7 @@ import { brokenGuard } from "./broken-guard.ts";
 import { brokenImageInvariant } from "./broken-image-invariant.ts";
 import { brokenMembership } from "./broken-membership.ts";
 import { brokenRequest } from "./broken-request.ts";
+import { otherEntry } from "./other-entry.ts";
 import { Facts, field, items } from "./state-facts.ts";
 
 /**
@@ -48,6 +49,8 @@ export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): B
         "AssertionsWereTrue",
         `${line.node} still ran \`${line.vm}\`, although an operator had confirmed that it was off: ${JSON.stringify(line.asserted)}`,
       );
+    case "ServeCall":
+      return otherEntry(line, facts);
     case "Restart":
       return forgotten(line, facts);
     case "Apply":

@@ -72,6 +72,7 @@ const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>>
     PauseVm: "pauses {vm}",
     VmEnded: "sees the end of {vm} ({how})",
     ReportVm: "reports {vm} as {observed}",
+    ServeCall: "serves the request {call} by entry {index}",
   },
   AtMostOneOwnerRunning: {
     LaunchVm: "starts {vm}",

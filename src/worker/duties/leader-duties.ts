@@ -185,7 +185,7 @@ export class LeaderDuties {
     const refuse = (message: string): readonly DutyEffect[] =>
       reply({ ok: false, index: 0, code: "WRONG_STATE", message });
     if (lease === undefined) return refuse(`worker ${name} never had a lease, so nothing waits for it`);
-    if (!lease.held) return reply({ ok: true, index: appliedIndex, value: { epoch: lease.epoch } });
+    if (!lease.held) return reply({ ok: true, index: appliedIndex, value: { epoch: lease.epoch, hadEnded: true } });
     if (this.#leases.isRenewing(machine, node, nowMs)) {
       const { silentMs } = this.healthOf(machine, node, nowMs);
       return refuse(

@@ -80,6 +80,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "BlixardTraceFile.cfg",
     "BlixardTraceFile.tla",
     "BlixardTraceLines.tla",
+    "Calls.tla",
     "Cluster.tla",
     "Deadlines.tla",
     "DiskRequests.tla",

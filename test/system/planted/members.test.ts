@@ -61,6 +61,25 @@ plantedBug("a leader removes another member than it was asked to", {
   },
 });
 
+plantedBug("a follower takes the name in a removal for that of another member", {
+  patches: [
+    {
+      file: "node/membership/membership.js",
+      right: "member.id === node || member.name === node",
+      wrong: 'member.id === node || member.name === node.replace("n3", "n2")',
+    },
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["ChangeConfiguration"],
+  says: /n1 was asked to remove n3, and appends the voters n1, and the learners n3/,
+  async provoke(cluster) {
+    const [n1, n2, n3] = await cluster.form({}, { isLearner: true }, { isLearner: true, hasBug: true });
+    await command(n3, "cluster", "remove", "n3");
+    expect((await n1.groupStatus()).members.map(({ name }) => name)).toEqual(["n1", "n3"]);
+    await n2.kill9();
+  },
+});
+
 plantedBug("a leader goes on leading after its removal", {
   patches: [
     {

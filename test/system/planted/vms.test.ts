@@ -249,3 +249,19 @@ plantedBug("the scheduler ignores the memory of running VMs", {
     for (const name of ["web", "db"]) await cluster.runsOn(await createVm(n1, name, "--memory", "512", "--wait"), n1);
   },
 });
+
+plantedBug("a node takes a request to pause a VM for one to stop it", {
+  patches: [
+    { file: "node/services/vms/vm-service.js", right: 'kind: "vm-pause"', wrong: 'force: true, kind: "vm-stop"' },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["ServeCall"],
+  says: /n1 has taken the request pause `web`, and its entry \d+ is vm-stop `web`/,
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--wait");
+    await command(n1, "vm", "pause", "web");
+    await eventually(() => cluster.guests(uuid).length === 0, waitMs, "the guest has ended");
+  },
+});

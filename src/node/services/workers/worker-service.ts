@@ -8,7 +8,7 @@ import { cpuLimit } from "../../../machine/decisions/vms/vm-spec.ts";
 import { drainObstacles, isDrainStuck } from "../../../machine/decisions/migrations/drain.ts";
 import { planDrain } from "../../../machine/decisions/migrations/drain-plan.ts";
 import { levelOf, maintenanceLevel, processorLevel } from "../../../machine/model/level.ts";
-import type { Command } from "../../../machine/model/commands.ts";
+import type { Command, LeaseGranted } from "../../../machine/model/commands.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { getWorker, listReservations, listWorkers, type WorkerView as Worker } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -263,7 +263,8 @@ async function drainDeadWorker(
       next: withFlags`Without ${flag("dead")} its VMs are moved one by one.`,
     });
   if (asked.releasesBound) await releasePinnedVms(parts, node, asked.asserted, context);
-  const { index } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
+  const { index, ...reply } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
+  if (reply.ok && (reply.value as LeaseGranted).hadEnded !== true) context.noteEntry?.(index);
   await changed(parts, asked, { kind: "worker-admin", node, admin: "draining" }, context);
   const worker = getWorker(parts.groupMember.machine, node);
   return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.machine, worker) };

@@ -18,6 +18,21 @@ const withoutRun: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
     ["event", "vm", "uuid", "asserted"].map((field) => [`EndSurvivor.${field}`, "the line breaks AssertionsWereTrue"]),
   ),
+  ...Object.fromEntries(
+    [
+      "event",
+      "index",
+      "call",
+      "workload",
+      "newName",
+      "workers",
+      "workers[]",
+      "start",
+      "cpus",
+      "memoryMib",
+      "namesPool",
+    ].map((field) => [`ServeCall.${field}`, "only a daemon writes it: see test/system/call-lines.test.ts"]),
+  ),
   "CloseTrace.event": "only a daemon writes it: see test/system/closed-traces.test.ts",
   "Header.afterLoss": "only a daemon writes it: see test/system/power-cut.test.ts",
   "Header.bootId": "only a daemon writes it: see test/system/power-cut.test.ts",
