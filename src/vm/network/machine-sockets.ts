@@ -13,13 +13,16 @@ import { hangMs } from "../../base/time-limits.ts";
 import { withRights } from "../confinement/confined-command.ts";
 
 export interface SocketWish {
-  /** `bind` is for UDP, the others for TCP. */
-  readonly kind: "listen" | "connect" | "bind";
+  /** `bind` is for UDP, `listen` and `connect` are for TCP. For `exchange`, the child sends one datagram itself. */
+  readonly kind: "listen" | "connect" | "bind" | "exchange";
   readonly address: string;
   readonly port: number;
+  /** The datagram of an exchange, in base64. */
+  readonly data?: string;
 }
 
-export type MachineSocket = Server | Socket | Datagrams;
+/** The result of an exchange is the datagram that has answered. */
+export type MachineSocket = Server | Socket | Datagrams | Buffer;
 
 /** Passes each socket to `receive` as soon as it is there, or the code of an error. Resolves after the last one. */
 export type OpenSockets = (
@@ -35,10 +38,11 @@ export function machineSockets(namespace: number, user: number | null, onEnd: ()
   const child = startChild(namespace, user).on("error", onEnd).on("exit", onEnd);
   const waiting = new Map<number, (opened: MachineSocket | string) => void>();
   let lastId = 0;
-  child.on("message", ({ id, error }: { id: number; error?: string }, handle) => {
-    const socket = handle as MachineSocket | undefined;
+  child.on("message", ({ id, error, data }: { id: number; error?: string; data?: string }, handle) => {
+    const socket = handle as Exclude<MachineSocket, Buffer> | undefined;
     const receive = waiting.get(id);
-    if (receive !== undefined) receive(error ?? socket ?? "EMFILE");
+    if (receive !== undefined)
+      receive(error ?? socket ?? (data === undefined ? "EMFILE" : Buffer.from(data, "base64")));
     else if (socket !== undefined) void ("close" in socket ? socket.close() : socket.destroy());
   });
   child.unref();

@@ -107,8 +107,16 @@ export class NameForwarder {
     let id = randomInt(0x10000);
     while (this.#pending.has(id)) id = randomInt(0x10000);
     this.#pending.set(id, { resolver, query, question, settle });
-    this.#sockets.get(anyAddressFor(resolver))?.send(withId(query, id), this.#port, resolver);
+    if (resolver.includes("%")) this.#sendOnLink(resolver, withId(query, id));
+    else this.#sockets.get(anyAddressFor(resolver))?.send(withId(query, id), this.#port, resolver);
     return id;
+  }
+
+  /** The zone of a link-local address means nothing in the namespace of this process. */
+  #sendOnLink(address: string, query: Buffer): void {
+    void this.#open([{ kind: "exchange", address, port: this.#port, data: query.toString("base64") }], (_, answer) => {
+      if (Buffer.isBuffer(answer)) this.#receive(answer, address);
+    });
   }
 
   #receive(message: Buffer, from: string): void {

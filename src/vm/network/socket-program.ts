@@ -26,5 +26,22 @@ async function pass({ id = 0, kind = "", address = "", port = 0 }) {
   else process.send?.({ id }, opened, () => "close" in opened && opened.close());
 }
 
+/** The zone of a link-local address names an interface of the machine, which the parent can neither write nor read. */
+async function exchange({ id = 0, address = "", port = 0, data = "" }) {
+  const socket = createSocket("udp6");
+  try {
+    const signal = AbortSignal.timeout(10_000);
+    socket.connect(port, address);
+    await once(socket, "connect", { signal });
+    socket.send(Buffer.from(data, "base64"));
+    const [answer] = await once(socket, "message", { signal });
+    process.send?.({ id, data: answer.toString("base64") });
+  } catch (error) {
+    process.send?.({ id, error: String(Object(error).code) });
+  } finally {
+    socket.close();
+  }
+}
+
 process.once("disconnect", () => process.exit());
-process.on("message", (wish) => void pass(Object(wish)));
+process.on("message", (wish) => void (Object(wish).kind === "exchange" ? exchange : pass)(Object(wish)));
