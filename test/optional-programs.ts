@@ -11,6 +11,13 @@ export function missingProgram(...programs: readonly string[]): string | null {
   return missing === undefined ? null : `${missing} is not installed`;
 }
 
+/** The files of packages that only guests may have installed. `.ci/install` unpacks them. */
+export const guestPrograms = "/usr/local/lib/blixard-tests/guest";
+
+export function missingGuestPrograms(): string | null {
+  return existsSync(guestPrograms) ? null : `the programs of guests are not in ${guestPrograms}`;
+}
+
 /** Skips the running test, with the reason, unless all these programs are installed. */
 export function skipWithout({ skip }: TestContext, ...programs: readonly string[]): void {
   const reason = missingProgram(...programs);

@@ -10,6 +10,7 @@ import type { Nic } from "../../../machine/model/records.ts";
 import { domainOf, isOnUserNetwork, isOverlay, userAddress } from "../../../machine/model/networks/nic.ts";
 import { isoImage, type IsoFile } from "../../images/iso-image.ts";
 import { bootScript } from "./boot-script.ts";
+import { type DistantGateway, gatewayScript } from "./gateway-script.ts";
 
 export const seedFile = "seed.iso";
 
@@ -63,17 +64,33 @@ function vendorData(cloudInit: CloudInit, nics: Guest["nics"]): readonly IsoFile
   const password = cloudInit.passwordHash === undefined ? [] : [passwordConfig(cloudInit.passwordHash)];
   const origin = nics.length === 0 ? undefined : originOf(cloudInit);
   const machineId = machineIdOf(cloudInit);
-  if (origin === undefined && machineId === undefined) return password.map((content) => file("vendor-data", content));
-  const script = bootScript({
+  const corrections = {
     macs: origin && { before: origin.macs, now: nics.map(({ mac }) => mac) },
     machineId,
     laterNetwork: leaseProtection(cloudInit) === "mac-first" ? networkOf(nics, false) : undefined,
-  });
+  };
+  const distant = cloudInit.networkConfig === undefined ? nics.flatMap(distantGatewaysOf) : [];
+  // The second script may reboot the guest.
+  const hooks = [
+    ...(distant.length === 0 ? [] : [{ filename: "blixard-gateway", content: gatewayScript(distant) }]),
+    ...((origin ?? machineId) === undefined ? [] : [{ filename: "blixard-network", content: bootScript(corrections) }]),
+  ];
+  if (hooks.length === 0) return password.map((content) => file("vendor-data", content));
   const parts = [
-    { type: "text/cloud-boothook", filename: "blixard-network", content: script },
+    ...hooks.map((hook) => ({ type: "text/cloud-boothook", ...hook })),
     ...password.map((content) => ({ type: "text/cloud-config", content })),
   ];
   return [file("vendor-data", `#cloud-config-archive\n${JSON.stringify(parts)}\n`)];
+}
+
+function distantGatewaysOf(nic: Guest["nics"][number]): readonly DistantGateway[] {
+  const { mac, addresses = [], gateways = [] } = nic;
+  if (isOverlay(nic) || addresses.length === 0) return [];
+  return gateways.filter((gateway) => !isNear(gateway, addresses)).map((gateway) => ({ mac, gateway }));
+}
+
+function isNear(gateway: string, addresses: readonly string[]): boolean {
+  return addresses.some((address) => isInSubnet(gateway, address));
 }
 
 /** Without DHCP, the guest gets no second name server, which would not know the names of VMs. */
@@ -101,12 +118,12 @@ function networkOf(nics: Guest["nics"], asksByMac: boolean): object {
 /**
  * Hosters give a single address, and a gateway outside of it. Linux refuses such a default route, unless it is marked
  * `on-link` or another route leads to the gateway. cloud-init 22.4 passes the mark only to netplan, so the guest gets
- * both. That version also does not accept `to: default`.
+ * both. That version also does not accept `to: default`. Neither helps with ifupdown: see `gateway-script.ts`.
  */
 function routesVia(gateway: string, addresses: readonly string[]): readonly object[] {
   const [any, bits] = gateway.includes(":") ? ["::", 128] : ["0.0.0.0", 32];
   const route = { to: `${any}/0`, via: gateway };
-  if (addresses.some((address) => isInSubnet(gateway, address))) return [route];
+  if (isNear(gateway, addresses)) return [route];
   return [
     { to: `${gateway}/${bits}`, via: any, scope: "link" },
     { ...route, "on-link": true },
