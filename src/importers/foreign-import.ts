@@ -33,8 +33,8 @@ export interface ForeignOptions extends Pick<DescribedVm, "unpacked"> {
   readonly allow?: Mapping["allow"];
   /** Keep the MAC addresses. */
   readonly address: boolean;
-  /** Asks for the level of the cluster. Default: the newest one. */
-  readonly askLevel?: (() => Promise<number>) | undefined;
+  /** Asks what the cluster can do. Default: everything. */
+  readonly askCluster?: (() => Promise<Pick<Mapping, "level" | "machineTypes">>) | undefined;
   /** Is called before any disk is converted, with the least sizes. Throws if the cluster would refuse the VM. */
   readonly admit?: ((spec: VmSpec) => Promise<void>) | undefined;
   /** Ends the conversion of the disks. */
@@ -189,7 +189,7 @@ export async function withForeign(
   requireNetworks(vm, description, options);
   const found = findDisks(vm, description, options);
   const all = vm.disks.map((disk) => found.find((one) => one.disk === disk) ?? disk);
-  const mapping = { ...options, level: await options.askLevel?.() };
+  const mapping = { ...options, ...(await options.askCluster?.()) };
   if (options.admit !== undefined) {
     const sizesMib = vm.disks.map(({ bytes = 0 }) => Math.max(1, Math.floor(bytes / pieceBytes)));
     const { spec } = specFrom(vm, { sizesMib, boot: { firmware: vm.firmware, machine } }, mapping);

@@ -19,6 +19,8 @@ export interface Mapping {
   readonly allow?: Allow | undefined;
   /** The level of the cluster. Default: the newest one. */
   readonly level?: number | undefined;
+  /** For each worker with QEMU, the machine types that it has. */
+  readonly machineTypes?: readonly (readonly string[])[] | undefined;
 }
 
 export interface Mapped {
@@ -62,11 +64,21 @@ export function specFrom(vm: ForeignVm, { sizesMib, boot }: FoundDisks, mapping:
   const { level = newestLevel } = mapping;
   const firmware = level >= pcLevel && boot.firmware === "uefi" ? { firmware: "uefi" as const } : {};
   const access = accessOf(vm, nics, mapping);
-  const { settings, omitted: tooNew } = settingsAt(level, { ...vm.pc, ...vm.operation });
+  const { pc, omitted: ofMachine } = pcFor(vm, boot, mapping);
+  const { settings, omitted: tooNew } = settingsAt(level, { ...pc, ...vm.operation });
   const whole = { ...spec, ...firmware, ...settings, ...access.settings };
   const ofNetworks = [...networks, ...access.omitted, ...renamedInterfaces(nics)];
-  const all = [...omitted, ...ofNetworks, ...lostSerials(vm.disks, spec), ...vm.omitted];
+  const all = [...omitted, ...ofNetworks, ...lostSerials(vm.disks, spec), ...ofMachine, ...vm.omitted];
   return { spec: needsNvram(whole) ? withNvramFirst(whole) : whole, omitted: [...all, ...tooNew] };
+}
+
+/** The VM keeps its machine type only if it can then run on every worker. */
+function pcFor({ pc }: ForeignVm, boot: DiskBoot, { machineTypes = [] }: Mapping) {
+  const { machineType, ...others } = pc;
+  if (machineType === undefined || machineTypes.every((types) => types.includes(machineType)))
+    return { pc, omitted: [] };
+  const why = `the QEMU of a worker lacks it, so the VM gets ${boot.machine}; \`vm set --machine-type\` changes that`;
+  return { pc: others, omitted: [{ line: 0, what: `machine type ${machineType}`, why }] };
 }
 
 /** The VM gets no more access than the original. A cluster whose level is too low for that refuses it. */

@@ -6,7 +6,7 @@
 import { UserError } from "../base/errors.ts";
 import { fallBack, tryOr } from "../system/expected-errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import type { PcSettings } from "../machine/model/vms/pc-settings.ts";
+import { machineTypes, type PcSettings } from "../machine/model/vms/pc-settings.ts";
 
 export interface ForeignVm {
   /** As the other program has it; `nameFrom` makes a valid name of it. */
@@ -165,6 +165,12 @@ export function commonModel<Model extends string>(
   const common = first && (known.find((model) => model === first.model) ?? fallback);
   for (const { model, omit } of devices) if (model !== common) omit(reasons.becomes(`${common}`));
   return common === "virtio" ? undefined : common;
+}
+
+/** Returns the version of Q35 that another program names, as in `pc-q35-8.1+pve0`. Any other machine has none here. */
+export function machineTypeIn(name: string): string | undefined {
+  const type = name.replace(/\+pve\d+$/, "");
+  return machineTypes.pattern.test(type) ? type : undefined;
 }
 
 /** Returns the settings without those that have their defaults. */

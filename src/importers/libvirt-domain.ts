@@ -12,6 +12,7 @@ import {
   type ForeignDisk,
   type ForeignNic,
   type ForeignVm,
+  machineTypeIn,
   Omissions,
   pcOf,
   reasons,
@@ -139,7 +140,8 @@ class Domain {
     const type = this.#root.child("os")?.child("type");
     const arch = type?.attribute("arch") ?? "";
     const machine = type?.attribute("machine") ?? "";
-    if (machine !== "") this.#omissions.add(type?.line ?? 0, `machine='${machine}'`, reasons.machine);
+    if (!["", "q35"].includes(machine) && machineTypeIn(machine) === undefined)
+      this.#omissions.add(type?.line ?? 0, `machine='${machine}'`, reasons.machine);
     const isForeign = arch !== "" && arch !== "x86_64" && arch !== "i686";
     if (!isForeign && (type === undefined || type.text === "hvm")) return;
     const what = isForeign ? `a VM for the processor ${arch}` : `no VM with a machine of its own (${type?.text})`;
@@ -231,6 +233,7 @@ class Domain {
     const pc = pcOf({
       firmware: isUefi && (this.#hasSecureBoot() ? "secure" : "uefi"),
       tpm: tpm !== undefined,
+      machineType: machineTypeIn(this.#root.child("os")?.child("type")?.attribute("machine") ?? ""),
       diskBus: commonModel(buses, diskBuses, "sata"),
       nicModel: commonModel(
         models.map((model) => attached(model, model?.attribute("type") ?? "")),

@@ -6,6 +6,7 @@ import { readFile } from "node:fs/promises";
 import { basename, dirname, join, posix, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { UserError } from "../base/errors.ts";
+import { percentDecoded } from "./foreign-vm.ts";
 
 const algorithms = ["sha1", "sha256", "sha512"];
 
@@ -45,7 +46,9 @@ export class Manifest {
 
   /** Throws unless the content of the file `name` has each checksum that is listed for it. */
   async verify(name: string, { path, start = 0 }: FileRange, signal?: AbortSignal): Promise<void> {
-    for (const [, algorithm, digest] of this.#sums.filter(([file]) => file === name)) {
+    const exact = this.#sums.filter(([file]) => file === name);
+    const sums = exact.length > 0 ? exact : this.#sums.filter(([file]) => spellingOf(file) === spellingOf(name));
+    for (const [, algorithm, digest] of sums) {
       const hash = createHash(algorithm);
       await pipeline(createReadStream(path, { start, highWaterMark: 2 ** 20 }), hash, { signal });
       if (hash.digest("hex") === digest) continue;
@@ -54,6 +57,11 @@ export class Manifest {
       });
     }
   }
+}
+
+/** A manifest may name a file by its URL, and may come from a system that ignores case. */
+function spellingOf(name: string): string {
+  return posix.normalize(percentDecoded(name).replaceAll("\\", "/")).normalize().toLowerCase();
 }
 
 /** Verifies a description that is not in an archive, and these files, by the manifest beside it, if there is one. */

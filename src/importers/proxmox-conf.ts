@@ -11,6 +11,7 @@ import {
   type ForeignDisk,
   type ForeignNic,
   type ForeignVm,
+  machineTypeIn,
   Omissions,
   pcOf,
   percentDecoded,
@@ -58,7 +59,6 @@ const why: Readonly<Record<string, string>> = {
   unused: "the VM does not use this disk",
   template: "it becomes a VM, which `vm clone` can copy",
   balloon: "the guest gets all of its memory",
-  machine: reasons.machine,
 };
 
 /** Options that only tune a device. */
@@ -225,9 +225,19 @@ class Configuration {
       nicModel: commonModel(nics.map(attached((nic) => this.#nicModel(nic))), nicModels, "e1000"),
       hyperv: isWindows,
       clock: (this.#value("localtime") || (isWindows ? "1" : "0")) === "1" && "local",
+      machineType: this.#machineType(),
     });
     const variables = isUefi ? stateFile("efidisk0", efi) : undefined;
     return { pc, nvram: { variables, tpm: isTpm2 ? stateFile("tpmstate0", tpm) : undefined } };
+  }
+
+  /** `q35` without a version is the newest one, so the guest depends on none. */
+  #machineType(): string | undefined {
+    const setting = this.#present.settings.find(({ key }) => key === "machine");
+    const name = (setting && this.#options(setting, "type").get("type")) ?? "";
+    const type = machineTypeIn(name);
+    if (setting !== undefined && type === undefined && name !== "q35") this.#omitWhole(setting, reasons.machine);
+    return type;
   }
 
   #value(key: string): string {

@@ -95,13 +95,18 @@ export default class VmImport extends DaemonCommand {
       const refusal = await placeRefusal(this.daemon(flags), (await inCluster(least)).spec, node);
       if (refusal !== null) throw refusal;
     };
+    const askCluster = async () => {
+      const { workers } = await this.daemon(flags).read((client, call) => client.worker.list({}, call));
+      const machineTypes = workers.flatMap(({ qemu }) => (qemu === null ? [] : [qemu.machines]));
+      return { level: await clusterLevel(this.daemon(flags)), machineTypes };
+    };
     const options = {
       name,
       address,
       directory,
       ...(unpacked && { unpacked }),
       signal,
-      askLevel: flags["dry-run"] ? undefined : () => clusterLevel(this.daemon(flags)),
+      askCluster: flags["dry-run"] ? undefined : askCluster,
       admit: flags["dry-run"] ? undefined : admit,
       files: byName(flags.disk, "disk"),
       networks: byName(flags.bridge, "bridge"),

@@ -216,6 +216,12 @@ describe("a manifest", () => {
     await expect(importsWhole(join(folderWith(files), "vm.ovf"))).rejects.toMatchObject(refusal);
   });
 
+  test.for(["os%2Evmdk", "./OS.VMDK"])("shows a damaged disk that it calls %s", async (spelling) => {
+    const intact = plain();
+    const files = { ...damaged(intact, "os.vmdk"), "vm.mf": manifestOf({ [spelling]: intact["os.vmdk"]! }) };
+    await expect(importsWhole(pack(files))).rejects.toMatchObject({ code: "IMAGE_DAMAGED" });
+  });
+
   test("shows a damaged chunk, by its own checksum or by that of the whole", async () => {
     const disk = vmdk();
     const chunks = inChunks(disk);

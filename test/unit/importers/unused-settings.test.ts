@@ -49,6 +49,23 @@ describe.each([
   });
 });
 
+test.for([
+  ["Proxmox VE", (type: string) => proxmox(`machine: ${type}+pve0\nscsi0: local:disk,size=8M\n`)],
+  ["Proxmox VE, as an option", (type: string) => proxmox(`machine: type=${type}\nscsi0: local:disk,size=8M\n`)],
+  [
+    "libvirt",
+    (type: string) =>
+      libvirt(`<domain><name>web</name><memory>524288</memory><os><type machine='${type}'>hvm</type></os></domain>`),
+  ],
+] as const)("a version of Q35 in a file of %s is kept, unless a worker lacks it", ([, vmWith]) => {
+  const machineTypes = [["pc-q35-6.2", "pc-q35-8.1"], ["pc-q35-6.2"]];
+  const kept = planOf(vmWith("pc-q35-6.2"), { machineTypes });
+  expect([kept.spec.machineType, kept.list]).toEqual(["pc-q35-6.2", expect.not.stringContaining("machine")]);
+  const lacking = planOf(vmWith("pc-q35-8.1"), { machineTypes });
+  expect(lacking.spec.machineType).toBeUndefined();
+  expect(lacking.list).toContain("machine type pc-q35-8.1: the QEMU of a worker lacks it, so the VM gets pc-q35-7.2");
+});
+
 describe("Proxmox VE", () => {
   const text = `boot: order=scsi0
 machine: pc-i440fx-8.1
