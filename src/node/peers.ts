@@ -65,6 +65,8 @@ export interface VmHere {
   readonly lateBoot?: string;
   /** See `VmHandle`. */
   readonly reachedNodes?: string;
+  /** See `VmHandle`. */
+  readonly wrongClock?: string;
   /** Why the worker cannot confirm a change of the access. */
   readonly accessProblem?: string;
   /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */

@@ -413,6 +413,8 @@ export interface VmHandle {
   readonly diskStall?: string | null | undefined;
   /** The services of nodes that the guest has reached, although they are not open to it; for people. */
   readonly reachedNodes?: string | undefined;
+  /** Set while the clock of the guest is wrong after a pause, and could not be set; for people. */
+  readonly wrongClock?: string | undefined;
   /** Set from a missed boot deadline until the guest is up: the last sign of the guest, for people. */
   readonly lateBoot?: string | null | undefined;
   /** The commands that its QEMU refuses again and again, each with the reason. */

@@ -26,6 +26,7 @@ import type {
   VmStatus,
 } from "./driver.ts";
 import { driverError } from "./end-reason.ts";
+import { GuestClock } from "./guests/guest-clock.ts";
 import { type Agent, GuestAgent } from "./guests/guest-agent.ts";
 import { establishExit } from "./establish-exit.ts";
 import { Freezer } from "./freezer.ts";
@@ -83,6 +84,7 @@ export class SupervisedVm implements VmHandle {
   #asked: Asked = null;
   #isReporting = false;
   #ready = false;
+  readonly #clock: GuestClock;
   #lateBoot: string | null = null;
   #closed = false;
   #lostGuard = false;
@@ -111,7 +113,8 @@ export class SupervisedVm implements VmHandle {
     this.#agent = mechanism.agent?.(identity.name, dir) ?? new GuestAgent(identity.name, dir);
     this.#console = new ConsoleInput(identity.name, dir, mechanism.consoleSocket);
     this.#control = mechanism.control(identity, dir, () => this.#checkProcess());
-    if (this.#control.longPauses !== undefined) this.#control.longPauses.onEnd = () => void this.#agent.setClock();
+    this.#clock = new GuestClock(this.#agent);
+    if (this.#control.longPauses !== undefined) this.#control.longPauses.onEnd = () => void this.#clock.set();
     this.freezer = Freezer.of({ identity, dir, control: this.#control, renew: (untilMs) => this.renew(untilMs) });
     this.#counters = new VmCounters(identity, this.#control, this.#agent);
     this.#watch = setInterval(() => this.#checkProcessAndConsole(), watchIntervalMs).unref();
@@ -157,6 +160,10 @@ export class SupervisedVm implements VmHandle {
 
   get refusals(): VmHandle["refusals"] {
     return this.#control.refusals;
+  }
+
+  get wrongClock(): string | undefined {
+    return this.#clock.problem;
   }
 
   get reachedNodes(): string | undefined {
@@ -401,6 +408,7 @@ export class SupervisedVm implements VmHandle {
     this.freezer?.close();
     this.#control.close();
     this.#agent.close();
+    this.#clock.close();
     this.#console.close();
   }
 

@@ -39,6 +39,7 @@ export interface WatchedGuest {
   readonly diskStall?: string | null | undefined;
   readonly lateBoot?: string | null | undefined;
   readonly reachedNodes?: string | undefined;
+  readonly wrongClock?: string | undefined;
   readonly freezer?: { readonly isFrozen: boolean } | undefined;
 }
 
@@ -208,14 +209,18 @@ export class MemberReports {
 
   #ownGuests(): Guests {
     const guests: Record<string, GuestFacts> = {};
-    for (const [uuid, { blocked, diskStall, lateBoot, reachedNodes, freezer }] of this.#parts.executor.handles()) {
+    for (const [
+      uuid,
+      { blocked, diskStall, lateBoot, reachedNodes, wrongClock, freezer },
+    ] of this.#parts.executor.handles()) {
       const cutOff = this.#cutOff.get(uuid);
       if (freezer?.isFrozen === true) {
         guests[uuid] = { isFrozen: true };
         continue;
       }
       const firewallProblem = shortened(this.#firewallProblems.get(uuid));
-      if ((blocked ?? diskStall ?? lateBoot ?? cutOff ?? firewallProblem ?? reachedNodes) === undefined) continue;
+      if ((blocked ?? diskStall ?? lateBoot ?? cutOff ?? firewallProblem ?? reachedNodes ?? wrongClock) === undefined)
+        continue;
       guests[uuid] = {
         blocked: shortened(blocked),
         diskStall: shortened(diskStall),
@@ -223,6 +228,7 @@ export class MemberReports {
         cutOff: shortened(cutOff),
         firewallProblem,
         reachedNodes: shortened(reachedNodes),
+        wrongClock,
       };
     }
     return guests;

@@ -177,7 +177,7 @@ function findingsIn(
   machine: MachineState,
   vm: VmRecord,
   { observed, obstacle, poolLack }: ShownState,
-  { diskStall, lateBoot, cutOff, firewallProblem, accessProblem, reachedNodes }: Process,
+  { diskStall, lateBoot, cutOff, firewallProblem, accessProblem, reachedNodes, wrongClock }: Process,
   secondCopy: VmFacts["secondCopy"],
 ): readonly Finding[] {
   if (kindOf(vm.spec.name) === "task") return [];
@@ -194,6 +194,7 @@ function findingsIn(
     cutOff,
     firewallProblem,
     reachedNodes,
+    wrongClock,
     notInForce: vm.unconfirmed && verdictOn(vm.spec.name, notInForceIn(vm, accessProblem)).trouble,
     poolProblem: poolLack ?? undefined,
     hasData: mayHaveData(vm),

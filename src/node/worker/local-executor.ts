@@ -305,6 +305,7 @@ export class LocalExecutor {
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
       ...(handle?.lateBoot == null ? {} : { lateBoot: handle.lateBoot }),
       ...(handle?.reachedNodes === undefined ? {} : { reachedNodes: handle.reachedNodes }),
+      ...(handle?.wrongClock === undefined ? {} : { wrongClock: handle.wrongClock }),
       ...(handle?.diskStall == null ? {} : { diskStall: handle.diskStall }),
       ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),
       ...(this.isGone(uuid) ? { isGone: true } : {}),

@@ -23,12 +23,13 @@ import { hangMs } from "../../base/time-limits.ts";
 import { isError, logUnexpected } from "../../system/expected-errors.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
+import { type ClockAgent, dateCommand, lagBetween } from "./guest-clock.ts";
 import type { GuestInterface } from "./guest-addresses.ts";
 import type { Freeze } from "./freeze-result.ts";
 import { connectIn } from "../run-directory.ts";
 
 /** Runs commands in a guest. */
-export interface Agent {
+export interface Agent extends ClockAgent {
   /** Yields the output of a command, then its exit code. */
   run(argv: readonly string[], signal: AbortSignal, input?: GuestInput): AsyncIterable<GuestOutput>;
   /** Calls `capture` while the file systems are frozen. Without this function, a command in the guest freezes them. */
@@ -37,8 +38,6 @@ export interface Agent {
   interfaces?(): Promise<readonly GuestInterface[]>;
   /** Returns the traffic of each interface by its MAC address. Without an agent: none, within a minute. */
   traffic(): Promise<readonly DeviceCount[]>;
-  /** Sets the clock of the guest to that of this machine. Never rejects: many guests have no agent. */
-  setClock(): Promise<void>;
   /** Called when a daemon adopts the VM, whose file systems may be frozen. */
   thaw?(): Promise<void>;
   close(): void;
@@ -121,16 +120,32 @@ export class GuestAgent implements Agent {
   }
 
   /** Only for a guest with a kernel of its own. In a guest of the process driver, this would set the host's clock. */
-  async setClock(): Promise<void> {
+  readonly clockSetters = [async () => (await this.#runBriefly(dateCommand)) !== null];
+
+  async readLag(): Promise<number | null> {
+    const answer = await this.#runBriefly(() => ["date", "+%s"]);
+    if (answer === null || !/^\d+\n$/.test(answer.output)) return null;
+    // The guest has dropped the fraction of its second.
+    return lagBetween(answer.askedMs - 1_000, Number(answer.output) * 1_000, Date.now());
+  }
+
+  /** Returns null if the guest does not answer. `argv` is called after the greeting, which a slow guest answers late. */
+  async #runBriefly(
+    argv: () => readonly string[],
+  ): Promise<{ readonly askedMs: number; readonly output: string } | null> {
     const signal = AbortSignal.timeout(2 * helloMs);
     try {
-      // The time is read after the greeting, which a slow guest answers late.
       await this.#greet(signal);
-      const argv = ["date", "-u", "-s", `@${Math.round(Date.now() / 1_000)}`];
-      for await (const { kind } of this.#ask("run", wordsOf(argv), signal)) if (kind === "exit") return;
+      const askedMs = Date.now();
+      let output = "";
+      for await (const piece of this.#ask("run", wordsOf(argv()), signal)) {
+        if (piece.kind === "exit") return { askedMs, output };
+        if (piece.kind === "stdout") output = `${output}${piece.data.toString()}`.slice(0, 100);
+      }
     } catch (error) {
       if (!signal.aborted && !(error instanceof UserError)) logUnexpected(error);
     }
+    return null;
   }
 
   /** Calls must not overlap. */

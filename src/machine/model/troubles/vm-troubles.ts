@@ -18,6 +18,8 @@ export interface GuestFacts {
   readonly firewallProblem?: string | undefined;
   /** The services of nodes that it has reached, although they are not open to it. */
   readonly reachedNodes?: string | undefined;
+  /** How far its clock is off after a pause, if its agent could not set it. */
+  readonly wrongClock?: string | undefined;
 }
 
 /** The names are those of the view of a VM and of its details. */
@@ -174,6 +176,15 @@ export const vmTroubleTable: TroubleTable<VmFacts> = {
     predicate: ["uses services of nodes that will be closed", "use services of nodes that will be closed"],
     find: ({ reachedNodes }) =>
       reachedNodes && `${reachedNodes}; allow what it needs with \`blixard cluster guest-access\``,
+  },
+  "guest-clock": {
+    label: "wrong clock",
+    severity: "warning",
+    predicate: ["has a wrong clock", "have wrong clocks"],
+    find: ({ observed, wrongClock }) =>
+      observed === "running" && wrongClock !== undefined
+        ? `${wrongClock} after a pause, and its agent could not set it; set it in the guest, or run NTP there`
+        : undefined,
   },
   "no-replica": {
     label: "no replica",

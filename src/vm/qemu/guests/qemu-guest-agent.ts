@@ -17,6 +17,7 @@ import { hangMs } from "../../../base/time-limits.ts";
 import type { DeviceCount } from "../../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../../driver.ts";
 import { type Agent, checkArguments } from "../../guests/guest-agent.ts";
+import { dateCommand, lagBetween } from "../../guests/guest-clock.ts";
 import { type Freeze, freezeResult } from "../../guests/freeze-result.ts";
 import type { GuestInterface } from "../../guests/guest-addresses.ts";
 import { connectIn } from "../../run-directory.ts";
@@ -34,8 +35,6 @@ const inputLimit = 1024 * 1024;
 const outputLimit = 16 * 1024 * 1024;
 /** The output of a command is passed on in pieces, because a message has at most 4 MiB. */
 const pieceBytes = 256 * 1024;
-/** A clock of a guest that differs by less counts as set. */
-const toleratedMs = 2_000;
 const thawing = "guest-fsfreeze-thaw";
 const poll = { firstMs: 20, lastMs: 500 };
 
@@ -115,20 +114,25 @@ export class QemuGuestAgent implements Agent {
     });
   }
 
-  async setClock(): Promise<void> {
-    // The time is read when the agent listens, which may be seconds later.
-    const now = (): object => ({ time: Date.now() * 1e6 });
-    const date = (): object => ({ path: "date", arg: ["-u", "-s", `@${Math.round(Date.now() / 1_000)}`] });
-    try {
-      // Without `hwclock`, as in Ubuntu 24.04, the agent refuses, whether or not it has set the time.
-      await this.#askThawed("guest-set-time", now, presenceMs).catch(fallBack(null, AgentError));
-      const guestMs = Number(await this.#askThawed("guest-get-time", {}, presenceMs)) / 1e6;
-      if (Math.abs(Date.now() - guestMs) < toleratedMs) return;
-      const { pid } = (await this.#askThawed("guest-exec", date, presenceMs)) as { readonly pid: number };
-      await this.#end(pid, AbortSignal.timeout(presenceMs));
-    } catch (error) {
-      fallBack(null, UserError, AgentError)(error);
-    }
+  async readLag(): Promise<number | null> {
+    let askedMs = 0;
+    const noteTime = (): object => ((askedMs = Date.now()), {});
+    const nanoseconds = await this.#askThawed("guest-get-time", noteTime, presenceMs).catch(
+      fallBack(null, UserError, AgentError),
+    );
+    return typeof nanoseconds === "number" ? lagBetween(askedMs, nanoseconds / 1e6, Date.now()) : null;
+  }
+
+  // The time is read when the agent listens, which may be seconds later.
+  readonly clockSetters = [
+    () => hasAnswered(this.#askThawed("guest-set-time", () => ({ time: Date.now() * 1e6 }), presenceMs)),
+    () => hasAnswered(this.#runDate()),
+  ];
+
+  async #runDate(): Promise<void> {
+    const date = (): object => ({ path: "date", arg: dateCommand().slice(1) });
+    const { pid } = (await this.#askThawed("guest-exec", date, presenceMs)) as { readonly pid: number };
+    await this.#end(pid, AbortSignal.timeout(presenceMs)).catch(fallBack(null, "TimeoutError"));
   }
 
   /** Waits for the end of a command, which is killed when `signal` aborts. */
@@ -209,11 +213,11 @@ export class QemuGuestAgent implements Agent {
 
   /** Thaws the file systems. A former daemon may have ended while they were frozen. */
   async thaw(): Promise<void> {
-    const hasAnswered = await this.#ask(thawing, {}, presenceMs).then(
+    const isAnswered = await this.#ask(thawing, {}, presenceMs).then(
       () => true,
       (error: unknown) => error instanceof AgentError,
     );
-    if (hasAnswered) this.#mayBeFrozen = false;
+    if (isAnswered) this.#mayBeFrozen = false;
   }
 
   /** Repeats the thaw request until the agent answers, because an unresponsive QEMU may not have delivered it. */
@@ -292,6 +296,11 @@ export class QemuGuestAgent implements Agent {
       socket.destroy();
     }
   }
+}
+
+/** A refusal is an answer, too. */
+function hasAnswered(request: Promise<unknown>): Promise<boolean> {
+  return request.then(() => true, fallBack(true, AgentError)).catch(fallBack(false, UserError));
 }
 
 interface AgentAnswer {

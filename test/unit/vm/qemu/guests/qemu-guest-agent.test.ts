@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 
 import { hangMs } from "../../../../../src/base/time-limits.ts";
 import { largestBodyBytes } from "../../../../../src/transport/channel.ts";
+import { GuestClock } from "../../../../../src/vm/guests/guest-clock.ts";
 import { LongPauses } from "../../../../../src/vm/qemu/guests/long-pauses.ts";
 import { guestAgentSocket, QemuGuestAgent } from "../../../../../src/vm/qemu/guests/qemu-guest-agent.ts";
 
@@ -75,7 +76,7 @@ test("the traffic of a guest is that of the interfaces with statistics, and a si
 test("the clock of a guest is set to the time at which its agent listens, and a refusal is no error", async () => {
   const { requests } = serve({ "guest-set-time": () => ({ error: { desc: "hwclock failed" } }) });
   const beforeMs = Date.now();
-  await agent.setClock();
+  await agent.clockSetters[0]!();
   const setMs = Math.round(Number(requests[0]?.arguments["time"]) / 1e6);
   expect([setMs >= beforeMs, setMs <= Date.now()]).toEqual([true, true]);
 });
@@ -90,7 +91,10 @@ test.for([
     "guest-exec": () => ({ return: { pid: 7 } }),
     "guest-exec-status": () => ({ return: { exited: true, exitcode: 0 } }),
   });
-  await agent.setClock();
+  const clock = new GuestClock(agent);
+  await clock.set();
+  clock.close();
+  expect(clock.problem).toBe(lagMs === 0 ? undefined : "its clock is 30 s behind");
   expect(requests.flatMap((request) => request.arguments["path"] ?? [])).toEqual(programs);
 });
 
