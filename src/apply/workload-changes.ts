@@ -9,6 +9,7 @@ import type { VmCreateRequest, VmSetRequest } from "../transport/messages.genera
 import type { Init } from "../transport/wire.ts";
 import { isSettingName, type SettingName } from "../machine/model/vms/vm-settings.ts";
 import { withStatedPin } from "../machine/model/vms/pinning.ts";
+import type { NewDisk } from "../machine/model/disks/vm-disks.ts";
 import { rootDisk } from "../machine/model/disks/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
@@ -120,13 +121,27 @@ function changeOf(item: Wanted, plan: PlannedCreate): Change {
   );
   const fixed = differences.find(({ changeable }) => !changeable);
   if (change === undefined && fixed !== undefined) throw tooOld(`a change of ${fixed.setting} of ${titleIn(item)}`);
-  if (change?.refusal && lasts(item, change.refusal.code)) throw refused(item, change.refusal);
+  if (change?.refusal && lasts(item, change.refusal.code))
+    throw refused(item, { ...change.refusal, next: sizeAdvice(differences) ?? change.refusal.next });
   if (change !== undefined && differsInStart(item, change))
     differences.push({ setting: "start", is: !item.start, wanted: item.start });
   const action = differences.length === 0 ? "none" : "change";
   const unknown = item.start === undefined ? [] : [`this daemon is too old to compare \`start\` of ${titleIn(item)}`];
   const { nextStart = [], notInForce = [], notes = unknown } = change ?? {};
   return { ...item, action, differences, nextStart, notInForce, notes };
+}
+
+/** A disk has grown since the file was written, as by `vm resize`. */
+function sizeAdvice(differences: readonly ShownDifference[]): string | undefined {
+  const settings = differences.flatMap(({ setting, is, wanted }) => {
+    if (setting === "disk") return Number(wanted) < Number(is) ? [`\`disk: ${Number(is)}MiB\``] : [];
+    if (setting !== "volume") return [];
+    const [present, named] = [is, wanted] as [readonly NewDisk[], readonly NewDisk[]];
+    return present
+      .filter(({ name, diskMib }) => named.some((disk) => disk.name === name && disk.diskMib < diskMib))
+      .map(({ name, diskMib }) => `\`volume: ${name}=${diskMib}MiB\``);
+  });
+  return settings.length === 0 ? undefined : `Write ${settings.join(" and ")} into the file.`;
 }
 
 /** A paused VM was started, and stays paused. */

@@ -1,5 +1,6 @@
 /** Warnings about an export whose hashes and signature are valid. */
 
+import { nameAmong } from "../trace/render.ts";
 import { type CheckedExport, type ClusterHead, clusterForm } from "./records.ts";
 
 export function exportWarnings(checked: CheckedExport): readonly string[] {
@@ -9,7 +10,7 @@ export function exportWarnings(checked: CheckedExport): readonly string[] {
 }
 
 function formerSignerText({ members, created }: ClusterHead): string {
-  const name = members.find(({ node }) => node === created.node)?.name || created.node;
+  const name = nameAmong(members, created.node);
   return (
     `The signer, node ${name}, is a former member. A removed node keeps its key, so whoever has that machine could ` +
     `have made this export. Ask for one that a present member has signed.`

@@ -19,6 +19,7 @@ import { freezeEventLevel, replicaEventLevel } from "../machine/model/level.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
 import { runToExport } from "../trace/reading/cluster-runs.ts";
 import { openRun } from "../trace/reading/merge.ts";
+import { nameAmong } from "../trace/render.ts";
 import { parseTraceFileName } from "../trace/trace-file-name.ts";
 import { findRuns } from "../trace/reading/trace-files.ts";
 import type { TraceGap } from "../trace/transfer/trace-period.ts";
@@ -157,7 +158,7 @@ function gapText(gap: ExportGap, members: readonly ExportMember[]): string {
     case "checkpoint":
       return `the export lacks a checkpoint: ${gap.reason}`;
     case "lines": {
-      const name = members.find(({ node }) => node === gap.node)?.name || gap.node;
+      const name = nameAmong(members, gap.node);
       const range = gap.toSeq === null ? `any lines from ${gap.fromSeq} on` : `lines ${gap.fromSeq} to ${gap.toSeq}`;
       return `the export lacks ${range} of ${name}: ${gap.reason}`;
     }

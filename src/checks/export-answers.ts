@@ -1,5 +1,6 @@
 /** The answers of `trace export --audit` and `trace check-export`. */
 
+import { nameAmong } from "../trace/render.ts";
 import { exportWarnings } from "../audit/export-warnings.ts";
 import { type CheckedExport, type ClusterHead, clusterForm } from "../audit/records.ts";
 import { counted } from "../base/counted.ts";
@@ -78,7 +79,7 @@ function clusterLines({ events, gaps, acknowledgements }: CheckedExport, head: C
 }
 
 function signerName({ members, created }: ClusterHead): string {
-  return `node ${members.find(({ node }) => node === created.node)?.name ?? created.node}`;
+  return `node ${nameAmong(members, created.node)}`;
 }
 
 const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 19).replace("T", " ")} UTC`;

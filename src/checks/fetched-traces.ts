@@ -1,5 +1,6 @@
 /** Gives `trace show` and `trace export` the traces of a running cluster as files. */
 
+import { nameAmong } from "../trace/render.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { type PeriodOptions, type PeriodTraces, withPeriodTraces } from "./period-traces.ts";
 
@@ -25,9 +26,9 @@ export async function withTraces<T>(
 /** The warnings already name the members that do not answer. */
 function gapTexts({ gaps, nodes }: PeriodTraces): readonly string[] {
   return gaps.flatMap(({ node: id, fromSeq, toSeq, reason }) => {
-    const { name = "", isMember = false } = nodes.find(({ node }) => node === id) ?? {};
+    const { isMember = false } = nodes.find(({ node }) => node === id) ?? {};
     if (toSeq === null && isMember) return [];
     const lines = toSeq === null ? `the lines from ${fromSeq} on` : `lines ${fromSeq} to ${toSeq}`;
-    return `${lines} of ${name || id} are missing: ${reason}`;
+    return `${lines} of ${nameAmong(nodes, id)} are missing: ${reason}`;
   });
 }

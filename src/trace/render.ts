@@ -27,6 +27,11 @@ export function namesById(
   return new Map(nodes.map(({ node, name }) => [node, isShared(node, name) ? `${name}:${node.slice(0, 8)}` : name]));
 }
 
+/** Returns the name of one of these nodes, which tells it from a namesake, or else its id. */
+export function nameAmong(nodes: readonly { readonly node: string; readonly name: string }[], id: string): string {
+  return namesById(nodes.filter(({ name }) => name !== "")).get(id) ?? id;
+}
+
 /** Returns the node's name, or the beginning of its id. */
 export function shortName(node: string, names: ReadonlyMap<string, string>): string {
   const name = names.get(node);

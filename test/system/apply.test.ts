@@ -175,6 +175,17 @@ step("a higher limit and a neighbour come before the VM that needs them", async 
   expect(Object.keys(parse(await exported("")).vms)).toEqual(["api", "db", "web"]);
 });
 
+step("after a resize, the refusal names the sizes that the file needs", async () => {
+  const file = (disk: string, volume: string) => ({ vms: { store: { start: false, disk, volume } } });
+  succeeded(await apply(file("4MiB", "logs=2MiB")));
+  succeeded(await cli("vm resize store --volume root --disk 6"));
+  succeeded(await cli("vm resize store --volume logs --disk 3"));
+  const advice = /Write `disk: 6MiB` and `volume: logs=3MiB` into the file/;
+  expectRefusal(await apply(file("4MiB", "logs=2MiB")), 2, "INVALID_ARGUMENT", advice);
+  expect(succeeded(await apply(file("6MiB", "logs=3MiB"))).stdout).toBe(asFileSays);
+  succeeded(await cli("vm delete store --yes --wait"));
+});
+
 step("a network does not change, and one without a range leaves the named ranges free", async () => {
   const refused = await apply("projects: {early: {}}\nnetworks: {lan: {internal: yes, project: shop}}");
   expectRefusal(refused, 6, "CONFLICT", /network lan: its setting internal is none, not yes/);

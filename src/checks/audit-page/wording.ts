@@ -63,7 +63,11 @@ export class Wording {
   sentence(event: ExportEvent): Markup {
     const { node, vm, text } = event;
     const details = this.#findings.checked.head.redacted && text === redactedText ? "" : this.text(text);
-    const shown = { ...event, text: details, phrase: "", nodeId: node, vmUuid: vm, project: "" };
+    // The subject is the plain name, which a replaced machine shares with its successor.
+    const isAboutNode =
+      ["member", "worker"].includes(event.kind) && this.#names.get(node)?.startsWith(`${event.subject}:`);
+    const subject = isAboutNode === true ? this.node(node) : event.subject;
+    const shown = { ...event, subject, text: details, phrase: "", nodeId: node, vmUuid: vm, project: "" };
     const parts = eventSentence(shown, (id) => this.#names.get(id) ?? id);
     return markup`${parts.map((part) => (typeof part === "string" ? part : "bold" in part && part.bold))}`;
   }

@@ -9,7 +9,7 @@ import { fallBack } from "../../system/expected-errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
 import { findBusybox, findGuestKernel } from "./guests/guest-image.ts";
-import { appArmorObstacle, certificateObstacle, type PcObstacle } from "./pc-obstacles.ts";
+import { appArmorObstacle, type PcObstacle } from "./pc-obstacles.ts";
 import { lackingPackages } from "./qemu-description.ts";
 import { findSwtpm } from "./tpm.ts";
 
@@ -53,9 +53,9 @@ function problemOf(finding: Promise<unknown>): Promise<UserError | null> {
   );
 }
 
-/** Returns what keeps the VMs of this data directory from using a TPM or Secure Boot. */
+/** Returns what keeps the VMs of this data directory from using a TPM. A VM with Secure Boot is warned at its start. */
 export async function pcObstacles(dataDir: string): Promise<readonly PcObstacle[]> {
-  return [await tpmObstacle(dataDir), await certificateObstacle()].filter((obstacle) => obstacle !== null);
+  return [await tpmObstacle(dataDir)].filter((obstacle) => obstacle !== null);
 }
 
 async function tpmObstacle(dataDir: string): Promise<PcObstacle | null> {

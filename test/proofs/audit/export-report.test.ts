@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { ExportContent } from "../../../src/audit/export-writer.ts";
 import type { ClusterHead, ExportProtection } from "../../../src/audit/records.ts";
 import { formatDuration } from "../../../src/client/values/duration.ts";
+import { nameAmong } from "../../../src/trace/render.ts";
 import { specificationHash } from "../../../src/verify/checkpoints/continuation.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { blixard, root } from "../../unit/cli/captured.ts";
@@ -405,6 +406,27 @@ describe("the page says whether VMs could have been recovered", () => {
     expect(text).toContain("Could we have recovered? Unknown");
     expect(text).toContain("no such record of db, so all of this is unknown");
   });
+});
+
+test("a replaced machine and its successor have different names", async () => {
+  const members = [
+    ...head.members,
+    { node: n2.replace(/^.{8}/, "0ddba11a"), name: nameOf(n2), role: "former" } as const,
+  ];
+  const former = members.at(-1)!;
+  const removal = {
+    ...events[0]!,
+    kind: "member",
+    what: "removed",
+    subject: former.name,
+    node: former.node,
+    vm: "",
+    text: "",
+  };
+  const { text } = await checkText(exportOf({ head: { ...head, members }, events: [removal, ...events] }));
+  expect(text).toContain(`${former.name}:${n2.slice(0, 8)}`);
+  expect(text).toMatch(new RegExp(`${former.name}:0ddba11a [^.]*(removed|left)`));
+  expect(nameAmong(members, former.node)).toBe(`${former.name}:0ddba11a`);
 });
 
 test("users' texts stay text, and the page loads nothing", async () => {

@@ -17,10 +17,10 @@ export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
 /**
  * Returns the VMs with a copy on `node` whose replica can leave it, or is being filled on another worker. `copy` is the
  * one that is being filled, if there is one. A copy that no other worker can take stays, so that a cluster of two
- * workers can be drained.
+ * workers can be drained. A copy on a failed worker protects nothing, so its drain does not wait for a new one.
  */
 export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
-  if (isDrainedBriefly(state.workers.get(node))) return;
+  if (isDrainedBriefly(state.workers.get(node)) || isExpired(state, node)) return;
   for (const uuid of [...state.replicaHolders.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
     const vm = getVmByUuid(state, uuid);
     const copy = replicaOf(state, uuid);

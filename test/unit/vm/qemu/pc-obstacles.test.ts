@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 
+import { pcObstacles } from "../../../../src/vm/qemu/missing-software.ts";
 import { certificateObstacle } from "../../../../src/vm/qemu/pc-obstacles.ts";
 
 const root = mkdtempSync(join(tmpdir(), "blixard-template-"));
@@ -14,6 +15,10 @@ function obstacleWith(...names: readonly string[]) {
   writeFileSync(template, [...former, ...names].join("\0"));
   return certificateObstacle(template);
 }
+
+test("the set-up of a machine does not warn of Secure Boot, which no VM uses yet", async () => {
+  expect(JSON.stringify(await pcObstacles(root))).not.toContain("Secure Boot");
+});
 
 test("a template for Secure Boot needs both certificates of 2023", async () => {
   expect(await obstacleWith()).toMatchObject({

@@ -90,6 +90,15 @@ test("the file that a removed worker reports again keeps neither its member nor 
   expect(story.start()).toBe("n2");
 });
 
+test("the drain of a failed worker does not wait for the replica that it had", () => {
+  const story = new CopyStory(copyOrderLevel);
+  story.lose("n2");
+  story.exclude();
+  story.log.accept(drain("n2"));
+  expect(drainObstacles(story.log.state, "n2", 5)).toEqual([]);
+  expect(pendingMigrations(story.log.state)).toContainEqual({ kind: "worker-admin", node: "n2", admin: "drained" });
+});
+
 test.each([6, copyOrderLevel])("at level %i, a drain does not end while its worker has the best copy", (level) => {
   const isOver = ({ log }: CopyStory): boolean => pendingMigrations(log.state).some((it) => "admin" in it);
   const reasons = ({ log }: CopyStory): string =>
