@@ -1,4 +1,6 @@
-/** `npm test` needs only Node.js, npm and the essential programs of Debian. Tests that need more are skipped without it. */
+/**
+ * `npm test` needs only Node.js, npm and the essential programs of Debian. Tests that need more are skipped without it.
+ */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

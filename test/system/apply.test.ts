@@ -1,4 +1,7 @@
-/** A cluster in a file, as docs/how-to/apply.md prints it, and its VMs as an inventory of Ansible (row V1). No guest runs. */
+/**
+ * A cluster in a file, as docs/how-to/apply.md prints it, and its VMs as an inventory of Ansible (row V1). No guest
+ * runs.
+ */
 
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

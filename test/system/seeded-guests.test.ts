@@ -1,6 +1,6 @@
 /**
- * A guest gets its routes from our seed, whichever image of the catalogue it boots (row X4). The real cloud-init renders
- * the seed as that image does, and the program that the image uses applies the result in a namespace.
+ * A guest gets its routes from our seed, whichever image of the catalogue it boots (row X4). The real cloud-init
+ * renders the seed as that image does, and the program that the image uses applies the result in a namespace.
  * `BLIXARD_CLOUD_INIT=DIR` takes the Python package of another release.
  */
 

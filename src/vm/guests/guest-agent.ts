@@ -129,7 +129,9 @@ export class GuestAgent implements Agent {
     return lagBetween(answer.askedMs - 1_000, Number(answer.output) * 1_000, Date.now());
   }
 
-  /** Returns null if the guest does not answer. `argv` is called after the greeting, which a slow guest answers late. */
+  /**
+   * Returns null if the guest does not answer. `argv` is called after the greeting, which a slow guest answers late.
+   */
   async #runBriefly(
     argv: () => readonly string[],
   ): Promise<{ readonly askedMs: number; readonly output: string } | null> {

@@ -52,9 +52,16 @@ test("a VM of libvirt comes with CPUs, memory, firmware, disks and networks, and
       { network: "default", isBridge: false, mac: "52:54:00:aa:bb:02" },
     ],
   });
-  expect(vm.pc).toEqual({ firmware: "uefi", tpm: true, diskBus: "sata", hyperv: true, clock: "local" });
+  expect(vm.pc).toEqual({
+    firmware: "uefi",
+    tpm: true,
+    diskBus: "sata",
+    hyperv: true,
+    clock: "local",
+    machineType: "pc-q35-7.2",
+  });
   expect(vm.nvram.variables?.source).toBe("/var/lib/libvirt/qemu/nvram/Shop_DB_VARS.fd");
-  expect(omittedLines(vm)).toEqual([10, 19, 25, 40, 53, 63, 71, 72, 90, 106, 107, 0]);
+  expect(omittedLines(vm)).toEqual([10, 19, 40, 53, 63, 71, 72, 90, 106, 107, 0]);
 });
 
 test("a VM of Proxmox VE comes with its present settings, not with those of snapshots", async () => {

@@ -187,7 +187,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   ReportVm: { event: "ReportVm", ...vmProcess, observed: "running" },
   AskLease: { event: "AskLease", epoch: 0 },
   LapseReservation: { event: "LapseReservation", ...vmProcess, waitedMs: 300_004, ttlMs: 300_000 },
-  ServeCall: { event: "ServeCall", index: 48, call: "migrate", workload: "web", workers: ["n2"] },
+  ServeCall: { event: "ServeCall", index: 48, call: "stop" },
   ClaimShard: { event: "ClaimShard", index: 49, shard: 1, child: "shard-1-49" },
   PartKeys: { event: "PartKeys", index: 50, shard: 1, sessions: 3 },
   OpenShard: { event: "OpenShard", index: 51, child: "shard-1-49", opened: 56 },

@@ -1,10 +1,10 @@
 /**
  * Records what users have asked for, so that the check can compare it with the committed entries (`spec/Calls.tla`).
  *
- * A handler computes an entry from its request: it chooses a command, looks up names, and adds defaults. The entry alone
- * cannot show a mistake in that. So this table reads each request a second time, with no code of its handler. When an
- * entry for the request is applied, the node writes both into one line. A request whose outcome stays unknown has no
- * line, and neither has a repetition of one that was applied before.
+ * A handler computes an entry from its request: it chooses a command, looks up names, and adds defaults. The entry
+ * alone cannot show a mistake in that. So this table reads each request a second time, with no code of its handler.
+ * When an entry for the request is applied, the node writes both into one line. A request whose outcome stays unknown
+ * has no line, and neither has a repetition of one that was applied before.
  */
 
 import { fullName, type WorkloadKind } from "../../../base/workload-name.ts";

@@ -1,5 +1,6 @@
 /**
- * The script that gives a guest with /etc/network/interfaces, such as Alpine, a route by a gateway outside of its subnet.
+ * The script that gives a guest with /etc/network/interfaces, such as Alpine, a route by a gateway outside of its
+ * subnet.
  *
  * For that file, cloud-init writes routes without a device and without the mark `onlink`, so Linux refuses them. The
  * key `gateway4` is no way out: it is deprecated, which cloud-init reports as an error in every other guest, and only
