@@ -98,7 +98,11 @@ export class BackupFiles {
   /** The caller may publish `archive` only if this resolves. Only GNU tar and bsdtar unpack one that `isSparse`. */
   async pack(wanted: VolumePath, archive: Draft, isSparse = false): Promise<Packed> {
     const mountPoints = await this.#open(wanted);
-    if (!isSparse) requireFewHoles(holesIn(await this.#textOf(commandOn("holes", wanted), wanted, mountPoints)));
+    if (!isSparse) {
+      const holes = holesIn(await this.#textOf(commandOn("holes", wanted), wanted, mountPoints));
+      if (holes === null) throw unreadable(wanted, "the guest has sent a malformed count of holes");
+      requireFewHoles(holes);
+    }
     const outcome = await this.#run(commandOn("pack", wanted, ...(isSparse ? ["--sparse"] : [])), async (data) => {
       await archive.append(data);
       this.#progress.show("reading the files", formatBytes(archive.bytes));

@@ -29,7 +29,8 @@ export function leftOutIn(problems: string): readonly LeftOut[] {
   return [...found].map(([path, why]) => ({ path, why }));
 }
 
-export function holesIn(report: string): Holes {
-  const [, bytes = 0, path = ""] = /^(\d{1,20}) (.*)/.exec(report) ?? [];
-  return { bytes: Number(bytes), path: shortened(path, 300) };
+/** Returns null for a report that is not understood. */
+export function holesIn(report: string): Holes | null {
+  const [, bytes, path = ""] = /^(\d{1,20}) (.*)/.exec(report) ?? [];
+  return bytes === undefined ? null : { bytes: Number(bytes), path: shortened(path, 300) };
 }

@@ -194,7 +194,7 @@ export class S3Store implements FileStore {
       const request = { Bucket, Prefix, Delimiter: "/", ContinuationToken: token };
       const listing = this.#bucket.ask("list", folder, async () => {
         const page = await this.#client.send(new ListObjectsV2Command(request));
-        return { ...page, next: page.IsTruncated === true ? required(page.NextContinuationToken) : undefined };
+        return { ...page, next: required(page.IsTruncated) ? required(page.NextContinuationToken) : undefined };
       });
       const page = await listing.catch((error: unknown) => Promise.reject(isMissing(error) ? this.#noBucket() : error));
       for (const { Key = "", Size } of page.Contents ?? []) add(Key, Size);

@@ -54,7 +54,7 @@ export async function listVersions(bucket: S3Bucket, prefix: string): Promise<Ve
         new ListObjectVersionsCommand({ Bucket, Prefix, Delimiter: "/", ...start }),
       );
       const { IsTruncated, NextKeyMarker, NextVersionIdMarker } = page;
-      if (IsTruncated !== true) return { ...page, next: undefined };
+      if (!required(IsTruncated)) return { ...page, next: undefined };
       return {
         ...page,
         next: { KeyMarker: required(NextKeyMarker), VersionIdMarker: NextVersionIdMarker || undefined },

@@ -3,6 +3,7 @@
 import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { BackupFiles } from "../../../src/backup/files/backup-files.ts";
 import { entriesIn } from "../../../src/backup/files/file-entries.ts";
 import { GuestPort } from "../../../src/backup/files/guest-port.ts";
 import { volumesIn } from "../../../src/backup/files/guest-volumes.ts";
@@ -161,4 +162,16 @@ test("a machine without QEMU is advised to use a worker", async () => {
     code: "DRIVER_UNAVAILABLE",
     place: { next: expect.stringContaining("run the command on a worker") },
   });
+});
+
+test("a guest that does not count the holes gets no archive packed", async () => {
+  const commands: string[] = [];
+  const silentGuest = async (command: string) => {
+    commands.push(command);
+    return { status: 0, message: "" };
+  };
+  const volume = { name: "root", type: "ext4", label: "", uuid: "", bytes: 1, access: { mount: [] } };
+  const files = new BackupFiles([volume], silentGuest, null as never);
+  await expect(files.pack(parseVolumePath("root:/srv"), null as never)).rejects.toThrow("malformed count of holes");
+  expect(commands.filter((command) => command.includes("pack"))).toEqual([]);
 });

@@ -128,6 +128,13 @@ test("a list has all its pages, and one that is cut off without a next page is n
   await expect(store.list("s3://bucket/folder")).rejects.toMatchObject({ code: "UNREACHABLE" });
 });
 
+test("a page that is no list, as that of a proxy, is no empty folder", async () => {
+  const { server, store } = await start();
+  server.intercept = () => [200, "<html><body>Please log in</body></html>"];
+  await expect(store.list("s3://bucket/folder")).rejects.toMatchObject({ code: "UNREACHABLE" });
+  expect(await listVersions(store.bucket, "s3://bucket/folder/").catch(() => null)).toBeNull();
+});
+
 test("an ordinary list in place of versions is no bucket without files", async () => {
   const { server, store } = await start();
   server.objects.set("folder/file", small);
