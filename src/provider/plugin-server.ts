@@ -9,7 +9,8 @@ import { type handleUnaryCall, Server, ServerCredentials, type ServiceDefinition
 import { loadSync } from "@grpc/proto-loader";
 
 import { UserError } from "../base/errors.ts";
-import { certifyHost, createKeyPair } from "../transport/tls/certificate.ts";
+import { createKeyPair } from "../transport/tls/certificate.ts";
+import { certifyHost } from "../transport/tls/certificate-writer.ts";
 import { Provider, type Request } from "./provider.ts";
 
 /** A state may have keys with large values, and thousands of VMs. */

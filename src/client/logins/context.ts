@@ -12,7 +12,7 @@ import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
-import { renewUserKeys, securityOfUser } from "../../transport/tls/user-security.ts";
+import { securityOfUser } from "../../transport/tls/user-security.ts";
 import { homeDirectory } from "../../system/user-account.ts";
 import type { TlsKeys, TlsSecurity } from "../../transport/access/security.ts";
 
@@ -132,7 +132,9 @@ function contextOf(
   const isRenewalDue = Date.now() - Date.parse(certificate.validFrom) > renewAfterMs;
   const update: Context["update"] = async (ask) => {
     if (!isOld && !isRenewalDue) return;
-    const next = isRenewalDue ? renewUserKeys(known.user, keys) : keys;
+    const next = isRenewalDue
+      ? (await import("../../transport/tls/user-keys.ts")).renewUserKeys(known.user, keys)
+      : keys;
     await updateFiles(directoryOf(name), filesOf(known, next, await ask()));
   };
   const expiresMs = Date.parse(certificate.validTo);

@@ -5,7 +5,7 @@ import { type Connection, connectClient } from "../../transport/client.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { parseToken } from "../../transport/tls/login-token.ts";
 import { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
-import { createUserKeys } from "../../transport/tls/user-security.ts";
+import { createUserKeys } from "../../transport/tls/user-keys.ts";
 import { clockNotes } from "./clock-difference.ts";
 import { contextsDirectory, writeContext } from "./context.ts";
 import { userErrorOf } from "../session/user-error.ts";

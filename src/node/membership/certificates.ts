@@ -16,16 +16,8 @@ import { type Member, isMember, isVoter, members } from "../../raft/configuratio
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
-import {
-  certifyAuthority,
-  certifySubject,
-  createKeyPair,
-  hashOfKey,
-  isIssuedBy,
-  type Issuer,
-  nodeDays,
-  uriOf,
-} from "../../transport/tls/certificate.ts";
+import { createKeyPair, hashOfKey, isIssuedBy, nodeDays, uriOf } from "../../transport/tls/certificate.ts";
+import { certifyAuthority, certifySubject, type Issuer } from "../../transport/tls/certificate-writer.ts";
 import type { NodeKeys, OwnKey } from "../../transport/tls/node-keys.ts";
 import { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 import type { PeerTransport } from "../../transport/peers/transport.ts";

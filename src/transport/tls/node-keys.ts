@@ -4,7 +4,8 @@ import { X509Certificate, createPrivateKey, createPublicKey, randomUUID } from "
 import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
 import type { NodeId } from "../../raft/message.ts";
-import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
+import { type KeyPair, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
+import { certifyOwnKey } from "./certificate-writer.ts";
 import { KeyFiles } from "./key-files.ts";
 import { createSealKey } from "./sealed-key.ts";
 import type { TlsKeys } from "../access/security.ts";

@@ -1,8 +1,8 @@
 /** Security of the connections of a user: the user proves a key, and verifies that a node of the cluster answers. */
 
-import { type X509Certificate, createPrivateKey, createPublicKey } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import type { NodeId } from "../../raft/message.ts";
-import { type KeyPair, certifyOwnKey, createKeyPair, isIssuedBy, uriOf } from "./certificate.ts";
+import { isIssuedBy } from "./certificate.ts";
 import { clientSecurity } from "./client-security.ts";
 import { identify } from "./identify.ts";
 import type { TlsKeys, TlsSecurity } from "../access/security.ts";
@@ -15,22 +15,6 @@ export interface KnownCluster {
   readonly nodeKeys: ReadonlyMap<NodeId, readonly string[]>;
   /** Called if a node is known by its key, and another authority has signed its certificate. */
   readonly authorityChanged?: () => void;
-}
-
-/** Creates a key for a user. The cluster knows users by their keys, so no authority needs to sign the certificate. */
-export function createUserKeys(name: string): TlsKeys {
-  return keysOf(name, createKeyPair());
-}
-
-/** Returns the same key with a new certificate. */
-export function renewUserKeys(name: string, { key }: TlsKeys): TlsKeys {
-  const privateKey = createPrivateKey(key);
-  return keysOf(name, { privateKey, publicKey: createPublicKey(privateKey) });
-}
-
-function keysOf(name: string, pair: KeyPair): TlsKeys {
-  const certificate = certifyOwnKey(uriOf("", { kind: "user", id: name }), pair, Date.now());
-  return { key: pair.privateKey.export({ type: "pkcs8", format: "pem" }) as string, cert: certificate.toString() };
 }
 
 export function securityOfUser(keys: TlsKeys, cluster: KnownCluster): TlsSecurity {

@@ -9,7 +9,8 @@ import { afterAll, expect, test } from "vitest";
 import { readExport } from "../../../src/audit/export-reader.ts";
 import { parseFingerprint, signedText } from "../../../src/audit/signature.ts";
 import { UserError } from "../../../src/base/errors.ts";
-import { certifyOwnKey, createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
+import { createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
+import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { checkWithOpenssl } from "../../unit/audit/openssl-check.ts";
 import {

@@ -10,7 +10,8 @@ import { UserError } from "../../../src/base/errors.ts";
 import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
 import { newestLevel as level } from "../../../src/machine/model/level.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
-import { certifyOwnKey, uriOf } from "../../../src/transport/tls/certificate.ts";
+import { uriOf } from "../../../src/transport/tls/certificate.ts";
+import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";
 import { skipWithout } from "../../optional-programs.ts";
 
 let root = "";

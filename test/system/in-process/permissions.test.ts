@@ -11,7 +11,8 @@ import type { MessageStream } from "../../../src/transport/http2/message-stream.
 import { createServer } from "../../../src/transport/server.ts";
 import type { ServiceHandlers } from "../../../src/transport/service.ts";
 import { hashOfKey } from "../../../src/transport/tls/certificate.ts";
-import { createUserKeys, securityOfUser } from "../../../src/transport/tls/user-security.ts";
+import { securityOfUser } from "../../../src/transport/tls/user-security.ts";
+import { createUserKeys } from "../../../src/transport/tls/user-keys.ts";
 import { protoPath } from "../../../src/transport/wire.ts";
 import { calls } from "../call-table.ts";
 import { type RawClient, rawClient, requestFields } from "../../unit/transport/http2/raw-client.ts";

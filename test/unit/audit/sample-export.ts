@@ -8,7 +8,8 @@ import { fingerprintOf, type SigningKey, signatureLine } from "../../../src/audi
 import { openRun } from "../../../src/trace/reading/merge.ts";
 import { ChainWriter } from "../../../src/trace/exports/record-chain.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
-import { certifyAuthority, certifySubject, createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
+import { createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
+import { certifyAuthority, certifySubject } from "../../../src/transport/tls/certificate-writer.ts";
 import type { Json } from "../../system/program.ts";
 
 const sample = resolve(import.meta.dirname, "../../samples/accepted/leader-killed");

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { listContexts, readContext, removeContext, writeContext } from "../../../../src/client/logins/context.ts";
 import type { ContactsResponse } from "../../../../src/transport/messages.generated.ts";
-import { createUserKeys } from "../../../../src/transport/tls/user-security.ts";
+import { createUserKeys } from "../../../../src/transport/tls/user-keys.ts";
 
 const anna = { user: "anna", address: "127.0.0.1:7100" };
 let root = "";

@@ -16,7 +16,8 @@ import {
 import { type Connection, connectClient } from "../../../../src/transport/client.ts";
 import { kvMethods } from "../../../../src/transport/messages.generated.ts";
 import { hashOfKey } from "../../../../src/transport/tls/certificate.ts";
-import { createUserKeys, securityOfUser } from "../../../../src/transport/tls/user-security.ts";
+import { securityOfUser } from "../../../../src/transport/tls/user-security.ts";
+import { createUserKeys } from "../../../../src/transport/tls/user-keys.ts";
 import { clusterId, errorOf, handlersOf, startServer } from "../loopback.ts";
 import { createAuthority, keysOf } from "../tls/test-keys.ts";
 import type { Security } from "../../../../src/transport/access/security.ts";

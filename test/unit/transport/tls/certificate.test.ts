@@ -5,9 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import {
-  certifyAuthority,
-  certifyOwnKey,
-  certifySubject,
   createKeyPair,
   hashOfKey,
   isIssuedBy,
@@ -15,6 +12,7 @@ import {
   subjectOf,
   uriOf,
 } from "../../../../src/transport/tls/certificate.ts";
+import { certifyAuthority, certifyOwnKey, certifySubject } from "../../../../src/transport/tls/certificate-writer.ts";
 import { createSealKey, seal, unseal } from "../../../../src/transport/tls/sealed-key.ts";
 import { skipWithout } from "../../../optional-programs.ts";
 

@@ -2,17 +2,12 @@
 
 import type { X509Certificate } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import {
-  type Issuer,
-  type Subject,
-  certifySubject,
-  createKeyPair,
-  hashOfKey,
-  uriOf,
-} from "../../../../src/transport/tls/certificate.ts";
+import { type Subject, createKeyPair, hashOfKey, uriOf } from "../../../../src/transport/tls/certificate.ts";
+import { type Issuer, certifySubject } from "../../../../src/transport/tls/certificate-writer.ts";
 import { type KnownKeys, identify, invalidByClock } from "../../../../src/transport/tls/identify.ts";
 import { securityByPin } from "../../../../src/transport/tls/pin.ts";
-import { createUserKeys, securityOfUser } from "../../../../src/transport/tls/user-security.ts";
+import { securityOfUser } from "../../../../src/transport/tls/user-security.ts";
+import { createUserKeys } from "../../../../src/transport/tls/user-keys.ts";
 import { clusterId } from "../loopback.ts";
 import { createAuthority } from "./test-keys.ts";
 

@@ -2,15 +2,8 @@
 
 import type { X509Certificate } from "node:crypto";
 import { local } from "../../../../src/transport/access/caller.ts";
-import {
-  type Issuer,
-  type Subject,
-  certifyAuthority,
-  certifySubject,
-  createKeyPair,
-  hashOfKey,
-  uriOf,
-} from "../../../../src/transport/tls/certificate.ts";
+import { type Subject, createKeyPair, hashOfKey, uriOf } from "../../../../src/transport/tls/certificate.ts";
+import { type Issuer, certifyAuthority, certifySubject } from "../../../../src/transport/tls/certificate-writer.ts";
 import { type KnownUser, identify } from "../../../../src/transport/tls/identify.ts";
 import { clusterId } from "../loopback.ts";
 import type { TlsSecurity } from "../../../../src/transport/access/security.ts";
