@@ -8,14 +8,14 @@
  */
 
 import type { Socket } from "node:net";
-import type { Duplex } from "node:stream";
+import { Duplex } from "node:stream";
 import { status } from "@grpc/grpc-js";
 import { UserError } from "../../base/errors.ts";
 import { type Caller, readClient, withSource } from "../access/caller.ts";
 import { maxMessageBytes } from "../channel.ts";
 import type { OnFailure } from "../serving/failed-call.ts";
 import { type Limits, isStranger } from "../serving/limits.ts";
-import { type Page, PageRequest, answerPage, beginsPage } from "../serving/pages.ts";
+import { type Page, beginsPage, pageServer } from "../serving/pages.ts";
 import { type PageAnswer, type Permissions, rightsOf } from "../access/permissions.ts";
 import { toStatus } from "../status.ts";
 import { type IdentifySecret, WebSecrets } from "../access/web-secrets.ts";
@@ -120,7 +120,7 @@ export class Connection implements CallConnection, IncomingEvents {
   /** The client has sent the HTTP/2 preface. */
   #isGreeted = false;
   /** The request of a client that speaks HTTP/1.1. */
-  #page: PageRequest | undefined;
+  #page: Duplex | undefined;
   /** The highest stream that a GOAWAY has named as possibly processed. */
   #lastServed = largestWindow;
   #unfinishedBytes = 0;
@@ -427,7 +427,8 @@ export class Connection implements CallConnection, IncomingEvents {
   #read(chunk: Buffer): void {
     if (this.#over) return;
     this.#heard = true;
-    if (!this.#isGreeted && (this.#page !== undefined || beginsPage(chunk))) return void this.#readPage(chunk);
+    if (!this.#isGreeted && (this.#page !== undefined || beginsPage(chunk)))
+      return void (this.#page ??= this.#openPage()).push(chunk);
     try {
       this.#frames.read(chunk);
     } catch (error) {
@@ -439,20 +440,22 @@ export class Connection implements CallConnection, IncomingEvents {
     }
   }
 
-  async #readPage(chunk: Buffer): Promise<void> {
-    const line = (this.#page ??= new PageRequest()).read(chunk);
-    if (line === null) return;
+  /** Returns the end of a stream that a server of HTTP/1.1 reads. This connection keeps the socket, and its limits. */
+  #openPage(): Duplex {
     const { pages, report } = this.#parts;
-    this.writer.write(
-      await answerPage(
-        line,
-        pages,
-        ({ path }) => this.#refusalOfPage(path),
-        (_path, error) => report(error),
-      ),
-    );
-    this.#end();
-    this.#close();
+    const stream = new Duplex({
+      read: () => {},
+      write: (bytes: Buffer, _encoding, done) => (this.writer.write(bytes), done()),
+      final: (done) => (stream.destroy(), done()),
+    });
+    stream.once("close", () => {
+      if (this.#over) return;
+      this.#end();
+      this.#close();
+    });
+    const refusalOf = ({ path }: Page): PageAnswer | null => this.#refusalOfPage(path);
+    pageServer(pages, refusalOf, (_path, error) => report(error)).emit("connection", stream);
+    return stream;
   }
 
   #goAway(code: number): void {
