@@ -1,7 +1,9 @@
 /** `cluster validate --report`: one archive for a bug report. It asks for no VM, no KV key and no credential. */
 
+import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
+import { promisify } from "node:util";
 import { UserError } from "../base/errors.ts";
 import { hidden } from "../machine/model/access/hidden-secret.ts";
 import { shareableText } from "../machine/model/access/shareable-text.ts";
@@ -12,7 +14,6 @@ import { troubledWorkloads } from "../client/monitoring/trouble-warnings.ts";
 import { healthWarnings } from "../client/monitoring/health-warnings.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { attempt } from "../client/validation/validation-run.ts";
-import { writeTarFile } from "../system/tar-file.ts";
 import { downloadExport } from "./audit-download.ts";
 
 export const reportContents =
@@ -71,7 +72,11 @@ export async function writeReport(path: string, options: ReportOptions): Promise
   await collect("the traces", () => downloadExport(daemon, period, pathOf("traces.jsonl.gz"), signal, noteGap));
   const readme = [`This is a report of \`blixard cluster validate\`. ${reportContents}`, fileList, ...missing, ...gaps];
   writeFileSync(pathOf("README.txt"), `${readme.join("\n\n")}\n`);
-  await writeTarFile(path, scratch, names.filter((name) => existsSync(join(scratch, name))).sort());
+  const files = names.filter((name) => existsSync(join(scratch, name))).sort();
+  // `tar` keeps the mode of this file, which only its owner can read.
+  writeFileSync(path, "", { flag: "wx", mode: 0o600 });
+  const anonymous = ["--owner=0", "--group=0", "--numeric-owner", "--mode=600"];
+  await promisify(execFile)("tar", ["-czf", resolve(path), ...anonymous, "-C", scratch, "--", ...files], { signal });
   return missing;
 }
 
