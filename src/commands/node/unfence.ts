@@ -16,13 +16,11 @@ export default class NodeUnfence extends LocalCommand {
     const { flags } = await this.parse(NodeUnfence);
     const dataDir = resolve(flags["data-dir"]);
     const { unfence } = await import("../../node/host/offline.ts");
-    const { name, changed } = await unfence(dataDir);
+    const { name, level, changed } = await unfence(dataDir);
     await this.print(flags, {
-      json: { dataDir, name, changed },
+      json: { dataDir, name, level, changed },
       text: () =>
-        changed
-          ? `older versions can start on the data of ${name} again`
-          : `older versions can start on the data of ${name} already`,
+        `versions that support level ${level} can start on the data of ${name} ${changed ? "again" : "already"}`,
     });
   }
 }

@@ -326,15 +326,24 @@ async function stage(storage: Storage, group: string, token: string, rows: Itera
   await storage.stageSnapshot(group, token, page, first);
 }
 
-/** Lets programs of the first release open the data again. Throws if the log or the rows have a higher level. */
-export async function unfence(dataDir: string): Promise<{ readonly name: string; readonly changed: boolean }> {
+/**
+ * Gives the data the format of its own level, which undoes the mark of a raise that has not taken place. An entry that
+ * is only in the log counts, because it may be committed. Throws if the data is at the newest level.
+ */
+export function unfence(
+  dataDir: string,
+): Promise<{ readonly name: string; readonly level: number; readonly changed: boolean }> {
   return withStorage(
     dataDir,
     async (storage) => {
       const { name = dataDir, nodeId = "" } = (await storage.identity()) ?? {};
-      for (const { entries, rows } of await storage.load()) {
-        const level = Math.max(levelOf(stateFromRows(rows)), ...entries.map((entry) => levelIn(entry) ?? 1));
-        if (level === 1) continue;
+      let level = 1;
+      for (const { entries, rows } of await storage.load())
+        level = entries.reduce(
+          (most, entry) => Math.max(most, levelIn(entry) ?? 1),
+          Math.max(level, levelOf(stateFromRows(rows))),
+        );
+      if (level >= newestLevel)
         throw new UserError(
           "WRONG_STATE",
           `the data of ${name} is at level ${level}, which older versions do not support`,
@@ -343,10 +352,9 @@ export async function unfence(dataDir: string): Promise<{ readonly name: string;
             next: "Start it with the version that it ran before, or a newer one.",
           },
         );
-      }
-      const changed = storage.format !== formatOf(1);
-      if (changed) await storage.setFormat(formatOf(1));
-      return { name, changed };
+      const changed = storage.format > formatOf(level);
+      if (changed) await storage.setFormat(formatOf(level));
+      return { name, level, changed };
     },
     lastLevel,
   );

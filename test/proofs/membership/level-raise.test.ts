@@ -1,6 +1,6 @@
 /**
- * Daemons in one process raise the level of their cluster. `test/system/level-raise.test.ts` tests the same with processes
- * and the first release.
+ * Daemons in one process raise the level of their cluster. `test/system/level-raise.test.ts` tests the same with
+ * processes and the first release.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -8,6 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { startDaemon, type Daemon, type DaemonOptions } from "../../../src/node/daemon.ts";
+import { newestLevel } from "../../../src/machine/model/level.ts";
+import { formatOf, openStorageIn } from "../../../src/node/host/node-storage.ts";
 import { unfence } from "../../../src/node/host/offline.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
@@ -102,10 +104,7 @@ test("a cluster is raised when all members support the level, and older programs
   await expect(startOld("n1")).rejects.toMatchObject({
     message: expect.stringContaining("has format 4; this program knows 3"),
   });
-  await expect(unfence(join(root, "n1"))).rejects.toMatchObject({
-    code: "WRONG_STATE",
-    message: expect.stringContaining("the data of n1 is at level 2"),
-  });
+  expect(await unfence(join(root, "n1"))).toEqual({ name: "n1", level: 2, changed: false });
 });
 
 test("the leader raises the level by itself some time after the last upgrade", async () => {
@@ -170,18 +169,26 @@ test("an offline member may be left out: when it returns, its old program is ref
   }
 });
 
-test("a fence without a raised level can be removed without loss", async () => {
-  await (await start("n1")).cluster.initialize({});
+test.for([1, 8, 9])("at level %i, a fence without a raised level can be removed without loss", async (level) => {
+  const directory = join(root, "n1");
+  await (await start("n1", { newestLevel: level })).cluster.initialize({});
   await running.get("n1")!.stop();
   running.delete("n1");
-  const storage = await openSqliteStorage({ directory: join(root, "n1"), newestFormat: 4 });
-  await storage.setFormat(4);
+  const storage = await openStorageIn(directory);
+  await storage.setFormat(formatOf(newestLevel));
   await storage.close();
-  await expect(start("n1")).rejects.toMatchObject({ code: "DATA_DIR_FOREIGN" });
-  expect(await unfence(join(root, "n1"))).toEqual({ name: "n1", changed: true });
-  expect(await unfence(join(root, "n1"))).toEqual({ name: "n1", changed: false });
-  await start("n1");
+  await expect(start("n1", { newestLevel: level })).rejects.toMatchObject({ code: "DATA_DIR_FOREIGN" });
+  expect(await unfence(directory)).toEqual({ name: "n1", level, changed: true });
+  expect(await unfence(directory)).toEqual({ name: "n1", level, changed: false });
+  await start("n1", { newestLevel: level });
   expect((await statusOf("n1")).clusterId).not.toBe("");
+});
+
+test("the fence of data at the newest level stays", async () => {
+  await (await start("n1", { newestLevel })).cluster.initialize({});
+  await running.get("n1")!.stop();
+  running.delete("n1");
+  await expect(unfence(join(root, "n1"))).rejects.toThrow(`the data of n1 is at level ${newestLevel}`);
 });
 
 test("a node stops at an entry of a level that its program does not support, and says what to install", async () => {

@@ -242,7 +242,5 @@ test("a backup whose meta names a shard that it lacks is refused before files ar
 test("`node unfence` looks at every group", async () => {
   const groups = twoShards();
   const meta = { machine: new MachineLog().state, lastIndex: 1 };
-  await expect(unfence(await directoryOf("n1", { ...present(groups, 1), meta }))).rejects.toMatchObject({
-    code: "WRONG_STATE",
-  });
+  expect(await unfence(await directoryOf("n1", { ...present(groups, 1), meta }))).toMatchObject({ level: shardLevel });
 });
