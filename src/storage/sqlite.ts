@@ -27,7 +27,6 @@ import { journalBytes } from "./checkpoint.ts";
 import { Connection } from "./disk/connection.ts";
 import { keepReserve, lockDirectory, prepareDirectory, touchPrivate, type DirectoryLock } from "./disk/directory.ts";
 import { damaged, fromDisk } from "./disk/disk-error.ts";
-import { upgradeFormer } from "./former-format.ts";
 import { partOf } from "./log/group-log.ts";
 import { readStates } from "./rows/group-rows.ts";
 import { checkIdentityChange } from "./identity.ts";
@@ -389,7 +388,6 @@ async function openDatabase(connection: Connection, directory: string, newestFor
   // Works only for a database without tables, so it must come first.
   await connection.exec("PRAGMA auto_vacuum = INCREMENTAL");
   await makeDurable(connection, journalBytes);
-  await upgradeFormer(connection, directory);
   const format = await prepareSchema(connection, directory, newestFormat);
   await openDoor(connection);
   // Start the write-ahead log from its beginning, so that the remains of a torn transaction are never read as part of

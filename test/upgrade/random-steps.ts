@@ -10,7 +10,6 @@ import type {
   VolumeCommand,
 } from "../../src/machine/model/commands.ts";
 import type { CredentialCommand, UserCommand } from "../../src/machine/model/access/credential-record.ts";
-import type { PlacedMember } from "../../src/machine/state/group-events.ts";
 import type {
   DriverName,
   HealthCheck,
@@ -23,7 +22,6 @@ import type { MaintenanceCommand } from "../../src/machine/model/cluster/round-r
 import type { ViolationCommand } from "../../src/machine/model/cluster/violation-record.ts";
 import type { MachineState } from "../../src/machine/state/state.ts";
 import type { Chance } from "../../src/sim/world/chance.ts";
-import type { At, Step } from "./golden-log.ts";
 
 /** The commands of the first release, whose program applies these steps. */
 type LaterCommand =
@@ -425,7 +423,7 @@ const kinds = (Object.keys(draws) as CommandKind[]).flatMap((kind) =>
   Array.from({ length: Math.ceil(10 * (weights[kind] ?? 1)) }, () => kind),
 );
 
-export const commandKinds = Object.keys(draws) as readonly CommandKind[];
+const commandKinds = Object.keys(draws) as readonly CommandKind[];
 
 /** Commands at the beginning of a log, which make room for VMs. */
 export const opening: readonly Command[] = [
@@ -453,29 +451,4 @@ export function drawEnvelope(state: MachineState, chance: Chance, index: number)
     acknowledged: Math.max(1, sequence - chance.below(30)),
     command,
   };
-}
-
-/** Draws an entry that is not a command. */
-export function drawGroupStep(chance: Chance, at: At): Step {
-  const member = (): PlacedMember => {
-    const id = chance.pick([...nodes, "n4"]);
-    return {
-      id,
-      name: id,
-      address: chance.pick(["10.0.0.1:7201", "10.0.0.2:7201"]),
-      role: chance.pick(["voter", "voter", "learner"]),
-    };
-  };
-  const members = (): readonly PlacedMember[] => [
-    ...new Map(Array.from({ length: 3 }, member).map((one) => [one.id, one])).values(),
-  ];
-  if (chance.happens(0.3))
-    return {
-      step: "leader",
-      ...at,
-      term: 1 + chance.below(9),
-      leader: chance.happens(0.2) ? null : chance.pick(nodes),
-    };
-  if (chance.happens(0.2)) return { step: "recovery", ...at, epoch: 2, before: members(), after: member() };
-  return { step: "members", ...at, before: members(), after: members() };
 }

@@ -1,15 +1,13 @@
 /**
- * Runs the unit tests for `src/machine` of a former version and writes each entry that they apply to the file
- * `BLIXARD_RECORDING`, as JSON lines. `make-golden-log.ts` uses it with the directory of that version as root,
- * `make-level-logs.ts` with the current version and the test files `BLIXARD_RECORDED`.
+ * Runs the unit tests `BLIXARD_RECORDED`, and writes each entry that they apply to the file `BLIXARD_RECORDING`, as
+ * JSON lines. `make-level-logs.ts` uses it.
  */
 
 import { defineConfig } from "vitest/config";
 
-/** The folder inside `src/machine` depends on the version. */
 const wrapped: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\/src\/machine\/apply\.ts$/, ["apply"]],
-  [/\/src\/machine\/(?:state\/)?group-events\.ts$/, ["applyMembers", "applyLeader", "applyRecovery"]],
+  [/\/src\/machine\/state\/group-events\.ts$/, ["applyMembers", "applyLeader", "applyRecovery"]],
 ];
 
 /** Inserts a call of `globalThis.recordEntry` into each function that applies an entry. */
@@ -35,8 +33,6 @@ export default defineConfig({
     include: [process.env["BLIXARD_RECORDED"] ?? "test/unit/machine/*.test.ts"],
     exclude: [],
     setupFiles: [new URL("recording-setup.ts", import.meta.url).pathname],
-    // The former version is below `node_modules`, where files are normally not transformed.
-    server: { deps: { inline: [/blixard-former/] } },
     maxWorkers: 1,
     testTimeout: 180_000,
   },

@@ -17,14 +17,6 @@ export function rowChecksum(group: string, table: string, key: string, value: st
 }
 
 /**
- * Checksum of a run of entries. `previous` is the checksum of the run before it, or the one that was kept when the log
- * was trimmed.
- */
-export function runChecksum(group: string, first: number, last: number, packed: Uint8Array, previous: number): number {
-  return crc32(packed, crc32(`${group}\0${first}\0${last}`, previous));
-}
-
-/**
  * The checksums of a group's rows are added up modulo this number. Together with the number of rows this detects
  * missing rows.
  */

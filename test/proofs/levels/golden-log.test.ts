@@ -1,6 +1,6 @@
 /**
  * Every version of the program must compute the same state from the same log. `dafe35a.jsonl.br` has the results of the
- * first release for a log in which every command is accepted and refused (`test/upgrade/make-golden-log.ts`). The
+ * first release for a log in which every command is accepted and refused. The
  * current code must give exactly the same. `second-level.jsonl.br` has the results of a cluster at level 2 for the same
  * log (`test/upgrade/second-level.ts`), `third-level.jsonl.br` those at level 3 for the same log with some more entries
  * (`test/upgrade/third-level.ts`), and `fourth-level.jsonl.br` those at level 4 for logs in which disks move, too
