@@ -12,7 +12,7 @@ import { settingNames, vmSettings } from "../machine/model/vms/vm-settings.ts";
 import { parseName } from "../client/values/name.ts";
 import { comesFromFile } from "../forms/setting-forms.ts";
 import { readBoundedFile } from "../system/bounded-file.ts";
-import { writtenText } from "../system/text-file.ts";
+import { decodeText } from "../system/text-file.ts";
 import { isUnlimited, mostFileMib, mostObjects, mostTokens, sizeAdvice } from "./file-limits.ts";
 import { readSecret, type Secret } from "./secret-reference.ts";
 
@@ -64,7 +64,7 @@ export async function readClusterFile(
   const file = new SettingsFile(path, { code: "INVALID_ARGUMENT", next, fileFlags });
   const bytes = readBoundedFile(path, mostFileMib);
   const hasLimits = !isUnlimited(bytes);
-  const root = file.read(writtenText(bytes, path), { mostTokens: hasLimits ? mostTokens : Infinity, sizeAdvice });
+  const root = file.read(decodeText(bytes, path), { mostTokens: hasLimits ? mostTokens : Infinity, sizeAdvice });
   const items: WantedItem[] = [];
   // As in Compose files, such sections only hold values for aliases.
   const entries = file.entries(root, "the file").filter(([section]) => !section.startsWith("x-"));

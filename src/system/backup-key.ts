@@ -52,10 +52,10 @@ export class BackupKey {
         next: "Give a file with a recovery key, or make a new key with `head -c 32 /dev/urandom > NEW-FILE`.",
       });
     const ofBytes = new BackupKey(Buffer.from(hkdfSync("sha256", content, "", "blixard backup key file", keyBytes)));
-    // This also finds UTF-32, which is then refused.
+    // A key has only ASCII characters, so without its zeros it reads the same in each encoding.
     if (!hasPrefix(content.toString().replaceAll("\0", ""))) return ofBytes;
     try {
-      const key = BackupKey.parse(new TextDecoder(encodingOf(content)).decode(content), source);
+      const key = BackupKey.parse(new TextDecoder(encodingOf(content)).decode(content).replaceAll("\0", ""), source);
       key.#former = ofBytes;
       return key;
     } catch (error) {

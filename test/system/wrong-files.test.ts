@@ -78,7 +78,7 @@ test.for([
   ["vm create db --user-data FILE", 1],
 ] as const)("no end, and a torn end: %s", async ([line, mib]) => {
   expectRefusal(await give(line, "/dev/zero"), 2, "INVALID_ARGUMENT", new RegExp(`more than ${mib} MiB`));
-  expectRefusal(await give(line, path("torn")), 2, "INVALID_ARGUMENT", /line 2 contains zero bytes/);
+  expectRefusal(await give(line, path("torn")), 2, "INVALID_ARGUMENT", /is not UTF-8 text: .* or damaged/);
 });
 
 test("a target that limits the size of files is named, and keeps no part of the backup", async () => {

@@ -25,14 +25,10 @@ const otherForms: readonly (OtherForm & { readonly pattern: RegExp })[] = [
   { pattern: /^BZh[1-9]/, what: "compressed with bzip2", next: unpack("bzip2 -dk FILE") },
   { pattern: /^\x1f\x8b/, what: "compressed twice with gzip", next: convert("gzip -dc < FILE | gzip -dc") },
   {
-    pattern: /^(\xff\xfe\0\0|\0\0\xfe\xff)/,
-    what: "encoded in UTF-32",
-    next: convert("iconv -f UTF-32 -t UTF-8 FILE"),
+    pattern: /^(\xff\xfe(?!\0\0)|\xfe\xff)/,
+    what: "encoded in UTF-16",
+    next: convert("iconv -f UTF-16 -t UTF-8 FILE"),
   },
-  { pattern: /^(\xff\xfe|\xfe\xff)/, what: "encoded in UTF-16", next: convert("iconv -f UTF-16 -t UTF-8 FILE") },
-  { pattern: /^\{\0"\0/, what: "encoded in UTF-16", next: convert("iconv -f UTF-16LE -t UTF-8 FILE") },
-  { pattern: /^\0\{\0"/, what: "encoded in UTF-16", next: convert("iconv -f UTF-16BE -t UTF-8 FILE") },
-  { pattern: /^(eyJncm91cCI6|eyJwcmV2SGFzaCI6)/, what: "encoded in base64", next: convert("base64 -di FILE") },
   { pattern: /^version https:\/\/git-lfs/, what: "a pointer of Git LFS", next: "Fetch the file with `git lfs pull`." },
   { pattern: /^\[\s*\{\s*"(group|prevHash)"/, what: "one JSON array", next: convert("jq -c '.[]' FILE") },
   { pattern: /^\{\r?\n\s*"(group|prevHash)"/, what: "indented JSON", next: convert("jq -c . FILE") },
@@ -103,7 +99,7 @@ export function noTraceFault(path: string, firstBytes: Buffer): TraceFault | und
     return fault("this is an export of `trace export --audit`, not the trace of a node", next);
   }
   const next = "Name only traces, or move this file out of their directory.";
-  return fault("this file is not a trace: it does not begin with the header of a node", next);
+  return fault("this file is not a trace: it does not begin with the header of a node, in UTF-8", next);
 }
 
 /** Returns the path as a word for a shell. */

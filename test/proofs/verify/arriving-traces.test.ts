@@ -221,10 +221,7 @@ function followAdvice(said: string, file: string): void {
 /** Forms of one file: a word of the message, the programs that are needed, the change, and the suffix of the name. */
 const otherForms: readonly (readonly [string, readonly string[], (text: string) => string | Buffer, string?])[] = [
   ["UTF-16", ["iconv"], utf16],
-  ["UTF-16", ["iconv"], (text) => utf16(text).subarray(2)],
-  ["UTF-16", ["iconv"], (text) => utf16(text).subarray(2).swap16()],
-  ["UTF-32", ["iconv"], through("iconv", "-t", "UTF-32")],
-  ["base64", ["base64"], through("base64")],
+  ["UTF-16", ["iconv"], (text) => utf16(text).swap16()],
   ["twice with gzip", ["gzip"], (text) => gzipSync(gzipSync(text))],
   ["xz", ["xz"], through("xz", "-0"), ".xz"],
   ["zstd", ["zstd"], through("zstd"), ".zst"],
@@ -264,6 +261,15 @@ describe("another form is named, with the command that helps", () => {
     for (const one of said) expect(one).toContain(word);
     followAdvice(said[0]!, file);
     expect(readFileSync(join(dirname(file), suffix === "" ? "NEW" : "it's NEW"), "utf8")).toBe(text);
+  });
+
+  test.for([
+    ["UTF-16 without its mark", (text: string) => utf16(text).subarray(2)],
+    ["UTF-32", through("iconv", "-t", "UTF-32")],
+    ["base64", through("base64")],
+  ] as const)("%s gets the one error for other bytes", async ([, change]) => {
+    const file = write(join(newDirectory(), "trace.jsonl"), change(readFileSync(join(good, firstFile), "utf8")));
+    for (const one of await refusals(file)) expect(one).toContain("the header of a node, in UTF-8");
   });
 
   test.for([

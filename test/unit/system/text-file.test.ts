@@ -11,8 +11,6 @@ describe("a text file is read as it was saved", () => {
     ["UTF-8 with a byte-order mark", Buffer.from(`\ufeff${text}`)],
     ["UTF-16LE with a byte-order mark", Buffer.from(`\ufeff${text}`, "utf16le")],
     ["UTF-16BE with a byte-order mark", utf16be(`\ufeff${text}`)],
-    ["UTF-16LE", Buffer.from(text, "utf16le")],
-    ["UTF-16BE", utf16be(text)],
     ["UTF-8 with the line ends of Windows", Buffer.from(text.replaceAll("\n", "\r\n"))],
     ["UTF-8 with CR as line end", Buffer.from(text.replaceAll("\n", "\r"))],
   ])("in %s", (_how, bytes) => expect(decodeText(bytes, "a.jsonl")).toBe(text));
@@ -22,20 +20,16 @@ describe("a text file is read as it was saved", () => {
   });
 });
 
-test("a file in another encoding is refused, with the first line that shows it", () => {
-  const message = "a.jsonl is not UTF-8 text: line 2 contains other bytes";
-  const refusal = {
-    code: "INVALID_ARGUMENT",
-    message,
-    place: { next: expect.stringContaining("iconv -f WINDOWS-1252 -t UTF-8") },
-  };
-  expect(() => decodeText(Buffer.from("{}\n/café\n{}\n", "latin1"), "a.jsonl")).toThrow(
-    expect.objectContaining(refusal),
-  );
-  expect(() => decodeText(Buffer.from("{}\n/café", "latin1"), "a.jsonl")).toThrow(message);
-  expect(() => decodeText(Buffer.from(`\ufeff${text}`, "utf16le").subarray(0, -1), "a.jsonl")).toThrow(
-    "a.jsonl is not valid UTF-16LE text",
-  );
+test.for([
+  ["Latin-1", Buffer.from("{}\n/café\n{}\n", "latin1")],
+  ["UTF-16 without its mark", Buffer.from("{}\n", "utf16le")],
+  ["UTF-16 that is cut", Buffer.from(`\ufeff${text}`, "utf16le").subarray(0, -1)],
+  ["UTF-32", Buffer.from("fffe00007b0000007d000000", "hex")],
+  ["zeros after a power failure", Buffer.from("{}\n\0\0\0")],
+] as const)("%s gets the one error", ([, bytes]) => {
+  const refusal = { code: "INVALID_ARGUMENT", place: { next: expect.stringContaining("save it as UTF-8") } };
+  expect(() => decodeText(bytes, "a.jsonl")).toThrow(expect.objectContaining(refusal));
+  expect(() => decodeText(bytes, "a.jsonl")).toThrow("a.jsonl is not UTF-8 text");
 });
 
 test("the error for a directory names it", () => {

@@ -27,7 +27,7 @@ test.each([
 
 test("a file in Windows-1252 is refused: its keys would be damaged", async () => {
   await expect(readOperations(saved(Buffer.from('{"op":"put","key":"/größe","value":"1"}', "latin1")))).rejects.toThrow(
-    "changes.jsonl is not UTF-8 text: line 1",
+    "changes.jsonl is not UTF-8 text",
   );
 });
 
