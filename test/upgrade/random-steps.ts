@@ -423,8 +423,6 @@ const kinds = (Object.keys(draws) as CommandKind[]).flatMap((kind) =>
   Array.from({ length: Math.ceil(10 * (weights[kind] ?? 1)) }, () => kind),
 );
 
-const commandKinds = Object.keys(draws) as readonly CommandKind[];
-
 /** Commands at the beginning of a log, which make room for VMs. */
 export const opening: readonly Command[] = [
   { kind: "cluster-init", clusterId: "cluster-1" },
