@@ -204,8 +204,11 @@ export class QemuControl implements VmControl {
 
   async status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">> {
     const stops = this.link.stops;
+    const hadLeasePause = this.#pause.has("lease-end");
     const word = await this.#runState(deadlineMs);
-    const wasPaused = (this.#pause.isPausedByLink && !this.#pause.has("arriving")) || this.link.stops !== stops;
+    // The driver ends these pauses by itself. If they counted, a user's pause would seem done, and end with them.
+    const isForLink = (this.#pause.isPausedByLink && !this.#pause.has("arriving")) || this.link.stops !== stops;
+    const wasPaused = isForLink || hadLeasePause || this.#pause.has("lease-end");
     if (word === null) return "unresponsive";
     if (word === "io-error" && this.#pause.has("user")) return "paused";
     if ((word === "paused" || word === "prelaunch") && wasPaused && !this.#pause.has("user")) return "running";

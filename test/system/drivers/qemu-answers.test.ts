@@ -4,11 +4,13 @@ import { randomUUID } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { assert, describe, expect, onTestFinished, test } from "vitest";
 
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { fileOptions } from "../../../src/vm/qemu/replicas/link-nodes.ts";
 import { OpenedFile } from "../../../src/vm/qemu/disks/opened-file.ts";
+import { hasMarker } from "../../../src/vm/qemu/guest-pause.ts";
+import { QemuControl } from "../../../src/vm/qemu/qemu-control.ts";
 import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
 import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
@@ -46,6 +48,27 @@ async function startVm() {
 }
 
 describe.skipIf(missingForQemu() !== null)("the answers of QEMU", () => {
+  test("a guest that a user pauses during the pause for its lease stays paused after the renewal", async () => {
+    const { dir, handle } = await startVm();
+    const control = async (work: (control: QemuControl) => Promise<void>): Promise<void> => {
+      const opened = new QemuControl(dir, () => undefined, handle.identity);
+      await work(opened).finally(() => opened.close());
+    };
+    handle.close();
+    await control(async (qemu) => {
+      qemu.pauseForLease();
+      await eventually(() => qemu.isPaused(), waitMs, "the guest stands still");
+    });
+    const adoption = await qemuDriver({ cacheDirectory: join(dir.path, "../images") }).adopt(dir);
+    assert(adoption.kind === "running");
+    await adoption.handle.pause(waitMs).finally(() => adoption.handle.close());
+    await control(async (qemu) => {
+      qemu.endLeasePause(0);
+      await eventually(() => !hasMarker(dir, "lease-end"), waitMs, "the pause for the lease has ended");
+      expect(await qemu.status(waitMs)).toBe("paused");
+    });
+  });
+
   test("a file that an admin has put in the place of a running disk is not opened, read or enlarged", async () => {
     const { dir, volume, handle, connect } = await startVm();
     const replace = (): void => {
