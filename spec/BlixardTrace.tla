@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Epochs, Reads, Thaws, DiskRequests, Results, Readings
+EXTENDS Epochs, Reads, Thaws, Observations, Results, Readings
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -20,10 +20,11 @@ VARIABLES
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
 vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, levelVars, quotas, images, shardSteps, origin, trimmed, heard,
-          deadlineVars, processVars, guestState, results, removed, guestWriters, unseen, thawVars>>
+          deadlineVars, processVars, guestState, results, removed, guestWriters, unseen, thawVars, observations>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
         /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ actionMark = NoMark
+        /\ argumentMark = NoMark /\ ObservationsInit
         /\ EffectsInit /\ KillsInit /\ ExpiriesInit
         /\ DeadlinesInit /\ ProcessesInit /\ RequestsInit /\ ResultsInit /\ ThawsInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
@@ -172,7 +173,7 @@ Readmits(i, e) ==
 (* From level 10 on, the line has the request, and the new members are the *)
 (* former ones with that change.  The entry that is committed is this one. *)
 ChangesAsAsked(i, e) ==
-    Has(e, "asked") =>
+    IF ~Has(e, "asked") THEN ~HasArguments(applied[i]) ELSE
         LET kind     == e.asked.kind
             named    == ToSet(e.asked.nodes)
             entering == IF Has(e.asked, "entering") THEN ToSet(e.asked.entering) ELSE {}
@@ -240,9 +241,11 @@ StateAsTold(i, e) ==
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
                   "FindOverdueVm", "CloseTrace", "SetDeadline", "AskDriver", "DriverDone", "FreezeVm", "ThawVm",
+                  "ObserveGuest", "ObserveLink", "ObserveFirewall",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
-DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"}
+DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData",
+               "DestroyFile"}
 
 ImageEvents == {"MakeImage", "FenceWriters", "WritersFenced", "OpenImage", "AdmitWriter", "WriterEnded", "DeleteImage"}
 
@@ -311,6 +314,9 @@ ClusterAction(i, e) ==
                                          ELSE AdoptVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "FindOverdueVm" -> NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event \in {"AskDriver", "DriverDone", "FreezeVm", "ThawVm"} -> NameAsTold(i, e) /\ UNCHANGED clusterVars
+      \* Firewall rules that differ break no step.  If they stay different, the verifier warns.
+      [] e.event \in {"ObserveGuest", "ObserveLink", "ObserveFirewall"} ->
+                                      HasArguments(applied[i]) /\ NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
@@ -369,6 +375,16 @@ HeedsStamps(i, e) ==
       [] e.event = "OpenDisk" -> IsStamped(i, e.uuid) => StandingAt(i, e.uuid) # {} \/ HasProcess(i, e.uuid)
       [] OTHER                -> TRUE
 
+(* From level 10 on, a deletion that rests on another file has its stamp.  *)
+NamesWhatStays(i, e) ==
+    /\ Has(e, "stays") => HasArguments(applied[i]) /\ e.step \in {"delete", "leave-pool"}
+    /\ Has(e, "leaves") <=> Has(e, "stays") /\ e.step = "leave-pool"
+    /\ HasArguments(applied[i]) /\ (e.step = "leave-pool" \/ (e.step = "delete" /\ LeavesOwnFile(i, e.vm, e.uuid))) => Has(e, "stays")
+
+KeepsNewestData(i, e) ==
+    /\ Has(e, "leaves") => OtherSideIsAsNew(e.stays, e.leaves)
+    /\ Has(e, "stays") /\ e.step = "delete" /\ LeavesOwnFile(i, e.vm, e.uuid) => OwnFileIsCurrent(i, e.uuid, e.stays)
+
 DiskAction(i, e) ==
     /\ NameAsTold(i, e)
     /\ CASE e.event = "MakeDisk"    -> MakeDisk(i, e.uuid, e.since)
@@ -378,7 +394,8 @@ DiskAction(i, e) ==
          [] e.event = "UnlinkCopy"  -> UnlinkCopy(i, e.uuid)
          [] e.event = "ReplaceDisk" -> ReplaceDisk(i, e.uuid, e.since)
          [] e.event = "DeleteDisk"  -> DeleteDisk(i, e.vm, e.uuid)
-         [] e.event = "DestroyData" -> DestroyData(i, e.vm, e.uuid, e.step, e.ground)
+         [] e.event = "DestroyData" -> DestroyData(i, e.vm, e.uuid, e.step, e.ground) /\ NamesWhatStays(i, e) /\ KeepsNewestData(i, e)
+         [] e.event = "DestroyFile" -> HasArguments(applied[i]) /\ IsFileOfStep(e.step, e.file) /\ UNCHANGED fileVars
     /\ HeedsStamps(i, e)
 
 -----------------------------------------------------------------------------
@@ -521,7 +538,7 @@ OriginAfter(line) ==
                       ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
 
 IndexFields == {"index", "lastLogIndex", "commitIndex", "lastLogIndexAsked", "prevLogIndex", "leaderCommit",
-                "matchIndex", "configurationIndex", "evidenceSince", "actionsSince"}
+                "matchIndex", "configurationIndex", "evidenceSince", "actionsSince", "argumentsSince"}
 
 Renumbered(line, skipped) ==
     LET Less(k)     == IF k > skipped THEN k - skipped ELSE Min(k, 1)
@@ -647,7 +664,7 @@ CauseAction(i, e) ==
     ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
 
 -----------------------------------------------------------------------------
-(* From which entry on the group is at level 8, and at level 9.            *)
+(* From which entry on the group is at the levels 8, 9 and 10.             *)
 
 LevelEvents == StateEvents \cup {"Apply"}
 
@@ -667,8 +684,10 @@ LevelAction(i, e) ==
     IF role'[i] = Unknown THEN UNCHANGED levelVars
     ELSE /\ FitsMark(i, e, evidence, 8, "evidenceSince")
          /\ FitsMark(i, e, actionMark, 9, "actionsSince")
-         /\ evidence'   = MarkAfter(e, evidence, 8, "evidenceSince")
-         /\ actionMark' = MarkAfter(e, actionMark, 9, "actionsSince")
+         /\ FitsMark(i, e, argumentMark, 10, "argumentsSince")
+         /\ evidence'     = MarkAfter(e, evidence, 8, "evidenceSince")
+         /\ actionMark'   = MarkAfter(e, actionMark, 9, "actionsSince")
+         /\ argumentMark' = MarkAfter(e, argumentMark, 10, "argumentsSince")
 
 -----------------------------------------------------------------------------
 (* What a step is to the deadline of a process.                            *)
@@ -678,6 +697,7 @@ DeadlineEvents == {"FindOverdueVm", "KillVm", "VmEnded", "Restart", "Resume"}
 DeadlineAction(i, e) ==
     IF role[i] = Unknown \/ e.event = "Restart" THEN ForgetDeadlines(i)
     ELSE CASE e.event = "FindOverdueVm" -> /\ FindOverdueVm(i, e.vm, e.uuid, e.killBudgetMs, e.runs)
+                                           /\ HasArguments(applied[i]) => Has(e, "mayRunMs")
                                            /\ Has(e, "mayRunMs") => RunsOnlyUntilKill(e.overdueMs, e.mayRunMs, e.runs)
            [] e.event = "KillVm"        -> NoteKill(i, e.vm, e.uuid)
            [] e.event = "VmEnded"       -> EndDeadline(i, e.uuid, e.how)
@@ -703,16 +723,45 @@ ProcessAction(i, e) ==
 
 RequestEvents == (ProcessEvents \ {"Apply", "AdoptVm"}) \cup {"AskDriver", "PauseVm", "ContinueVm"}
 
+ImageIn(e) == IF Has(e, "image") THEN e.image ELSE ""
+
+Launches == {"launch", "launch-waiting"}
+
+(* The fields that the line of a request has from level 10 on.             *)
+ArgumentsOf(request) ==
+    CASE request = "stop"                           -> {"force"}
+      [] request = "permit-freeze"                  -> {"epoch"}
+      [] request = "check-volume"                   -> {"hasRun"}
+      [] request = "take-equal-mark"                -> {"since"}
+      [] request \in {"fence-writers", "let-write"} -> {"addresses"}
+      [] request \in {"link-copy", "fill-copy", "fill-successor", "complete-successor"} -> {"to", "since"}
+      [] OTHER                                      -> {}
+
+HasItsArguments(i, e) ==
+    /\ DOMAIN e \cap {"force", "epoch", "hasRun", "to", "since", "addresses"} = IF HasArguments(applied[i]) THEN ArgumentsOf(e.request) ELSE {}
+    /\ Has(e, "linkedSince") => HasArguments(applied[i]) /\ e.request = "launch"
+
+ArgumentsFit(i, e) ==
+    CASE e.request = "stop"            -> ForcesWhatStands(i, e.uuid, e.force)
+      [] e.request = "permit-freeze"   -> IsUnderOwnLease(i, e.epoch)
+      [] e.request = "check-volume"    -> ExpectsItsDisk(i, e.uuid, e.hasRun)
+      [] e.request = "take-equal-mark" -> TakesMarkOfReplica(i, e.uuid, e.since)
+      [] e.request = "fence-writers"   -> BlocksFormerWriters(i, e, ToSet(e.addresses))
+      [] e.request = "let-write"       -> AdmitsCommittedWriters(i, e, ToSet(e.addresses))
+      [] e.request = "launch"          -> LaunchesOnItsImage(i, e.uuid, ImageIn(e)) /\ LaunchesWithReplica(i, e.uuid, LinkedIn(e))
+      [] e.request = "launch-waiting"  -> LaunchesOnItsImage(i, e.uuid, ImageIn(e))
+      [] OTHER                         -> Has(e, "to") => FillsCopyOfLog(i, e.uuid, e.to, e.since)
+
 AskAsTold(i, e) ==
-    IF e.request \in DiskRequests
-    THEN /\ ~Has(e, "generation") /\ ~Has(e, "force")
-         /\ AskAboutDisk(i, e.vm, e.uuid, IF Has(e, "image") THEN e.image ELSE "", e.request)
-         /\ UNCHANGED guestState
-    ELSE /\ ~Has(e, "image")
-         /\ e.request = "launch" => HasRecordedDisk(i, e.uuid)
-         /\ Has(e, "force") => e.request = "stop"
-         /\ Has(e, "force") => ForcesWhatStands(i, e.uuid, e.force)
-         /\ AskDriver(i, e.vm, e.uuid, e.request, IF Has(e, "generation") THEN e.generation ELSE 0)
+    /\ IF e.request \in DiskRequests
+       THEN /\ ~Has(e, "generation")
+            /\ AskAboutDisk(i, e.vm, e.uuid, ImageIn(e), e.request)
+            /\ UNCHANGED guestState
+       ELSE /\ ~Has(e, "image") \/ (HasArguments(applied[i]) /\ e.request \in Launches)
+            /\ e.request = "launch" => HasRecordedDisk(i, e.uuid)
+            /\ AskDriver(i, e.vm, e.uuid, e.request, IF Has(e, "generation") THEN e.generation ELSE 0)
+    /\ HasItsArguments(i, e)
+    /\ HasArguments(applied[i]) => ArgumentsFit(i, e) = TRUE
 
 RequestAction(i, e) ==
     IF role[i] = Unknown \/ e.event = "LoseLines" THEN ForgetRequests(i, FALSE)
@@ -727,15 +776,17 @@ RequestAction(i, e) ==
 ResultEvents == {"Restart", "Resume", "LoseLines", "AskDriver", "DriverDone", "SuspendVm", "ReceiveVm", "ReceiveDisk", "SyncCopy",
                  "WritersFenced", "KillVm"}
 
+SubjectsIn(e) == IF Has(e, "to") THEN {<<e.to, e.since>>} ELSE ToSet(ToldIn(e, "addresses"))
+
 ResultAction(i, e) ==
     IF role[i] = Unknown \/ e.event \in {"Restart", "LoseLines"} THEN ForgetResults(i)
     ELSE CASE e.event = "AskDriver"     -> AskForResult(i, e.uuid, e.request)
-           [] e.event = "DriverDone"    -> DriverDone(i, e.uuid, e.request)
+           [] e.event = "DriverDone"    -> HasItsArguments(i, e) /\ DriverDone(i, e.uuid, e.request, SubjectsIn(e))
            [] e.event = "SuspendVm"     -> ClaimResult(i, e.uuid, "memory-sent")
            [] e.event = "ReceiveVm"     -> ClaimResult(i, e.uuid, "memory-received")
            [] e.event = "ReceiveDisk"   -> ClaimDisk(i, e.uuid, e.since)
-           [] e.event = "SyncCopy"      -> ClaimResult(i, e.uuid, "replica-filled")
-           [] e.event = "WritersFenced" -> ClaimResult(i, e.uuid, "writers-blocked")
+           [] e.event = "SyncCopy"      -> ClaimResult(i, e.uuid, "replica-filled") /\ IsAboutSame(i, e.uuid, "filled-copy", SubjectsIn(e))
+           [] e.event = "WritersFenced" -> ClaimResult(i, e.uuid, "writers-blocked") /\ IsAboutSame(i, e.uuid, "blocked-addresses", SubjectsIn(e))
            [] e.event = "KillVm" /\ e.reason = "unhealthy" ->
                  HasFailedProbe(i, e.uuid, StateOf(Process(i, e.uuid)) # "unknown") /\ UNCHANGED results
            [] OTHER                     -> UNCHANGED results
@@ -759,6 +810,33 @@ ThawAction(i, e) ==
            [] e.event = "FreezeVm"  -> FreezeVm(i, e.uuid)
            [] e.event = "ThawVm"    -> ThawVm(i, e.vm, e.uuid, e.askedMs, e.localMs)
            [] OTHER                 -> ForgetFreeze(Process(i, e.uuid))
+
+-----------------------------------------------------------------------------
+(* What QEMU has shown of a guest, and the steps by which that is judged.  *)
+
+ObservationEvents == {"Restart", "Resume", "LoseLines", "AskDriver", "DriverDone", "SuspendVm", "ContinueVm", "VmEnded",
+                      "ObserveGuest", "ObserveLink"}
+
+AskAboutObserved(p, e) ==
+    CASE e.request \in Launches                           -> NoteLaunch(p, e.request = "launch-waiting", Has(e, "image"))
+      [] e.request = "let-write"                          -> EndHold(p, "admission")
+      [] e.request \in {"link-copy", "complete-successor"} -> NoteFill(p, e.request)
+      [] OTHER                                            -> UNCHANGED observations
+
+ObservationAction(i, e) ==
+    IF role[i] = Unknown \/ e.event = "LoseLines" THEN ForgetObservations(i, FALSE)
+    ELSE CASE e.event = "Restart"      -> ForgetObservations(i, TRUE)
+           [] e.event = "Resume"       -> UNCHANGED observations
+           [] e.event = "AskDriver"    -> AskAboutObserved(Process(i, e.uuid), e)
+           [] e.event = "DriverDone"   -> /\ HasSentAll(Process(i, e.uuid), e.request)
+                                          /\ Has(e, "since") => IsLinkedWith(Process(i, e.uuid), e.request, e.since)
+                                          /\ UNCHANGED observations
+           [] e.event = "SuspendVm"    -> Hold(Process(i, e.uuid), "migration")
+           [] e.event = "ContinueVm"   -> EndHold(Process(i, e.uuid), "migration")
+           [] e.event = "VmEnded"      -> observations' = Without(observations, Process(i, e.uuid))
+           [] e.event = "ObserveGuest" -> ObserveGuest(i, e.uuid, e.cause, e.status)
+           [] e.event = "ObserveLink"  -> ObserveLink(i, e.uuid, e.files, e.threshold, IF Has(e, "since") THEN e.since ELSE 0,
+                                                      IF Has(e, "unsentBytes") THEN e.unsentBytes ELSE -1)
 
 -----------------------------------------------------------------------------
 (* The members that a node uses, and the steps that only a member takes.   *)
@@ -885,6 +963,7 @@ Step(line) ==
     /\ IF e.event \in RequestEvents THEN RequestAction(e.node, e) ELSE UNCHANGED guestState
     /\ IF e.event \in ThawEvents THEN ThawAction(e.node, e) ELSE UNCHANGED thawVars
     /\ IF e.event \in ResultEvents THEN ResultAction(e.node, e) ELSE UNCHANGED results
+    /\ IF e.event \in ObservationEvents THEN ObservationAction(e.node, e) ELSE UNCHANGED observations
     /\ IF e.event \in CephEvents THEN CephAction(e.node, e) /\ WriterAction(e.node, e) ELSE UNCHANGED <<images, guestWriters>>
     /\ IF e.event \in MembershipEvents THEN MembershipAction(e.node, e) ELSE UNCHANGED removed
 
@@ -955,7 +1034,7 @@ DropHistory ==
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
-                   removed, guestWriters, levelVars, unseen, launchedFor, guestState, results, thawVars>>
+                   removed, guestWriters, levelVars, unseen, launchedFor, guestState, results, thawVars, observations>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

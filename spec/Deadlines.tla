@@ -77,8 +77,13 @@ NoteKill(i, vm, uuid) ==
 (* of level 7 show this, too.                                              *)
 HasStoppedAlone(p, how) == how = "host-stop" => p \notin overtaken
 
+(* A guest that is suspended for a live migration has run if it shuts      *)
+(* down.  Below level 10, the simulator says so of a forced stop, too.     *)
+HasStayedSuspended(i, uuid, how) == HasArguments(applied[i]) /\ how = "host-stop" => StandingAt(i, uuid) = {}
+
 EndDeadline(i, uuid, how) ==
     /\ HasStoppedAlone(Process(i, uuid), how)
+    /\ HasStayedSuspended(i, uuid, how)
     /\ overdue'   = overdue \ {Process(i, uuid)}
     /\ overtaken' = overtaken \ {Process(i, uuid)}
 

@@ -48,6 +48,29 @@ AskAboutDisk(i, vm, uuid, image, request) ==
     /\ image # "" /\ ~IsRowUnknown(i, image) => SeesRow(i, image) /\ RowAt(i, image).uuid = uuid
     /\ IF image # "" THEN ImageRequestFits(i, image, request) ELSE Knows(i, uuid) => FileRequestFits(i, vm, uuid, request)
 
+(* From level 10 on, a line has the arguments that can do harm here.  The  *)
+(* other worker refuses a transfer or a link that its own rows do not have. *)
+FillsCopyOfLog(i, uuid, w, since) == Knows(i, uuid) => MaySync(i, uuid, w, since)
+
+(* The mark of an earlier row would let a start skip a resync.             *)
+TakesMarkOfReplica(i, uuid, since) ==
+    Knows(i, uuid) => \E c \in SecondOf(View(i, uuid)) : c.state = "in-sync" /\ c.since = since
+
+(* For a VM that has not run, the driver replaces a missing disk silently. *)
+ExpectsItsDisk(i, uuid, hasRun) == Knows(i, uuid) /\ View(i, uuid).home = i /\ View(i, uuid).state = "made" => hasRun
+
+LaunchesWithReplica(i, uuid, since) == Knows(i, uuid) /\ View(i, uuid).home = i => MayWrite(i, uuid, since)
+
+LaunchesOnItsImage(i, uuid, image) ==
+    /\ UsesImage(i, uuid) => image = images.used[uuid]
+    /\ image # "" /\ ~IsRowUnknown(i, image) => SeesRow(i, image) /\ RowAt(i, image).uuid = uuid
+
+(* Line e is a request about these addresses of writers.                   *)
+BlocksFormerWriters(i, e, addresses) == SeesRow(i, e.image) => \A address \in addresses : MayFence(i, e, address)
+
+AdmitsCommittedWriters(i, e, addresses) ==
+    SeesRow(i, e.image) => addresses \subseteq {w.address : w \in {x \in WritersOf(RowAt(i, e.image)) : x.node = i}}
+
 (* A guest would write a disk of which the log knows nothing, so a move    *)
 (* would leave it behind.                                                  *)
 HasRecordedDisk(i, uuid) == Knows(i, uuid) /\ View(i, uuid).home = i => View(i, uuid).state # "absent"

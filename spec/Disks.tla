@@ -529,8 +529,8 @@ DeleteDisk(i, vm, uuid) ==
     /\ SetFilled(Without(filled, MoveKey(uuid, i)))
 
 (* From level 9 on, the gate of a worker names each step that destroys     *)
-(* data, and the ground for it.  The trace cannot show what the gate has   *)
-(* found in the files, but it shows what the log has allowed.              *)
+(* data, and the ground for it.  The trace shows what the log has allowed, *)
+(* and from level 10 on, the files that are destroyed and those that stay. *)
 GroundsOf(step) ==
     CASE step = "fill"                 -> {"superseded", "kept"}
       [] step = "replace"              -> {"kept"}
@@ -553,6 +553,29 @@ DestroyData(i, vm, uuid, step, ground) ==
     /\ Knows(i, uuid) /\ step = "fill"    => MayBeFilled(i, View(i, uuid))
     /\ Knows(i, uuid) /\ step = "give-up" => CopyAt(View(i, uuid), i).state = "behind"
     /\ UNCHANGED fileVars
+
+(* The VM goes on with its own file when i deletes its copy.               *)
+LeavesOwnFile(i, vm, uuid) ==
+    /\ Knows(i, uuid) /\ View(i, uuid).state = "made" /\ View(i, uuid).home # i /\ CopyAt(View(i, uuid), i).state = "forgotten"
+    /\ Has(vms[i], vm) /\ vms[i][vm].uuid = uuid /\ vms[i][vm].desired # "deleted"
+
+(* The owner has found the stamp `stays` on its file, at some time after   *)
+(* the entry that has forgotten the copy.  Later entries may have raised   *)
+(* the recorded stamp before i writes its line.                            *)
+OwnFileIsCurrent(i, uuid, stays) ==
+    \E n \in 1..Len(disks[uuid].changes) :
+        LET s == disks[uuid].changes[n]
+        IN  /\ s.index <= applied[i] /\ CopyAt(s.after, i) = CopyAt(View(i, uuid), i)
+            /\ ~WentBack(stays, StampAt(s.after, s.after.home))
+
+(* In a move between pools, the side that `stays` is as new as the other.  *)
+OtherSideIsAsNew(stays, leaves) == ~WentBack(stays, [run |-> leaves.run, tick |-> leaves.tick, last |-> FALSE])
+
+(* The call that destroys data has got a `file` of the kind of its step.   *)
+IsFileOfStep(step, file) ==
+    CASE step = "delete-snapshot"          -> file = "snapshot"
+      [] step \in {"delete", "leave-pool"} -> TRUE
+      [] OTHER                             -> file = "volume" /\ GroundsOf(step) # {}
 
 -----------------------------------------------------------------------------
 (* The history begins after index k.  `Keep(changes)` are those that stay. *)

@@ -10,10 +10,11 @@
 EXTENDS Quotas
 
 VARIABLES
-    evidence,   \* the mark of level 8
-    actionMark  \* the mark of level 9
+    evidence,     \* the mark of level 8
+    actionMark,   \* the mark of level 9
+    argumentMark  \* the mark of level 10
 
-levelVars == <<evidence, actionMark>>
+levelVars == <<evidence, actionMark, argumentMark>>
 
 NoMark == [since |-> 0, isRaise |-> FALSE]
 
@@ -43,4 +44,7 @@ HasEvidence(n) == IsReached(evidence, n)
 
 (* The state after entry n is at level 9 or later.                         *)
 HasActions(n) == IsReached(actionMark, n)
+
+(* The state after entry n is at level 10 or later.                        *)
+HasArguments(n) == IsReached(argumentMark, n)
 =============================================================================

@@ -27,8 +27,8 @@ ResultsOf(request) ==
       [] request = "failed-probe"                    -> {"unhealthy"}
       [] OTHER                                       -> {}
 
-SetResults(i, uuid, request, state) ==
-    results' = [key \in {<<i, uuid, result>> : result \in ResultsOf(request)} |-> state] @@ results
+WithResults(i, uuid, request, state) ==
+    [key \in {<<i, uuid, result>> : result \in ResultsOf(request)} |-> state] @@ results
 
 ResultsWhere(Holds(_)) == [key \in {k \in DOMAIN results : Holds(k)} |-> results[key]]
 
@@ -36,12 +36,16 @@ AskForResult(i, uuid, request) ==
     IF request \in {"delete-copy", "remove-directory", "delete-image"}
     THEN results' = ResultsWhere(LAMBDA k : k[1] # i \/ k[2] # uuid)
     ELSE IF request \in {"launch", "launch-waiting"} THEN results' = Without(results, <<i, uuid, "unhealthy">>)
-    ELSE IF ResultsOf(request) = {} THEN UNCHANGED results ELSE SetResults(i, uuid, request, "asked")
+    ELSE IF ResultsOf(request) = {} THEN UNCHANGED results ELSE results' = WithResults(i, uuid, request, "asked")
 
 (* The request itself may be older than the level, or lie in a gap.        *)
-DriverDone(i, uuid, request) ==
-    /\ HasActions(applied[i]) /\ ResultsOf(request) # {}
-    /\ SetResults(i, uuid, request, "achieved")
+(* From level 10 on, `subjects` has what the request was about: the copy   *)
+(* that it has filled, or the addresses that it has blocked.               *)
+DriverDone(i, uuid, request, subjects) ==
+    LET achieved == WithResults(i, uuid, request, "achieved")
+        key      == <<i, uuid, IF request = "fence-writers" THEN "blocked-addresses" ELSE "filled-copy">>
+    IN  /\ HasActions(applied[i]) /\ ResultsOf(request) # {}
+        /\ results' = IF subjects = {} THEN achieved ELSE Put(achieved, key, subjects)
 
 (* The driver has answered after i had applied entry `since`.              *)
 IsAchieved(i, uuid, result, since) ==
@@ -51,6 +55,9 @@ IsAchieved(i, uuid, result, since) ==
 UseResult(i, uuid, result) == results' = Without(results, <<i, uuid, result>>)
 
 ClaimResult(i, uuid, result) == IsAchieved(i, uuid, result, applied[i]) /\ UseResult(i, uuid, result)
+
+(* The claim is about the same copy, or the same addresses, as the request. *)
+IsAboutSame(i, uuid, name, subjects) == Has(results, <<i, uuid, name>>) => subjects \subseteq results[<<i, uuid, name>>]
 
 (* A live migration to the replica sends no disk.  The replica may have    *)
 (* fallen behind meanwhile; the log then refuses the hand-over.            *)

@@ -22,6 +22,9 @@ thawVars == <<frozen, permits>>
 
 ThawsInit == frozen = {} /\ permits = <<>>
 
+(* The keepers thaw the guest only under the lease of this `epoch`.        *)
+IsUnderOwnLease(i, epoch) == epoch = holding[i]
+
 PermitFreeze(i, vm, uuid) ==
     /\ Owns(i, vm, uuid) /\ ~vms[i][vm].move.live /\ MayRun(i)
     /\ Process(i, uuid) \notin frozen

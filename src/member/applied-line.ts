@@ -14,7 +14,7 @@ import type { TracedImageChange, TracedPoolChange } from "../trace/lines/traced-
 import type { TracedQuotaChange } from "../trace/lines/traced-quota.ts";
 import { CauseLines } from "./cause-lines.ts";
 import type { CephChanges } from "./image-lines.ts";
-import { tracesActions, tracesEvidence } from "./level-lines.ts";
+import { tracesActions, tracesArguments, tracesEvidence } from "./level-lines.ts";
 import { tracedRanges } from "./quota-lines.ts";
 import { tracedChange, tracedCapacityChanges } from "./traced.ts";
 
@@ -35,12 +35,15 @@ export class AppliedLine {
   #evidenceSince: number | undefined;
   readonly #hasActions: boolean;
   #actionsSince: number | undefined;
+  readonly #hasArguments: boolean;
+  #argumentsSince: number | undefined;
 
   /** `machine` is the state before the first entry. */
   constructor(machine: MachineState) {
     this.#causes = new CauseLines(machine);
     this.#hasEvidence = tracesEvidence(machine);
     this.#hasActions = tracesActions(machine);
+    this.#hasArguments = tracesArguments(machine);
   }
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
@@ -71,10 +74,11 @@ export class AppliedLine {
     this.#causes.add(entry, applied, machine);
   }
 
-  /** Notes whether the entry at `index` has brought `machine` to level 8 or 9. */
+  /** Notes whether the entry at `index` has brought `machine` to level 8, 9 or 10. */
   addLevel(index: number, machine: MachineState): void {
     if (!this.#hasEvidence && tracesEvidence(machine)) this.#evidenceSince ??= index;
     if (!this.#hasActions && tracesActions(machine)) this.#actionsSince ??= index;
+    if (!this.#hasArguments && tracesArguments(machine)) this.#argumentsSince ??= index;
   }
 
   addQuotas(changes: readonly TracedQuotaChange[]): void {
@@ -113,6 +117,7 @@ export class AppliedLine {
       ...this.#causes.fields,
       ...(this.#evidenceSince === undefined ? {} : { evidenceSince: this.#evidenceSince }),
       ...(this.#actionsSince === undefined ? {} : { actionsSince: this.#actionsSince }),
+      ...(this.#argumentsSince === undefined ? {} : { argumentsSince: this.#argumentsSince }),
       configurations,
     };
   }

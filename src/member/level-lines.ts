@@ -1,6 +1,6 @@
-/** Builds the parts of trace lines that say from which entry on a group is at level 8 or 9 (`spec/Levels.tla`). */
+/** Builds the parts of trace lines that say from which entry on a group is at level 8, 9 or 10 (`spec/Levels.tla`). */
 
-import { actionTraceLevel, evidenceTraceLevel, levelOf } from "../machine/model/level.ts";
+import { actionTraceLevel, argumentTraceLevel, evidenceTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { MachineState } from "../machine/state/state.ts";
 
 /** Returns whether the lines about this state have the fields of level 8. */
@@ -11,6 +11,11 @@ export function tracesEvidence(machine: MachineState): boolean {
 /** Returns whether the lines about this state have the events and fields of level 9. */
 export function tracesActions(machine: MachineState): boolean {
   return levelOf(machine) >= actionTraceLevel;
+}
+
+/** Returns whether the lines about this state have the events and fields of level 10. */
+export function tracesArguments(machine: MachineState): boolean {
+  return levelOf(machine) >= argumentTraceLevel;
 }
 
 /** Returns the level, for lines that contain the whole state; below level 8, no field. */

@@ -148,6 +148,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     polled("the deleted disks", executor.deletedDisks),
     polled("the tap devices", executor.taps),
     polled("the firewall rules", executor.firewalls),
+    polled("the trace of the firewall rules", executor.firewallReadback),
     polled("the order of mounts", parts.mountOrder),
     polled("the record of QEMU", parts.qemu),
     polled("the record of tunnels", parts.overlay),

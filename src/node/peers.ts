@@ -26,6 +26,7 @@ import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 import type { OwnFile } from "../machine/model/disks/destruction.ts";
 import type { MemberReports, ReportAnswer, ReportQuestion } from "./membership/member-reports.ts";
 import type { FirewallHere } from "./worker/networks/firewall-status.ts";
+import type { Stamp } from "../machine/model/disks/stamp-record.ts";
 import type { LeaseLoss } from "../worker/vms/freezer-state.ts";
 
 /** Data about a VM that only its worker has. */
@@ -38,6 +39,8 @@ export interface VmHere {
   readonly hasData?: boolean;
   /** What the worker has just found in the file of a VM that has other copies. Release 0.5.0 does not say. */
   readonly ownFile?: OwnFile;
+  /** The stamp of that file. Release 0.6.0 does not say. */
+  readonly ownStamp?: Stamp;
   /** The uuid of another VM, if the files that this worker has of the VM have its stamp. */
   readonly stampedFor?: string;
   /** That check has not ended in time. */

@@ -1,7 +1,7 @@
-/** The trace line of the gate for disks (`machine/model/disks/destruction.ts`). */
+/** The trace lines of the gate for disks (`machine/model/disks/destruction.ts`). */
 
-import type { Destruction, Ground } from "../machine/model/disks/destruction.ts";
-import { gateTraceLevel, levelOf } from "../machine/model/level.ts";
+import type { Destruction, FileKind, FoundStamps, Ground } from "../machine/model/disks/destruction.ts";
+import { argumentTraceLevel, gateTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { tracedNameOf } from "../machine/state/disk-standing.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -14,8 +14,22 @@ export function destructionLine(
   node: NodeId,
   step: Destruction["kind"],
   ground: Ground,
+  stamps: FoundStamps = {},
 ): TracedDiskStep | undefined {
   const vm = tracedNameOf(machine, uuid, node);
   if (vm === undefined || ground === "empty" || levelOf(machine) < gateTraceLevel) return undefined;
-  return { event: "DestroyData", vm, uuid, step, ground };
+  return { event: "DestroyData", vm, uuid, step, ground, ...(levelOf(machine) >= argumentTraceLevel && stamps) };
+}
+
+/** Returns the line of a call that uses the permit for `step`; undefined if the trace does not follow these files. */
+export function destroyedFileLine(
+  machine: MachineState,
+  uuid: string,
+  node: NodeId,
+  step: Destruction["kind"],
+  file: FileKind,
+): TracedDiskStep | undefined {
+  const vm = tracedNameOf(machine, uuid, node);
+  if (vm === undefined || levelOf(machine) < argumentTraceLevel) return undefined;
+  return { event: "DestroyFile", vm, uuid, step, file };
 }

@@ -16,6 +16,7 @@ import { assert } from "../base/assert.ts";
 import { UserError, withAdvice } from "../base/errors.ts";
 import type { MoveObstacle } from "../machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../machine/model/records.ts";
+import type { Observation } from "../machine/model/vms/observation.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
 import type { TracedJobRequest } from "../trace/lines/traced-request.ts";
@@ -31,7 +32,7 @@ import { JobGrants, type JobProgress } from "./job-grants.ts";
 import type { LeasedVms } from "./lease-loop.ts";
 import type { LogRequests } from "./log-requests.ts";
 import type { Cancel, Clock, Pending, ShellLog, Timers } from "./ports.ts";
-import { freezeLine, RequestLines } from "./request-lines.ts";
+import { freezeLine, observationLine, RequestLines } from "./request-lines.ts";
 import { run } from "./task.ts";
 import { Unsettled } from "./unsettled.ts";
 import { VmCommands } from "./vm-commands.ts";
@@ -147,6 +148,11 @@ export class Executor {
   /** Must be called just before a job sends this request to a driver. */
   traceJobRequest(uuid: string, request: TracedJobRequest): void {
     this.#traceOutsideStep(this.#lines.jobLineFor(uuid, request, this.#ports.machine()));
+  }
+
+  /** Must be called at once with what was read back about a guest. The worker does not act on it. */
+  traceObservation(uuid: string, observation: Observation): void {
+    this.#traceOutsideStep(observationLine(uuid, observation, this.#ports.machine()));
   }
 
   /** Returns why the start of a VM waits for Ceph. */

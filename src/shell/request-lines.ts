@@ -1,6 +1,7 @@
 /**
  * Makes the trace lines of the requests that go to the drivers (`spec/Requests.tla`, `spec/DiskRequests.tla`), and
- * of their results (`spec/Results.tla`), from level 9 on.
+ * of their results (`spec/Results.tla`), from level 9 on. From level 10 on, they have the arguments that the
+ * specification judges.
  *
  * The worker writes why it acts: `LaunchVm`, `KillVm` and so on. A bug may act without saying so. So the executor
  * gives each request to this class just before it sends it, and the line is made from that request alone. The table
@@ -10,10 +11,17 @@
 import { noDeadlineMs } from "../base/time-limits.ts";
 import { actionTraceLevel, argumentTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
+import type { Observation } from "../machine/model/vms/observation.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
-import type { TracedDriverRequest, TracedDriverResult, TracedJobRequest } from "../trace/lines/traced-request.ts";
+import type {
+  TracedArguments,
+  TracedDriverRequest,
+  TracedDriverResult,
+  TracedJobRequest,
+  TracedSubject,
+} from "../trace/lines/traced-request.ts";
 import type { MachineRequest, Result, ResultOf } from "../worker/vms/event.ts";
 import { DeadlineLines } from "./deadline-lines.ts";
 
@@ -105,13 +113,11 @@ export class RequestLines {
     if (request.kind === "freeze") return [];
     if (request.kind === "thaw") return this.#thawLines(request, machine, nowMs);
     if (request.kind === "renew") return this.#deadlineLines(request.uuid, request.untilMs, machine);
-    if (request.kind === "stop" && levelOf(machine) >= argumentTraceLevel)
-      return [{ ...lineFor(request, machine), force: request.force }];
-    if (request.kind !== "launch") return [lineFor(request, machine)];
+    const line = { ...lineFor(request, machine), ...(hasArguments(machine) && argumentsOf(request)) };
+    if (request.kind !== "launch") return [line];
     const { uuid, generation, leaseUntilMs } = request;
     this.forget(uuid);
-    const line = { ...lineFor(request, machine), generation };
-    return [line, ...this.#deadlineLines(uuid, leaseUntilMs ?? noDeadlineMs, machine)];
+    return [{ ...line, generation }, ...this.#deadlineLines(uuid, leaseUntilMs ?? noDeadlineMs, machine)];
   }
 
   jobLineFor(uuid: string, request: TracedJobRequest, machine: MachineState): TracedClusterStep | undefined {
@@ -129,7 +135,8 @@ export class RequestLines {
     if (!isChanging(request) || hasOwnLines(request)) return undefined;
     if (request.kind === "copy-volume" && (result as ResultOf<"copy-volume">).kind !== "complete") return undefined;
     const { vm, uuid, request: name } = lineFor(request, machine);
-    return isTracedResult(name) ? { event: "DriverDone", vm, uuid, request: name } : undefined;
+    if (!isTracedResult(name)) return undefined;
+    return { event: "DriverDone", vm, uuid, request: name, ...(hasArguments(machine) && subjectOf(request)) };
   }
 
   /** Must be called when a process has ended. */
@@ -187,6 +194,58 @@ function isTracedResult(request: TracedDriverRequest): request is TracedDriverRe
 /** Returns the line for the report of a driver that a guest is frozen. */
 export function freezeLine(uuid: string, machine: MachineState): TracedClusterStep {
   return { event: "FreezeVm", vm: nameOfVm(uuid, machine), uuid };
+}
+
+/** Returns the line for what was read back about a guest; undefined below level 10. */
+export function observationLine(
+  uuid: string,
+  observation: Observation,
+  machine: MachineState,
+): TracedClusterStep | undefined {
+  return hasArguments(machine) ? { ...observation, vm: nameOfVm(uuid, machine), uuid } : undefined;
+}
+
+function hasArguments(machine: MachineState): boolean {
+  return levelOf(machine) >= argumentTraceLevel;
+}
+
+/** Each field is named here, because requests also contain the settings of VMs, with their secrets. */
+function argumentsOf(request: ChangingRequest): TracedArguments & { readonly image?: string } {
+  switch (request.kind) {
+    case "launch": {
+      const { volume, linkedSince, waits } = request;
+      // A process that waits gets its link only after the hand-over, and `ObserveLink` shows that.
+      const isLinked = linkedSince !== undefined && waits === false;
+      return { ...(volume && { image: volume.image }), ...(isLinked && { linkedSince }) };
+    }
+    case "stop":
+      return { force: request.force };
+    case "permit-freeze":
+      return { epoch: request.permit.epoch };
+    case "check-volume":
+      return { hasRun: request.hasRun };
+    case "take-equal-mark":
+      return { since: request.since };
+    default:
+      return subjectOf(request);
+  }
+}
+
+function subjectOf(request: ChangingRequest): TracedSubject {
+  switch (request.kind) {
+    case "link-copy":
+    case "fill-copy":
+    case "fill-successor":
+    case "complete-successor":
+      return { to: request.to, since: request.since };
+    case "fence-writers":
+    case "let-write":
+      return { addresses: request.addresses };
+    case "release-writers":
+      return request.isOrderly ? {} : { addresses: request.addresses };
+    default:
+      return {};
+  }
 }
 
 function hasOwnLines(request: MachineRequest): request is OwnLineRequest {

@@ -8,8 +8,14 @@ import type { TracedCapacityChange, TracedSize, TracedVmCommand } from "./lines/
 import type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
 import type { TracedImageChange, TracedImageStep, TracedPoolChange } from "./lines/traced-image.ts";
 import type { TracedQuotaChange, TracedRange } from "./lines/traced-quota.ts";
-import type { TracedDriverRequest, TracedDriverResult } from "./lines/traced-request.ts";
+import type {
+  TracedArguments,
+  TracedDriverRequest,
+  TracedDriverResult,
+  TracedSubject,
+} from "./lines/traced-request.ts";
 import type { TracedShardStep, TracedShare } from "./lines/traced-shard.ts";
+import type { Observation } from "../machine/model/vms/observation.ts";
 import type { Role } from "../raft/message.ts";
 
 export type { TracedCapacityChange as TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
@@ -355,6 +361,8 @@ export type TracedClusterStep =
       readonly evidenceSince?: number;
       /** Index of the entry that raised the group to level 9. */
       readonly actionsSince?: number;
+      /** Index of the entry that raised the group to level 10. */
+      readonly argumentsSince?: number;
       /** The configurations that the applied entries have set, as consensus has them. */
       readonly configurations: readonly TracedMembers[];
     }
@@ -422,24 +430,24 @@ export type TracedClusterStep =
    * The executor is about to send a request that changes a guest to its driver. A launch has the `generation` of its
    * process. From level 9 on.
    */
-  | {
+  | ({
       readonly event: "AskDriver";
       readonly vm: string;
       readonly uuid: string;
       readonly request: TracedDriverRequest;
       readonly generation?: number;
-      /** Present if the request is about this image in Ceph. */
+      /** Present if the request is about this image in Ceph; for a launch, from level 10 on. */
       readonly image?: string;
-      /** Of `stop`, from level 10 on. Without force, the driver lets the guest run so that it can shut down. */
-      readonly force?: boolean;
-    }
+    } & TracedArguments)
   /** The driver has carried out a request on whose result a later line relies. From level 9 on. */
-  | {
+  | ({
       readonly event: "DriverDone";
       readonly vm: string;
       readonly uuid: string;
       readonly request: TracedDriverResult | "failed-probe";
-    }
+    } & TracedSubject)
+  /** What the worker has read back from QEMU or from the kernel. From level 10 on. */
+  | ({ readonly vm: string; readonly uuid: string } & Observation)
   /** The driver has found the guest frozen. From level 9 on. */
   | { readonly event: "FreezeVm"; readonly vm: string; readonly uuid: string }
   /**

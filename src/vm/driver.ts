@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 
 import type { GuestMachine } from "../machine/model/vms/qemu-record.ts";
 import type { DriverName, FreezePermit, PublishedPort, Sighting, VmExit, VmSpec } from "../machine/model/records.ts";
+import type { QemuObservation } from "../machine/model/vms/observation.ts";
 import type { Volume } from "../machine/model/disks/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
 import type { FillPace } from "./replicas/fill-pace.ts";
@@ -16,7 +17,15 @@ import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 import type { Permit } from "./permits/destructive-calls.ts";
 import type { Stamp } from "../machine/model/disks/stamp-record.ts";
-import type { CopyFinding, Destruction, Ground, OwnFile, Standing } from "../machine/model/disks/destruction.ts";
+import type {
+  CopyFinding,
+  Destruction,
+  FileKind,
+  FoundStamps,
+  Ground,
+  OwnFileFinding,
+  Standing,
+} from "../machine/model/disks/destruction.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {
@@ -46,13 +55,15 @@ export interface DiskRecords {
   /** Returns whether the cluster can still go back to a release that ignores layout notes. */
   mayRollBack(): boolean;
   /** Asks the owner of the VM about its own file. Returns undefined if there is no answer. */
-  askOwner(): Promise<OwnFile | undefined>;
+  askOwner(): Promise<OwnFileFinding | undefined>;
   /** Makes the file a snapshot if it may have data that the source of a fill lacks. */
   examineCopy(how: { readonly isUrgent: boolean; readonly confirmed?: Stamp | undefined }): Promise<ExaminedCopy>;
   /** Makes the file a snapshot. */
   keep(): Promise<void>;
   /** Returns when the line is written. */
-  trace(step: Destruction["kind"], ground: Ground): void;
+  trace(step: Destruction["kind"], ground: Ground, stamps?: FoundStamps): void;
+  /** Like `trace`, for a call that uses the permit. */
+  traceCall(step: Destruction["kind"], file: FileKind): void;
 }
 
 /**
@@ -402,6 +413,8 @@ export interface VmHandle {
   readonly openScreen?: (() => Promise<Duplex | null>) | undefined;
   /** Connects to a port of the guest through QEMU's user network, whether it is published or not. */
   readonly connectUserPort?: ((port: number) => Promise<Socket>) | undefined;
+  /** Reports the run state now, and from then on what QEMU shows. Undefined if the driver is not QEMU. */
+  readonly observe?: ((listener: (observation: QemuObservation) => void) => void) | undefined;
   /** Undefined if the driver has no user network. */
   readonly forwards?: VmForwards | undefined;
   readonly links?: VmLinks | undefined;

@@ -22,6 +22,7 @@ import type {
 import type { Agent } from "./guests/guest-agent.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
+import type { QemuObservation } from "../machine/model/vms/observation.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** A program and its arguments, which are never passed to a shell. It runs in the run directory. */
@@ -103,6 +104,8 @@ export interface VmControl {
   readonly memory?: VmMemory;
   /** See `VmHandle.bitmapTracker`. */
   readonly bitmapTracker?: BitmapTracker;
+  /** See `VmHandle.observe`. */
+  readonly observer?: { listen(listener: (observation: QemuObservation) => void): void };
   /** See `VmHandle.link`. */
   readonly link?: VmLink;
   /** See `VmHandle.admission`. */

@@ -341,6 +341,11 @@ export class SupervisedVm implements VmHandle {
     return this.#control.connectUserPort?.bind(this.#control);
   }
 
+  get observe(): VmHandle["observe"] {
+    const { observer } = this.#control;
+    return observer?.listen.bind(observer);
+  }
+
   get forwards(): VmHandle["forwards"] {
     return this.#control.forwards;
   }

@@ -607,7 +607,7 @@ export const actionTraceLevel = 9;
 /** From this level on, the line about an overdue process says when it got SIGKILL (`spec/Deadlines.tla`). */
 export const killTraceLevel = 10;
 
-/** From this level on, lines say which change of members was asked for, and whether a stop is forced. */
+/** From this level on, lines have the arguments of requests, and what was read back (`spec/Observations.tla`). */
 export const argumentTraceLevel = 10;
 
 /** From this level on, each freeze that ends with a thaw is an event. */

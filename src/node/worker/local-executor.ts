@@ -75,6 +75,7 @@ export class LocalExecutor {
   readonly shutdown: VmShutdown;
   readonly taps: LocalVms["taps"];
   readonly firewalls: LocalVms["firewalls"];
+  readonly firewallReadback: LocalVms["firewallReadback"];
 
   constructor(options: ExecutorOptions) {
     this.#options = options;
@@ -86,6 +87,7 @@ export class LocalExecutor {
     );
     this.taps = this.#vms.taps;
     this.firewalls = this.#vms.firewalls;
+    this.firewallReadback = this.#vms.firewallReadback;
     this.shutdown = new VmShutdown(options, this.#vms, () => this.#executor);
     this.#cephRequests = new CephRequests(options, this.#vms);
     this.#outages = new CephOutages(options, this.#vms);

@@ -36,6 +36,7 @@ import { BridgeChecks } from "./networks/bridge-checks.ts";
 import { firewallHere } from "./networks/firewall-status.ts";
 import { lacking } from "../../vm/qemu/network/port-forwards.ts";
 import { AccessWatch } from "./networks/access-watch.ts";
+import { FirewallReadback } from "./networks/firewall-readback.ts";
 import { FirewallWatch } from "./networks/firewall-watch.ts";
 import { TapWatch } from "./networks/tap-watch.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
@@ -80,7 +81,8 @@ type LocalRequest = Exclude<
   | CephImageRequest
 >;
 
-type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks" | "cephVolumes" | "requests">;
+type LocalVmsOptions = DiskCheckOptions &
+  Pick<ExecutorOptions, "drivers" | "networks" | "cephVolumes" | "requests" | "mayRun">;
 
 /** What a job may do with the process beyond `WatchedVm`. */
 interface Powers {
@@ -93,7 +95,7 @@ interface Powers {
 type Changes = "pause" | "resume" | "stop" | "fitDisks" | "renew" | "forwards";
 
 /** What may be used of a process without a grant. Only requests of the worker use `memory`, `link` and `admission`. */
-export type WatchedVm = Omit<VmHandle, Powers[keyof Powers] | Changes | "close" | "freezer"> & {
+export type WatchedVm = Omit<VmHandle, Powers[keyof Powers] | Changes | "close" | "freezer" | "observe"> & {
   readonly freezer?: Pick<VmFreezer, "permit" | "isFrozen"> | undefined;
 };
 export type GuestConsole = Pick<VmHandle, Powers["console"]>;
@@ -107,12 +109,13 @@ export interface VmGrant<Kind> extends Grant {
 export type JobClient = Pick<JobRequest, "user" | "signal">;
 const noClient: JobClient = { user: "" };
 
-export type VmWorker = Pick<Executor, "handle" | "grants" | "jobsOf" | "traceJobRequest">;
+export type VmWorker = Pick<Executor, "handle" | "grants" | "jobsOf" | "traceJobRequest" | "traceObservation">;
 
 export class LocalVms {
   readonly disks: DiskChecks;
   readonly taps: TapWatch;
   readonly firewalls: FirewallWatch;
+  readonly firewallReadback: FirewallReadback;
   readonly access: AccessWatch;
   readonly #options: LocalVmsOptions;
   readonly #worker: () => VmWorker;
@@ -140,6 +143,10 @@ export class LocalVms {
     this.#bridges = new BridgeChecks(options.log);
     this.taps = new TapWatch(options, this.#handles);
     this.firewalls = new FirewallWatch(options, this.#handles);
+    this.firewallReadback = new FirewallReadback(
+      { ...options, trace: (uuid, observation) => worker().traceObservation(uuid, observation) },
+      this.#handles,
+    );
     this.access = new AccessWatch(
       { ...options, readBack: (vm, handle) => this.#readAccess(vm, handle) },
       this.#handles,
@@ -150,6 +157,7 @@ export class LocalVms {
   stop(): void {
     this.#isStopped = true;
     this.firewalls.stop();
+    this.firewallReadback.stop();
     this.access.stop();
     for (const handle of this.#handles.values()) handle.close();
   }
@@ -318,21 +326,22 @@ export class LocalVms {
   }
 
   /** Other workers rely on this before they give up a copy. */
-  async #checkOwnFile(vm: VmRecord): Promise<Pick<VmHere, "ownFile" | "isChecking">> {
+  async #checkOwnFile(vm: VmRecord): Promise<Pick<VmHere, "ownFile" | "ownStamp" | "isChecking">> {
     const { machine, self, runs } = this.#options;
     if (vm.owner !== self || vm.disk !== "made" || listCopies(machine(), vm.uuid).length === 0) return {};
     if (this.hasJob(vm.uuid, "adopt", "restore")) return { isChecking: true };
     const check = unlessStalled(runs.of(vm.uuid), () => this.disks.ownFileOf(vm), "stamps").catch(
       fallBack(null, "UserError"),
     );
-    const ownFile = await within(dataLookMs, check, null);
-    return ownFile === null ? { isChecking: true } : { ownFile };
+    const found = await within(dataLookMs, check, null);
+    if (found === null) return { isChecking: true };
+    return { ownFile: found.ownFile, ...(found.stamp && { ownStamp: found.stamp }) };
   }
 
   /** Returns whether a copy here may be deleted as far as the file of its VM is concerned. */
   async #confirmVolume(uuid: string): Promise<boolean> {
     const dir = this.#options.runs.of(uuid);
-    const ownFile = (await hasAnyData(dir)) ? await dir.records?.().askOwner() : "sound";
+    const ownFile = (await hasAnyData(dir)) ? (await dir.records?.().askOwner())?.ownFile : "sound";
     if (ownFile === undefined) throw new UserError("UNREACHABLE", "the worker of the VM has not checked its disk yet");
     return ownFile === "sound";
   }
@@ -567,6 +576,9 @@ export class LocalVms {
     const spec = getVmByUuid(machine(), uuid)?.spec;
     // This begins the check, so that the first status has its result.
     if (spec !== undefined) this.#bridges.obstacleOf(spec);
+    handle.observe?.((observation) => {
+      if (this.#handles.get(uuid) === handle) this.#worker().traceObservation(uuid, observation);
+    });
     if (handle.freezer !== undefined) {
       handle.freezer.onFrozen = () => this.#worker().handle({ kind: "frozen", uuid });
       if (handle.freezer.isFrozen && !this.#reportedFrozen.has(handle)) handle.freezer.onFrozen();

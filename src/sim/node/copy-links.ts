@@ -38,6 +38,9 @@ interface Successor {
 
 const noFile = (): GuestVolume => ({ records: -1, durable: 0, sinceMs: null });
 
+/** A record counts as one byte. */
+const unsentBytes = (volume: GuestVolume, copy: GuestVolume): number => Math.max(0, volume.records - copy.records);
+
 export function isAboutLink(request: Request): request is LinkRequest {
   return linkKinds.some((kind) => kind === request.kind);
 }
@@ -74,13 +77,13 @@ export class CopyLinks {
   }
 
   unlink(uuid: string): void {
-    const { volumes } = this.#node.host;
+    const { volumes, observer } = this.#node.host;
     const volume = volumes.fileOf(uuid);
     this.#successors.delete(uuid);
     if (volume?.link === undefined) return;
     volumes.advance(uuid);
     volume.link = undefined;
-    this.#node.host.pauseOf(uuid)?.changeLink("unlink");
+    this.#node.host.pauseOf(uuid)?.changeLink("unlink", () => observer.reportLink(uuid, undefined));
     if (volume.marked !== undefined && this.#node.world.planted?.links === "marked-from-exclusion")
       volume.marked.after = volume.records;
   }
@@ -133,6 +136,7 @@ export class CopyLinks {
       const { file, isBroken } = next.link;
       if (isBroken || volume.fault !== undefined) return failed("the link is broken");
       if (world.planted?.links !== "no-last-round") file.records = host.volumes.sync(uuid);
+      host.observer.reportLink(uuid, present.since, unsentBytes(volume, file));
       file.durable = file.records;
       other.host.volumes.install(uuid, file);
       this.#successors.delete(uuid);
@@ -152,6 +156,7 @@ export class CopyLinks {
         node.host.volumes.advance(uuid);
         volume.link = { file: noFile(), since, isBroken: true, isAwaited: true };
         volume.marked = undefined;
+        node.host.observer.reportLink(uuid, undefined);
         node.host.pauseOf(uuid)?.end("swap");
         waiting.done(report);
       }),
@@ -190,7 +195,10 @@ export class CopyLinks {
     this.#joined.delete(uuid);
     this.#node.host.pauseOf(uuid)?.end("arrive");
     if (link === undefined || volume === undefined) return;
-    if (!link.isBroken) this.#node.host.pauseOf(uuid)?.end("link");
+    if (!link.isBroken) {
+      this.#node.host.observer.reportLink(uuid, link.since);
+      this.#node.host.pauseOf(uuid)?.end("link");
+    }
     volume.link = this.#node.world.planted?.links === "arrives-unlinked" ? { ...link, file: noFile() } : link;
     volume.marked = { file: link.file, after: volume.records };
   }
@@ -336,12 +344,14 @@ export class CopyLinks {
     };
   }
 
-  #connect({ uuid, since }: FillRequest, volume: GuestVolume, other: SimulatedNode, file: GuestVolume): Link {
+  #connect({ kind, uuid, since }: FillRequest, volume: GuestVolume, other: SimulatedNode, file: GuestVolume): Link {
     other.host.links.endServer(uuid);
     this.#node.host.volumes.advance(uuid);
     const link = { file, since, isBroken: false };
     volume.link = link;
-    this.#node.host.pauseOf(uuid)?.changeLink("link");
+    // A simulated resync sends all that the dirty bitmap has, at once.
+    const report = (): void => this.#node.host.observer.reportLink(uuid, since, kind === "link-copy" ? 0 : undefined);
+    this.#node.host.pauseOf(uuid)?.changeLink("link", report);
     this.#serve(uuid, link, other);
     return link;
   }

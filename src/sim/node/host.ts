@@ -14,6 +14,7 @@ import { kindOf } from "../../base/workload-name.ts";
 import type { FoundVm, Request, ResultOf } from "../../worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import { GuestImages } from "./guest-images.ts";
+import { GuestObserver } from "./guest-observer.ts";
 import { GuestVolumes } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedPause } from "./simulated-pause.ts";
@@ -104,6 +105,7 @@ export class Host {
   readonly links: CopyLinks;
   readonly images: GuestImages;
   readonly freezers: GuestFreezers;
+  readonly observer: GuestObserver;
   /** While the whole machine stands still, no watchdog ends a process, and nothing reaches Ceph. */
   isFrozen = false;
   /** While the processes hang in the kernel, they do nothing, and neither the driver nor a watchdog can end them. */
@@ -121,6 +123,7 @@ export class Host {
     this.links = new CopyLinks(node);
     this.images = new GuestImages(node);
     this.freezers = new GuestFreezers(node);
+    this.observer = new GuestObserver(node);
   }
 
   pauseOf(uuid: string): SimulatedPause | undefined {
@@ -139,6 +142,7 @@ export class Host {
     const process = this.processes.get(uuid);
     if (planted?.forgetsProcesses) this.processes.delete(uuid);
     else if (process?.exit === null) {
+      this.observer.connect(process);
       const { name, generation } = process;
       const hasNoDeadline = process.untilMs === noDeadlineMs;
       const hasLink = this.links.hasLink(uuid);
@@ -288,6 +292,7 @@ export class Host {
     if (request.volume !== undefined) process.pause.stop("awaits-admission");
     process.disks = disksFor(spec);
     if (request.withFreezer === true) process.freezer = { permit: null, frozenMs: null };
+    this.observer.connect(process);
     return { launchedMs: this.#launchedMs(process), hasFreezer: process.freezer !== null };
   }
 
@@ -346,6 +351,7 @@ export class Host {
       onReady: null,
       disks: "",
     };
+    process.pause.onChange = () => this.observer.noteRunState(process);
     this.processes.set(uuid, process);
     this.#ended.delete(uuid);
     return process;
@@ -401,6 +407,7 @@ export class Host {
   /** Suspends the guest, because all of its memory was sent. */
   suspend(process: Process): void {
     process.isSuspended = true;
+    this.observer.noteRunState(process);
     this.volumes.end(process.uuid);
     this.images.rest(process.uuid);
   }
@@ -469,8 +476,8 @@ export class Host {
     if (this.hangsInKernel || (!force && this.trouble.stop === "fails")) return false;
     if (!force && this.trouble.stop === "hangs") return true;
     const process = this.processes.get(uuid);
-    // An overdue process ends with `host-kill`, because `host-stop` in a trace means that the guest ran until then.
-    const how = force && process?.isOverdue === true ? "host-kill" : "host-stop";
+    // `host-stop` in a trace means that the guest ran until then, which an overdue or suspended one must not.
+    const how = force && (process?.isOverdue === true || process?.isSuspended === true) ? "host-kill" : "host-stop";
     // A new process of the same VM must not be stopped.
     this.#world.scheduler.after(
       chance.between(stopMs.least, stopMs.most),

@@ -318,7 +318,8 @@ export class SimulatedNode extends SimulatedProcess {
     const line = event.event === "LaunchVm" && this.#lacksLeases ? { ...event, withoutLeases: true as const } : event;
     this.#parts?.trace.append(groupName, line);
     this.flush();
-    this.reachPoint("reported");
+    // No action follows an observation, and `DestroyData` has announced that of `DestroyFile`.
+    if (!event.event.startsWith("Observe") && event.event !== "DestroyFile") this.reachPoint("reported");
   }
 
   /** Whether the trace must say that this cluster has no leases. A daemon starts no VM without one. */

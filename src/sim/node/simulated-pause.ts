@@ -5,20 +5,26 @@ import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/mo
 export class SimulatedPause extends PauseReasons {
   /** A guest that is not stopped writes its disk, whether or not that is safe. */
   isStopped = false;
+  /** Called when `isStopped` may have changed. */
+  onChange: () => void = () => undefined;
 
   stop(reason: PauseReason): void {
     this.add(reason);
     this.isStopped = true;
+    this.onChange();
   }
 
   /** Removes the pause reasons that `step` ends, and resumes the guest if none is left. */
   resumeAfter(step: PauseStep): void {
     this.end(step);
     if (this.mayResume) this.isStopped = false;
+    this.onChange();
   }
 
-  changeLink(step: "link" | "unlink"): void {
+  /** `whileStopped` changes the link. */
+  changeLink(step: "link" | "unlink", whileStopped: () => void): void {
     this.stop("link-work");
+    whileStopped();
     this.end(step);
     this.resumeAfter("finish-link-work");
   }

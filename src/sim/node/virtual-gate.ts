@@ -2,36 +2,50 @@
 
 import { UserError } from "../../base/errors.ts";
 import { present } from "../../base/assert.ts";
-import { type Destruction, decideDestruction, type OwnFile, ownFileBy } from "../../machine/model/disks/destruction.ts";
+import {
+  type Destruction,
+  decideDestruction,
+  noStamp,
+  ownFileBy,
+  type OwnFileFinding,
+} from "../../machine/model/disks/destruction.ts";
+import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
 import { ownFileInLog, standingOf } from "../../machine/state/disk-standing.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { destructionLine } from "../../shell/destruction-line.ts";
+import { destroyedFileLine, destructionLine } from "../../shell/destruction-line.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import type { SimulatedNode } from "./node.ts";
 import { call } from "./virtual-stamps.ts";
 
 const machineOf = (node: SimulatedNode): MachineState => present(node.groupMember, "a daemon runs").machine;
 
-/** Throws if the step must not take place. */
-export function admit(node: SimulatedNode, uuid: string, step: Destruction): void {
+/** Throws if the step must not take place. `stays` is the stamp of the file on which it rests. */
+export function admit(node: SimulatedNode, uuid: string, step: Destruction, stays?: Stamp): void {
   const machine = machineOf(node);
   const facts = { standing: standingOf(machine, uuid, node.id), hasData: node.host.volumes.has(uuid), isKept: false };
   const ruling = decideDestruction(step, facts);
   if (ruling.kind !== "permit") throw new UserError("CONFLICT", "the gate refuses to destroy the disk");
-  const line = destructionLine(machine, uuid, node.id, step.kind, ruling.ground);
-  if (line !== undefined) node.record(line);
+  const line = destructionLine(machine, uuid, node.id, step.kind, ruling.ground, stays && { stays });
+  if (line === undefined) return;
+  node.record(line);
+  // A simulated host has one file for each VM, and deletes it with its directory.
+  const callLine = destroyedFileLine(machine, uuid, node.id, step.kind, step.kind === "delete" ? "other" : "volume");
+  if (callLine !== undefined) node.record(callLine);
 }
 
 export function* admitDeletion(node: SimulatedNode, uuid: string): Task<void> {
   const needsOwner = standingOf(machineOf(node), uuid, node.id) === "forgotten";
-  admit(node, uuid, { kind: "delete", ownFile: needsOwner ? yield* askOwner(node, uuid) : undefined });
+  const own = needsOwner ? yield* askOwner(node, uuid) : undefined;
+  admit(node, uuid, { kind: "delete", ownFile: own?.ownFile }, own && (own.stamp ?? noStamp));
 }
 
 /** Throws if the owner does not answer. Without data on this host, nothing depends on the owner. */
-export function* askOwner(node: SimulatedNode, uuid: string): Task<OwnFile> {
+export function* askOwner(node: SimulatedNode, uuid: string): Task<OwnFileFinding> {
   const vm = getVmByUuid(machineOf(node), uuid);
-  if (vm === undefined || !node.host.volumes.has(uuid)) return "sound";
+  if (vm === undefined || !node.host.volumes.has(uuid)) return { ownFile: "sound" };
   const known = ownFileInLog(machineOf(node), vm);
-  return known ?? ownFileBy((yield* wait(call(node, vm.owner, (_, { own }) => own.show(uuid)))).verdict);
+  if (known !== undefined) return { ownFile: known };
+  const { verdict, stamp } = yield* wait(call(node, vm.owner, (_, { own }) => own.show(uuid)));
+  return { ownFile: ownFileBy(verdict), stamp };
 }

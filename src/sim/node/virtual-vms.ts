@@ -161,7 +161,7 @@ export class VirtualVms implements MachineVms {
           this.memory.send(request, waiting),
         );
       case "confirm-volume":
-        return runFor(waiting, askOwner(this.#node, request.uuid), (ownFile) => done(ownFile === "sound"));
+        return runFor(waiting, askOwner(this.#node, request.uuid), ({ ownFile }) => done(ownFile === "sound"));
       case "delete-copy":
       case "remove-directory":
         // A VM without a disk has an empty simulated one.

@@ -6,7 +6,7 @@ import { readSchema } from "../schema-file.ts";
 interface Schema {
   readonly $ref?: string;
   readonly $defs?: Readonly<Record<string, Schema>>;
-  readonly holds?: "word" | "vm-name" | "node-name" | "address" | "free-text" | "numeric-addresses";
+  readonly holds?: "word" | "vm-name" | "node-name" | "address" | "firewall-rule" | "free-text" | "numeric-addresses";
   readonly const?: unknown;
   readonly enum?: readonly unknown[];
   readonly required?: readonly string[];
@@ -19,8 +19,9 @@ interface Schema {
 /**
  * Returns a function that removes names and free text, which people entered, from lines. Names of VMs and nodes become
  * `vm-1`, `node-1` and so on, in the order of their appearance. Free text becomes `redacted`. The same name always gets
- * the same pseudonym, so the lines are still valid steps of the specification. Addresses become `10.0.0.1` and so on.
- * Addresses in the form of numbers are left out. Ids and fixed words stay unchanged. The lines must satisfy the schema.
+ * the same pseudonym, so the lines are still valid steps of the specification. Addresses become `10.0.0.1` and so on, and
+ * firewall rules `rule-1`. Addresses in the form of numbers are left out. Ids and fixed words stay unchanged. The
+ * lines must satisfy the schema.
  */
 export function redaction(): (line: TraceLine) => TraceLine {
   const redactor = new LineRedactor();
@@ -33,6 +34,7 @@ export class LineRedactor {
   readonly vms = new Pseudonyms((number) => `vm-${number}`);
   readonly nodes = new Pseudonyms((number) => `node-${number}`);
   readonly #addresses = new Pseudonyms((number) => `10.${number >> 16}.${(number >> 8) & 255}.${number & 255}`);
+  readonly #rules = new Pseudonyms((number) => `rule-${number}`);
 
   redact(line: TraceLine): TraceLine {
     return this.#value(line, this.#schema) as TraceLine;
@@ -64,6 +66,8 @@ export class LineRedactor {
       case "address":
         // Keep the wildcard address, because the specification must recognize it.
         return text === "0.0.0.0" ? text : this.#addresses.of(text);
+      case "firewall-rule":
+        return this.#rules.of(text);
       case "free-text":
         return text === "" ? "" : "redacted";
       default:

@@ -73,5 +73,15 @@ export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
     /** The worker is about to let the guest write without the replica (`UnlinkCopy`), or to delete its own file. */
     | { readonly event: "UnlinkCopy" | "DeleteDisk" }
     /** The gate permits a `step` that destroys data in a file or a snapshot, on this `ground`. From level 9 on. */
-    | { readonly event: "DestroyData"; readonly step: string; readonly ground: string }
+    | {
+        readonly event: "DestroyData";
+        readonly step: string;
+        readonly ground: string;
+        /** From level 10 on: the stamp of the file on which a deletion rests. */
+        readonly stays?: TracedStamp;
+        /** For `leave-pool`, from level 10 on: the stamp of the file that is deleted. */
+        readonly leaves?: TracedStamp;
+      }
+    /** A call with the permit for `step` is about to destroy data in a `file` of this kind. From level 10 on. */
+    | { readonly event: "DestroyFile"; readonly step: string; readonly file: "volume" | "snapshot" | "other" }
   );

@@ -4,10 +4,12 @@ import type { TracedConsensus, TraceLine, TraceStamp } from "../../trace/event.t
 import { isShard } from "../../trace/group-names.ts";
 import type { BrokenInvariant } from "../verdict.ts";
 import { brokenAgreement } from "./broken-agreement.ts";
+import { brokenArgument } from "./broken-argument.ts";
 import { brokenDiskInvariant } from "./broken-disk-invariant.ts";
 import { brokenGuard } from "./broken-guard.ts";
 import { brokenImageInvariant } from "./broken-image-invariant.ts";
 import { brokenMembership } from "./broken-membership.ts";
+import { brokenObservation } from "./broken-observation.ts";
 import { brokenRequest } from "./broken-request.ts";
 import { Facts, field, items } from "./state-facts.ts";
 
@@ -21,6 +23,8 @@ export function brokenInvariant(line: TraceLine, state: State, conjunct = ""): B
   const facts = new Facts(state);
   const ofGuard =
     brokenMembership(line, facts, conjunct) ??
+    brokenObservation(line, conjunct) ??
+    brokenArgument(line, conjunct) ??
     brokenRequest(line, facts, conjunct) ??
     brokenImageInvariant(line, conjunct) ??
     brokenDiskInvariant(line, conjunct) ??

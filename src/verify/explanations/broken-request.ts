@@ -15,8 +15,6 @@ export function brokenRequest(line: TraceLine, facts: Facts, conjunct: string): 
   const vm = `\`${line.vm}\``;
   if (line.event === "ThawVm") return brokenThaw(line, facts, conjunct);
   if (conjunct.includes("CannotBeFrozen")) return twice(`${node} sends the memory of ${vm}, which may still be frozen`);
-  if (conjunct.includes("ForcesWhatStands"))
-    return twice(`${node} lets ${vm} run for a shutdown, although it is suspended for a live migration`);
   if (conjunct.includes("WasLetRun"))
     return unasked(`${node} says that ${vm} runs, and has not asked its driver to launch or resume it`);
   if (line.event === "PauseVm" && /StateOf|NotePause/.test(conjunct))

@@ -4,6 +4,7 @@ import type { PlacedLine } from "../../trace/reading/reader.ts";
 import type { TraceGap } from "../../trace/transfer/trace-period.ts";
 import { Coverage } from "../coverage.ts";
 import { LatePlacements } from "../late-placements.ts";
+import { differentRules } from "../different-rules.ts";
 import { OpenRequests } from "../open-requests.ts";
 import { OverdueGuests } from "../overdue-guests.ts";
 import {
@@ -87,6 +88,7 @@ export class Examination {
     const name = this.#nameOf(line.node);
     if (line.event === "FindOverdueVm") this.#overdue.add(line, name);
     for (const warning of this.#requests.add(line, name)) this.warnings.push(warning);
+    for (const warning of differentRules(line, name)) this.warnings.push(warning);
     if (line.event !== "Apply") return;
     for (const warning of this.#placements.add(line, this.#nameOf)) this.warnings.push(warning);
   }

@@ -69,6 +69,8 @@ const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>>
     KillVm: "ends {vm} ({reason})",
     AskDriver: "sends the request {request} to the driver of {vm}",
     DriverDone: "says that the driver of {vm} has carried out {request}",
+    ObserveGuest: "finds {vm} in the state {status}",
+    ObserveFirewall: "reads the firewall rules of {vm} back",
     PauseVm: "pauses {vm}",
     VmEnded: "sees the end of {vm} ({how})",
     ReportVm: "reports {vm} as {observed}",
@@ -100,10 +102,14 @@ const stepsByInvariant: Readonly<Record<string, Partial<Record<Event, string>>>>
   InSyncHasFlushed: {
     SyncCopy: "has resynced the copy of {vm} on {to}",
     DestroyData: "destroys data in a file of {vm}",
+    ObserveLink: "reads from QEMU which files {vm} writes",
     UnlinkCopy: "lets {vm} write without its replica",
   },
   NoLostReplacement: { ReplaceDisk: "replaces the disk of {vm}" },
-  NeverDeleteLast: { DeleteDisk: "deletes its copy of the disk of {vm}" },
+  NeverDeleteLast: {
+    DeleteDisk: "deletes its copy of the disk of {vm}",
+    DestroyFile: "destroys data in a file of {vm}",
+  },
   OneWriter: {
     OpenImage: "starts a process that opens the image of {vm}",
     AdmitWriter: "lets {address} write the image of {vm}",

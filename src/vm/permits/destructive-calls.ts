@@ -3,7 +3,7 @@
  * a file that has no such data. `test/disk-gate.test.ts` forbids these calls elsewhere.
  *
  * A permit names one path, and the calls of one step. If it is for a file, each call first checks that the path still
- * leads to the file that the gate has examined.
+ * leads to the file that the gate has examined. It also tells the trace what kind of path it has really got.
  */
 
 import { spawn } from "node:child_process";
@@ -12,6 +12,7 @@ import { type FileHandle, lstat, open, readlink, rename, rm } from "node:fs/prom
 
 import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
+import type { FileKind } from "../../machine/model/disks/destruction.ts";
 import type { Range } from "../../machine/model/disks/volume-layout.ts";
 import { ignore, logUnexpected } from "../../system/expected-errors.ts";
 import { examined, type ExaminedFile, examineFile } from "./examined-file.ts";
@@ -28,6 +29,8 @@ export interface Permit {
   readonly calls: readonly Call[];
   /** What the gate has found at the path. Absent for a directory. */
   readonly file?: ExaminedFile | undefined;
+  /** Is called before each call that the permit covers. Absent if the step destroys no data. */
+  readonly onCall?: ((file: FileKind) => void) | undefined;
 }
 
 const allCalls: readonly Call[] = ["write", "replace", "remove"];
@@ -47,6 +50,18 @@ export function forMarkedPatch(path: string): Permit {
 
 /** A volume, its snapshots, or the directory of a VM. */
 const dataName = /(?:^|\/)(?:disk\.raw|snapshots|snapshots\/[^/]+\.raw|[\da-f]{8}-[\da-f-]{27}(?:\.\d+)?)$/;
+
+/** Reads only the path, so that the result does not depend on the gate or on the caller. */
+function kindOfFile(path: string): FileKind {
+  if (/\/snapshots\/[^/]+\.raw$/.test(path)) return "snapshot";
+  return path.endsWith("/disk.raw") ? "volume" : "other";
+}
+
+/** Must precede each call that destroys data. */
+function usePermit(permit: Permit, call: Call, path: string): void {
+  assertCovers(permit, call, path);
+  permit.onCall?.(kindOfFile(path));
+}
 
 function assertCovers(permit: Permit, call: Call, path: string): void {
   assert(permit.calls.includes(call), "a permit is for one step");
@@ -75,21 +90,21 @@ function changed(path: string): UserError {
 
 /** Deletes a file, if it exists. Throws if a directory is in its place. */
 export async function removeFile(permit: Permit, path: string): Promise<void> {
-  assertCovers(permit, "remove", path);
+  usePermit(permit, "remove", path);
   await requireSameFile(permit, path);
   await rm(path, { force: true });
 }
 
 /** Deletes a file, or a directory with its content, if it exists. */
 export async function removeTree(permit: Permit, path: string): Promise<void> {
-  assertCovers(permit, "remove", path);
+  usePermit(permit, "remove", path);
   await requireSameFile(permit, path);
   await rm(path, { recursive: true, force: true });
 }
 
 /** Deletes the directory to which `link` points. The link stays. */
 export async function removeLinkedTree(permit: Permit, link: string): Promise<void> {
-  assertCovers(permit, "remove", link);
+  usePermit(permit, "remove", link);
   await rm(await readlink(link), { recursive: true, force: true });
 }
 
@@ -98,7 +113,7 @@ export function removeTemporary(path: string): Promise<void> {
 }
 
 export async function renameOver(permit: Permit, from: string, to: string): Promise<void> {
-  assertCovers(permit, "replace", to);
+  usePermit(permit, "replace", to);
   await requireSameFile(permit, to);
   await rename(from, to);
 }
@@ -114,7 +129,7 @@ export async function renameToFreeName(from: string, to: string): Promise<void> 
 }
 
 export async function openToChange(permit: Permit, path: string, flags: string | number): Promise<FileHandle> {
-  assertCovers(permit, "write", path);
+  usePermit(permit, "write", path);
   const file = await open(path, flags, 0o600);
   if (permit.file === undefined) return file;
   try {

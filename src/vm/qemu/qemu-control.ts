@@ -35,6 +35,7 @@ import { openQemuView, releaseFormerView } from "./disks/qemu-view.ts";
 import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./disks/qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
+import { QemuObserver } from "./qemu-observer.ts";
 import { QmpClient, type QmpEvent } from "./qmp-client.ts";
 import { type AskQemu, Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
 import { QmpConnection } from "./qmp-connection.ts";
@@ -74,6 +75,7 @@ export class QemuControl implements VmControl {
   readonly #ask: AskQemu;
   readonly #qmp: Qmp;
   readonly #pause: GuestPause;
+  readonly observer: QemuObserver;
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly admission: QemuAdmission | undefined;
@@ -116,6 +118,7 @@ export class QemuControl implements VmControl {
     this.#pause = pause;
     this.#connection = new QmpConnection(dir, identity, {
       onConnect: async () => {
+        this.observer.noteConnection();
         await this.#readEvents();
         this.#diskErrors.check();
         void this.#endAfterShutdown();
@@ -131,7 +134,9 @@ export class QemuControl implements VmControl {
     this.forwards = new PortForwards(qmp, pid);
     this.links = new NicLinks(qmp, pid);
     this.#userPorts = new UserPorts(qmp, pid);
-    this.link = new QemuLink(dir, { pid, qmp, requireConnection: () => this.#requireConnection() }, pause);
+    const observer = new QemuObserver(dir, qmp);
+    this.observer = observer;
+    this.link = new QemuLink(dir, { pid, qmp, observer, requireConnection: () => this.#requireConnection() }, pause);
     this.memory = new QemuMemory(dir, qmp, this.link, pause);
     this.bitmapTracker = new BackupBitmaps(dir, qmp);
     if (bitmaps !== null) void this.bitmapTracker.inherit(bitmaps);
@@ -159,6 +164,7 @@ export class QemuControl implements VmControl {
   }
 
   #noteEvent(event: QmpEvent): void {
+    this.observer.noteEvent(event.event);
     this.link.noteEvent(event);
     this.admission?.noteEvent(event);
     this.longPauses.noteEvent(event.event, performance.now());

@@ -15,7 +15,14 @@ import { basename, join } from "node:path";
 import { assert, unreachable } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { type CopyFinding, type Destruction, decideDestruction } from "../../machine/model/disks/destruction.ts";
-import type { DestructionFacts, Ground, Obstacle } from "../../machine/model/disks/destruction.ts";
+import {
+  type DestructionFacts,
+  type FileKind,
+  type FoundStamps,
+  type Ground,
+  noStamp,
+  type Obstacle,
+} from "../../machine/model/disks/destruction.ts";
 import { isBefore, type Stamp } from "../../machine/model/disks/stamp-record.ts";
 import { relocationsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import { obstacleTexts } from "../../machine/texts/layout-wording.ts";
@@ -43,13 +50,14 @@ interface Examination extends Omit<DestructionFacts, "standing"> {
   readonly path: string;
   /** Absent if the path is a directory. */
   readonly file?: ExaminedFile;
+  readonly stamps?: FoundStamps;
 }
 
 /** Throws if the step must not take place. The caller holds no lock of a file that is filled or replaced. */
 export async function admit(dir: RunDir, wanted: DiskStep): Promise<DiskPermit> {
   const records = dir.records?.();
   for (let hasKept = false; ; hasKept = true) {
-    const { step, path, file, ...found } = await examine(dir, records, wanted);
+    const { step, path, file, stamps, ...found } = await examine(dir, records, wanted);
     // No `await` lies between the standing and the line, so the line follows the entries on which the decision rests.
     const ruling = decideDestruction(step, { ...found, standing: records?.standing() ?? "unrecorded" });
     if (ruling.kind === "refuse") throw refusal(dir, ruling.obstacle);
@@ -58,14 +66,25 @@ export async function admit(dir: RunDir, wanted: DiskStep): Promise<DiskPermit> 
       await records?.keep();
       continue;
     }
+    let onCall: DiskPermit["onCall"];
     if (ruling.ground !== "empty") {
       if (records === undefined) throw refusal(dir, "untraced");
-      records.trace(step.kind, ruling.ground);
+      records.trace(step.kind, ruling.ground, stamps);
+      onCall = callTracer(records, step.kind);
     }
     const calls = callsOf(step.kind, ruling.ground);
     if (calls.includes("write")) await forgetClosings(dir);
-    return { dir, path, file, calls } as DiskPermit;
+    return { dir, path, file, calls, onCall } as DiskPermit;
   }
+}
+
+/** One line for each kind of file is enough, however many calls a step has. */
+function callTracer(records: DiskRecords, step: Destruction["kind"]): (file: FileKind) => void {
+  const traced = new Set<FileKind>();
+  return (file) => {
+    if (!traced.has(file)) records.traceCall(step, file);
+    traced.add(file);
+  };
 }
 
 /**
@@ -168,8 +187,9 @@ async function examineDirectory(
   const found = { path: dir.path, hasData: await hasAnyData(dir), isKept: false };
   if (kind === "withdraw") return { step: { kind }, ...found };
   const isForeign = (await foreignStampOf(dir)) !== undefined;
-  const ownFile = found.hasData && records?.standing() === "forgotten" ? await records.askOwner() : undefined;
-  return { step: { kind, ownFile, isForeign }, ...found };
+  const own = found.hasData && records?.standing() === "forgotten" ? await records.askOwner() : undefined;
+  const stamps = own === undefined ? {} : { stays: own.stamp ?? noStamp };
+  return { step: { kind, ownFile: own?.ownFile, isForeign }, ...found, stamps };
 }
 
 /** The links may have gone back in time with the data directory, and an admin may have deleted the side that stays. */
@@ -186,7 +206,12 @@ async function examineSide(dir: RunDir, link: string | undefined): Promise<Exami
   const hasAll = leaves.snapshots.every((name) => stays.snapshots.includes(name));
   const hasVolume = stays.file.kind === "file" && stays.file.bytes > 0;
   const isCovered = mayHaveData(leaves.file) ? hasVolume && isAsNew : hasVolume || hasAll;
-  return { step: { kind: "leave-pool", isCovered }, path, hasData: await hasDataIn(side), isKept: false };
+  const stamps = { stays: stampOf(stays), leaves: stampOf(leaves) };
+  return { step: { kind: "leave-pool", isCovered }, path, hasData: await hasDataIn(side), isKept: false, stamps };
+}
+
+function stampOf({ file, note }: Awaited<ReturnType<typeof versionIn>>): Stamp {
+  return note !== null && mayHaveData(file) ? { run: note.stamp.run, tick: note.stamp.tick } : noStamp;
 }
 
 async function versionIn(directory: string) {

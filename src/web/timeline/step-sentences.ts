@@ -39,6 +39,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
   if (line.event === "KillVm") return say`${node} ends the process of ${vm}: ${killReasons[line.reason]}`;
   if (line.event === "AskDriver") return say`${node} sends the request ${line.request} to the driver of ${vm}`;
   if (line.event === "DriverDone") return say`the driver of ${vm} on ${node} has carried out ${line.request}`;
+  if (line.event === "ObserveGuest") return say`QEMU on ${node} says that ${vm} has the state ${line.status}`;
   if (line.event === "FindOverdueVm")
     return say`${node} finds ${vm} alive ${seconds(line.overdueMs)} after its deadline`;
   if (line.event === "ReportVm") return say`${node} submits that ${vm} is ${line.observed}`;
@@ -64,6 +65,9 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     ReceiveDisk: say`${node} has all of the disk of ${vm}`,
     OpenDisk: say`${node} gives ${vm} its disk`,
     DestroyData: say`${node} overwrites or frees data in a file of ${vm}`,
+    DestroyFile: say`${node} changes or deletes a file of ${vm}`,
+    ObserveLink: say`${node} reads from QEMU which files ${vm} writes`,
+    ObserveFirewall: say`${node} reads the firewall rules of ${vm} back`,
     UnlinkCopy: say`${node} lets ${vm} write without its replica`,
     ReplaceDisk: say`${node} replaces the disk of ${vm}`,
     DeleteDisk: say`${node} deletes its copy of the disk of ${vm}`,

@@ -43,8 +43,17 @@ type Expiry = Extract<TraceLine, { readonly event: "ExpireLease" }>;
 
 export const starts = ["LaunchVm", "AdoptVm", "ContinueVm", "ThawVm"];
 export const ends = ["VmEnded", "SuspendVm", "FreezeVm"];
-/** Events that get no row, because the next row says the same. */
-const unshown = ["ReportVm", "OpenDisk", "AskDriver", "DriverDone"];
+/** Events that get no row, because a row beside them says the same. */
+const unshown = [
+  "ReportVm",
+  "OpenDisk",
+  "AskDriver",
+  "DriverDone",
+  "DestroyFile",
+  "ObserveGuest",
+  "ObserveLink",
+  "ObserveFirewall",
+];
 const alive = ["starting", "running", "paused"];
 
 export function storyOf(subject: Subject, landmarks: readonly Landmark[], context: StepContext): Story {

@@ -14,6 +14,7 @@ export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunD
     examineCopy: async () => ({ finding: "older", found: null }),
     keep: async () => {},
     trace: () => {},
+    traceCall: () => {},
     ...given,
   };
   return { ...dir, records: () => records };

@@ -215,6 +215,17 @@ function* liveMigrations(it: Narrator): Steps {
   yield 300;
 }
 
+/** A replica in sync leaves a worker that is drained. */
+function* successor(it: Narrator): Steps {
+  yield* it.start({ diskMib: 64, replicas: 2 });
+  const keeper = (): string | undefined => copyInSync(it.machine, { uuid })?.node;
+  yield* it.until(() => keeper() !== undefined);
+  const former = keeper()!;
+  yield* it.order({ kind: "worker-admin", node: former, admin: "draining" });
+  yield* it.until(() => keeper() !== former);
+  yield 2_000;
+}
+
 function* copies(it: Narrator): Steps {
   yield* it.start({ diskMib: 64, replicas: 2 });
   const isInSync = (): boolean => copyInSync(it.machine, { uuid }) !== undefined;
@@ -232,7 +243,7 @@ function* copies(it: Narrator): Steps {
   yield 500;
 }
 
-/** A copy loses its link, and is repaired. Then its VM starts again. */
+/** A copy loses its link, and is repaired. Then its VM starts again, and the copy is given up and deleted. */
 function* stamps(it: Narrator): Steps {
   yield* it.start({ diskMib: 64, replicas: 2 });
   const copy = () => copyInSync(it.machine, { uuid });
@@ -242,6 +253,11 @@ function* stamps(it: Narrator): Steps {
   yield* it.until(() => copy() === undefined);
   yield* it.until(() => copy() !== undefined);
   yield* it.order({ kind: "vm-restart", name, force: false }, "running");
+  yield 1_500;
+  const keeper = it.parts.world.nodes.get(copy()!.node)!;
+  yield* it.order({ kind: "vm-set", name, settings: { replicas: 1 } });
+  yield* it.order({ kind: "volume-forget", uuid, node: keeper.id });
+  yield* it.until(() => !keeper.host.volumes.has(uuid));
 }
 
 /** A pinned VM in a project and a network gets other settings. Then the cluster loses its quorum. */
@@ -312,6 +328,7 @@ export const stories = {
   "live-migrations": { steps: liveMigrations },
   copies: { steps: copies },
   stamps: { steps: stamps },
+  successor: { steps: successor },
   recovery: { steps: recovery, options: { networkShare: 1 } },
   "ceph-writers": { steps: cephWriters },
   "ceph-recovery": { steps: cephRecovery },

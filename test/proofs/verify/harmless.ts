@@ -185,10 +185,6 @@ export const reasons: Readonly<Record<string, string>> = {
     "the worker has a reason for this request, too, or it is one of those that need none",
     ...each("field AskDriver", "request", "uuid"),
   ),
-  ...because(
-    "the line then has the form of level 9, which does not say what was asked for",
-    ...["ChangeConfiguration.asked", "EnterJoint.asked", "AskDriver.force"].map((field) => `omit ${field}`),
-  ),
   "field AskDriver.force": "a guest that is not suspended may be stopped in either way",
   "omit AskDriver.image": "the request is then one about files of the worker, and the VM has none",
   "hidden drop SetDeadline": "cannot be seen: most deadlines have no line, and no later line rests on one",
@@ -286,6 +282,7 @@ export const reasons: Readonly<Record<string, string>> = {
     "cannot be seen until a line with the whole state shows the level; the rules of that level hold from there on",
     "all omit Apply.evidenceSince",
     "all omit Apply.actionsSince",
+    "all omit Apply.argumentsSince",
     "omit Recover.level",
     "field Recover.level",
   ),
@@ -436,14 +433,7 @@ export function argumentFor({ kind, hidden, name, same, isRepeated }: AcceptedDa
 }
 
 /** Returns the reason for an edit by its name. An edit that is harmless in each line is harmless in all of them. */
-export function reasonFor(edit: {
-  readonly name: string;
-  readonly same: boolean;
-  readonly what?: string;
-}): string | undefined {
-  const { name, same, what = "" } = edit;
-  if (name.endsWith(".level") && /: (9 → 10|10 → 9)$/.test(what))
-    return "the specification has the same rules for the levels 9 and 10; a level with other rules is refused";
+export function reasonFor({ name, same }: { readonly name: string; readonly same: boolean }): string | undefined {
   if (same && /^(hidden|all) duplicate /.test(name))
     return "the step changes nothing when it is done again: the state is the same, and so is all that follows";
   if (!name.startsWith("all ")) return reasons[name];

@@ -1,4 +1,4 @@
-/** From which entry on lines must have the fields of level 8 (`spec/Levels.tla`). */
+/** From which entry on lines must have the fields of a level (`spec/Levels.tla`). */
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +7,7 @@ import { type Files, find, type Line } from "../../conformance/sample-files.ts";
 import { filesOf } from "../../unit/verify/run-files.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { invariantBrokenBy } from "./changed-run.ts";
+import { RecordedRun } from "./recorded-run.ts";
 
 /** The stories as `8652f09e`, `31489f4a` and `7072aec3` have recorded them. Never record them again. */
 const storiesOf = (level: number): string => join(import.meta.dirname, `../../samples/stories-of-level-${level}`);
@@ -43,12 +44,45 @@ test.each(["requests", "live-migrations", "assertion"] as const)(
   },
 );
 
+test.each(["requests", "live-migrations", "copies", "freezes", "ceph-writers", "members", "overdue"] as const)(
+  "at level 9, the story %s has no line or field of level 10",
+  async (name) => {
+    const story = stories[name];
+    const files = play({ ...story, options: { ...("options" in story && story.options), level: 9 } });
+    expect(JSON.stringify(linesOf(files))).not.toMatch(/Observe|DestroyFile|argumentsSince|"stays"|"asked"|mayRunMs/);
+    const requests = linesOf(files).filter(({ event }) => event === "AskDriver" || event === "DriverDone");
+    expect(JSON.stringify(requests)).not.toMatch(/"(force|to|since|linkedSince|epoch|hasRun|addresses)"/);
+    expect(await invariantBrokenBy(files)).toBe("accepted");
+  },
+);
+
+test.each([
+  ["members", "ChangeConfiguration", "asked"],
+  ["members", "EnterJoint", "asked"],
+  ["overdue", "FindOverdueVm", "mayRunMs"],
+  ["requests", "AskDriver", "force"],
+  ["freezes", "AskDriver", "epoch"],
+  ["copies", "AskDriver", "hasRun"],
+  ["copies", "AskDriver", "linkedSince"],
+  ["copies", "AskDriver", "to"],
+  ["copies", "DriverDone", "since"],
+  ["ceph-writers", "AskDriver", "addresses"],
+  ["ceph-writers", "DriverDone", "addresses"],
+  ["stamps", "DestroyData", "stays"],
+])("at level 10, the story %s is rejected if %s lacks %s", async (story, event, field) => {
+  const run = new RecordedRun(story);
+  delete run.last((line) => line.event === event && field in line)[field];
+  expect(await run.outcome()).toMatchObject({ kind: "rejected", event });
+});
+
 test.each<[string, string, (line: Line) => void]>([
   ["passes the raise and says nothing", "evidenceSince", (line) => delete line["evidenceSince"]],
   ["names another entry for the raise", "evidenceSince", (line) => (line["evidenceSince"] = 1)],
   ["passes the raise to level 9 and says nothing", "actionsSince", (line) => delete line["actionsSince"]],
   ["names another entry for the raise to level 9", "actionsSince", (line) => (line["actionsSince"] = 1)],
-  ["states a lower level than it has", "level", (line) => (line["level"] = 8)],
+  ["passes the raise to level 10 and says nothing", "argumentsSince", (line) => delete line["argumentsSince"]],
+  ["names another entry for the raise to level 10", "argumentsSince", (line) => (line["argumentsSince"] = 1)],
+  ["states a lower level than it has", "level", (line) => (line["level"] = 9)],
   ["leaves the level out of its state", "level", (line) => delete line["level"]],
 ])("a node that %s is rejected", async (_what, field, change) => {
   const files = structuredClone(raised);

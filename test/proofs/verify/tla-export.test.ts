@@ -92,6 +92,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Kills.tla",
     "Levels.tla",
     "Members.tla",
+    "Observations.tla",
     "Processes.tla",
     "Quotas.tla",
     "README.md",

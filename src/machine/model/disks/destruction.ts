@@ -10,6 +10,7 @@
 import { unreachable } from "../../../base/assert.ts";
 import type { LayoutVerdict } from "./layout-note.ts";
 import { isDoubt, isMismatch, type StampVerdict } from "./stamp-note.ts";
+import type { Stamp } from "./stamp-record.ts";
 
 /**
  * `superseded`: a file that stays has the same or newer data, and has just been checked.
@@ -42,6 +43,24 @@ export type Standing =
 
 /** What the owner of a VM finds in its file. `doubtful`: another program may have changed it. */
 export type OwnFile = "sound" | "doubtful" | "damaged";
+
+/** The same, with the stamp that was read. The stamp decides nothing: the trace has it, so `verify` checks the verdict. */
+export interface OwnFileFinding {
+  readonly ownFile: OwnFile;
+  readonly stamp?: Stamp | undefined;
+}
+
+/** For the trace: the stamps of the file that stays, and of the side of a move between pools that is deleted. */
+export interface FoundStamps {
+  readonly stays?: Stamp;
+  readonly leaves?: Stamp;
+}
+
+/** In a trace, this stands for a file without a stamp. */
+export const noStamp: Stamp = { run: 0, tick: 0 };
+
+/** `other` is a directory, or a file that has no data of a VM. */
+export type FileKind = "volume" | "snapshot" | "other";
 
 /**
  * What the examination of a copy has found. `older`: its stamp and its time show that the source of a fill is as new.

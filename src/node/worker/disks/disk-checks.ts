@@ -41,7 +41,7 @@ import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import { localStampPorts, type StampOptions } from "../replicas/local-stamps.ts";
-import { type OwnFile, ownFileBy } from "../../../machine/model/disks/destruction.ts";
+import { type OwnFile, ownFileBy, type OwnFileFinding } from "../../../machine/model/disks/destruction.ts";
 import { checkLayout, seemsToFit } from "../../../vm/volumes/layout-file.ts";
 import { findMisfit, isOnlyLonger, mayHaveOtherData, type Misfit, settleMisfit } from "./layout-checks.ts";
 import { isMismatch } from "../../../machine/model/disks/stamp-note.ts";
@@ -92,11 +92,12 @@ export class DiskChecks {
   }
 
   /** Returns what is known of the VM's own file without reading it. It reports nothing, and resolves no doubt. */
-  async ownFileOf({ uuid, spec }: VmRecord): Promise<OwnFile> {
+  async ownFileOf({ uuid, spec }: VmRecord): Promise<OwnFileFinding> {
     const dir = this.#options.runs.of(uuid);
-    if ((await inspectVolume(dir, this.#users.isRunning(uuid))) !== null) return "damaged";
-    const byStamp = ownFileBy((await promiseOf(this.stamps.own.show(uuid))).verdict);
-    return byStamp === "sound" && !(await seemsToFit(dir, spec)) ? "doubtful" : byStamp;
+    if ((await inspectVolume(dir, this.#users.isRunning(uuid))) !== null) return { ownFile: "damaged" };
+    const { verdict, stamp } = await promiseOf(this.stamps.own.show(uuid));
+    const byStamp = ownFileBy(verdict);
+    return { ownFile: byStamp === "sound" && !(await seemsToFit(dir, spec)) ? "doubtful" : byStamp, stamp };
   }
 
   /** Checks a file at rest, and reports its damage. Unlike a use of the file, it makes no snapshot. */

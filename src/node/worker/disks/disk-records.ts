@@ -1,12 +1,13 @@
 /** Connects the gate (`vm/volumes/disk-gate.ts`) to the log, the trace and the other workers. */
 
 import { briefMs } from "../../../base/time-limits.ts";
-import type { OwnFile } from "../../../machine/model/disks/destruction.ts";
+import type { OwnFileFinding } from "../../../machine/model/disks/destruction.ts";
 import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
-import { layoutLevel, levelOf } from "../../../machine/model/level.ts";
+import { argumentTraceLevel, layoutLevel, levelOf } from "../../../machine/model/level.ts";
 import { ownFileInLog, standingOf } from "../../../machine/state/disk-standing.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { destructionLine } from "../../../shell/destruction-line.ts";
+import { destroyedFileLine, destructionLine } from "../../../shell/destruction-line.ts";
+import type { TracedDiskStep } from "../../../trace/event.ts";
 import type { DiskRecords } from "../../../vm/driver.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { DiskChecks } from "./disk-checks.ts";
@@ -15,6 +16,11 @@ type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "a
 
 export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks): DiskRecords {
   const { self, machine, trace, group } = options;
+  const write = (line: TracedDiskStep | undefined): void => {
+    if (line === undefined) return;
+    trace.append(group, line);
+    trace.flush();
+  };
   return {
     async examineCopy({ isUrgent, confirmed }) {
       if (!isUrgent) await options.requests.linearize(briefMs);
@@ -31,23 +37,21 @@ export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks)
     },
     mayRollBack: () => levelOf(machine()) < layoutLevel,
     askOwner: () => askOwner(options, uuid),
-    trace(step, ground) {
-      const line = destructionLine(machine(), uuid, self, step, ground);
-      if (line === undefined) return;
-      trace.append(group, line);
-      trace.flush();
-    },
+    trace: (step, ground, stamps) => write(destructionLine(machine(), uuid, self, step, ground, stamps)),
+    traceCall: (step, file) => write(destroyedFileLine(machine(), uuid, self, step, file)),
   };
 }
 
-async function askOwner(options: Options, uuid: string): Promise<OwnFile | undefined> {
+async function askOwner(options: Options, uuid: string): Promise<OwnFileFinding | undefined> {
   const vm = getVmByUuid(options.machine(), uuid);
   if (vm === undefined) return undefined;
   const known = ownFileInLog(options.machine(), vm);
-  if (known !== undefined) return known;
-  const { hasData, ownFile, isChecking } = await options.askOwner(vm);
+  if (known !== undefined) return { ownFile: known };
+  const { hasData, ownFile, ownStamp, isChecking } = await options.askOwner(vm);
   const hasMoved = getVmByUuid(options.machine(), uuid)?.owner !== vm.owner;
   if (hasData === undefined || isChecking === true || hasMoved) return undefined;
-  // Release 0.5.0 says only whether the file exists.
-  return ownFile ?? (hasData ? "sound" : "damaged");
+  if (ownFile !== undefined) return { ownFile, stamp: ownStamp };
+  if (!hasData) return { ownFile: "damaged" };
+  // Release 0.5.0 says only whether the file exists. So does a later one that has not applied the copy's row yet.
+  return levelOf(options.machine()) < argumentTraceLevel ? { ownFile: "sound" } : undefined;
 }

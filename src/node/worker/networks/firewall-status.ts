@@ -4,6 +4,7 @@ import { within } from "../../../base/time-limits.ts";
 import { type Allow, allowAll, allowNone, closedPorts, copyOfAllow } from "../../../machine/model/networks/firewall.ts";
 import { isOverlay, nicsOf, portNic, tapOf } from "../../../machine/model/networks/nic.ts";
 import type { PublishedPort, VmSpec } from "../../../machine/model/records.ts";
+import type { NetworkRules } from "../../../machine/model/vms/observation.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import type { RunDir, VmHandle } from "../../../vm/driver.ts";
 import { allowIn, type FoundFilter } from "../../../vm/network/firewall-listing.ts";
@@ -36,6 +37,7 @@ export interface FirewallSources {
 
 /** Another daemon waits three seconds for the whole status of a VM. */
 const readMs = 1_500;
+const userNetwork = "user network";
 const notYet = "its worker has not set the rules yet";
 const notRead = "its worker could not read the rules back";
 
@@ -62,6 +64,21 @@ export async function firewallHere(spec: VmSpec, sources: FirewallSources): Prom
   return { wanted, networks: await Promise.all([...onBridges, ...inNetworks, ...onUserNetwork]) };
 }
 
+/** Returns the rules in force beside those of the state, so that another program can compare them. */
+export async function rulesHere(spec: VmSpec, sources: FirewallSources): Promise<readonly NetworkRules[]> {
+  const { wanted, networks } = await firewallHere(spec, sources);
+  return networks.map(({ network, allow }) => ({
+    network,
+    wanted: network === userNetwork ? rulesFor(openPorts(spec)) : wanted,
+    found: allow,
+  }));
+}
+
+function openPorts(spec: VmSpec): readonly PublishedPort[] {
+  const closed = closedPorts(spec);
+  return (spec.publish ?? []).filter((port) => !closed.includes(port));
+}
+
 function filterStatus(network: string, found: FoundFilter | undefined, wanted: Allow, reason: string): NetworkFirewall {
   if (found?.isKnown !== true) return { network, allow: [], problem: reason === notYet ? notRead : reason };
   const allow = allowIn(found);
@@ -72,10 +89,9 @@ function filterStatus(network: string, found: FoundFilter | undefined, wanted: A
 
 /** Only published ports enter there, so the rules in force are the ports of the guest to which QEMU forwards. */
 function forwardStatus(spec: VmSpec, forwards: readonly PublishedPort[] | undefined, reason: string): NetworkFirewall {
-  const network = "user network";
+  const network = userNetwork;
   if (forwards === undefined) return { network, allow: [], problem: notRead };
-  const closed = closedPorts(spec);
-  const open = (spec.publish ?? []).filter((port) => !closed.includes(port));
+  const open = openPorts(spec);
   const allow = rulesFor(forwards);
   const isWhole = forwards.length === open.length && allow.join() === rulesFor(open).join();
   return { network, allow, ...(!isWhole && { problem: reason }) };

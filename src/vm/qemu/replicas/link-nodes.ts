@@ -19,12 +19,14 @@ import { join } from "node:path";
 
 import { UserError } from "../../../base/errors.ts";
 import { either, flag, withFlags } from "../../../base/flagged-text.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { volumeName, volumePath } from "../../run-directory.ts";
 import { keyName } from "./link-key.ts";
 import { usesDirectIo } from "../disks/block-nodes.ts";
 import { directIo, volumeFileNode, volumeNode } from "../qemu-arguments.ts";
-import type { Qmp, QmpArguments } from "../qmp-commands.ts";
+import type { QemuObserver } from "../qemu-observer.ts";
+import { type Qmp, type QmpArguments, QmpError } from "../qmp-commands.ts";
 import { whileAllowed } from "../network/user-network.ts";
 import { grant } from "../../confinement/confined-directory.ts";
 
@@ -91,6 +93,7 @@ export const quorumTrial = {
 export interface QemuCommands {
   readonly pid: number;
   readonly qmp: Qmp;
+  readonly observer?: Pick<QemuObserver, "reportLink">;
 }
 
 interface Statistics {
@@ -168,12 +171,13 @@ export class LinkNodes {
     await this.attempt("blockdev-set-active", { active: true });
   }
 
-  /** The guest must be stopped. */
-  async enterQuorum(): Promise<void> {
+  /** The guest must be stopped. `unsentBytes` is what a resync has left, for the trace. */
+  async enterQuorum(unsentBytes?: number): Promise<void> {
     // `quorum` shares its children with no other node, so the file is opened again.
     await this.add(nodes.mine, { ...fileOptions(this.#dir), locking: "off" });
     await this.add(nodes.both, { ...quorumOptions, children: [nodes.mine, nodes.copy] });
     await this.#putBelowTop(nodes.both);
+    await this.#qemu.observer?.reportLink(unsentBytes);
   }
 
   /** The guest must be stopped. */
@@ -190,6 +194,8 @@ export class LinkNodes {
     await this.remove(nodes.alone);
     await this.add(nodes.alone, fileOptions(this.#dir));
     await this.#putBelowTop(nodes.alone);
+    // No line may keep the guest from continuing without its replica.
+    await this.#qemu.observer?.reportLink().catch(ignore(QmpError));
   }
 
   async belowTop(): Promise<string> {

@@ -357,10 +357,11 @@ export class QemuLink implements VmLink {
       await writeJson(this.#own, "link.json", { link: next.link });
       await receiver.watched(next, async () => {
         await this.#nodes.connect(next);
-        if ((await this.#unsent(file)) !== 0) throw failure("the disk was written while the guest stood still");
+        const unsentBytes = await this.#unsent(file);
+        if (unsentBytes !== 0) throw failure("the disk was written while the guest stood still");
         await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
         await this.#changes.begin(next.link);
-        await this.#enterQuorum(next);
+        await this.#enterQuorum(next, unsentBytes);
       });
     };
     await this.#filling(() => this.#whileStopped(round));
@@ -408,10 +409,10 @@ export class QemuLink implements VmLink {
   }
 
   /** Links the stopped guest with a copy that is equal to its volume. */
-  async #enterQuorum(target: CopyTarget): Promise<void> {
+  async #enterQuorum(target: CopyTarget, unsentBytes: number): Promise<void> {
     assert(this.#pause.has("link-work"), "no guest writes between the last round and the link");
     const marker = await linkedMarker(this.#dir, target);
-    await this.#nodes.enterQuorum();
+    await this.#nodes.enterQuorum(unsentBytes);
     await writeJson(this.#own, "linked.json", marker).catch(ignore("disk-full")); // for `endLink`
   }
 
@@ -477,9 +478,11 @@ export class QemuLink implements VmLink {
     }
     await this.#whileStopped(async () => {
       await jobs.lastRound(rest);
+      const unsentBytes = await this.#unsent(file);
+      if (unsentBytes !== 0) throw failure("the disk was written while the guest stood still");
       if (base === "") await this.#changes.begin(link);
       await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
-      await this.#enterQuorum(target);
+      await this.#enterQuorum(target, unsentBytes);
     });
   }
 
@@ -518,8 +521,9 @@ export class QemuLink implements VmLink {
   }
 
   async #unsent(file: string): Promise<number> {
-    const bitmaps = await bitmapsOf(this.#qemu.qmp, file);
-    return bitmaps.find(({ name }) => name === bitmap)?.count ?? 0;
+    const found = (await bitmapsOf(this.#qemu.qmp, file)).find(({ name }) => name === bitmap);
+    if (found === undefined) throw failure("the disk has just changed");
+    return found.count;
   }
 
   async progress(): Promise<number> {

@@ -93,7 +93,9 @@ export class QemuSuccessor implements SuccessorLink {
     if ((await stat(volumePath(this.#dir))).size !== attempt.bytes) throw failure("the disk has just grown");
     this.sendsInBackground = false;
     await attempt.jobs.lastRound((paced) => this.#sendWritten(attempt, paced));
-    if ((await this.#writtenBytes(attempt)) !== 0) throw failure("the disk was written while the guest stood still");
+    const writtenBytes = await this.#writtenBytes(attempt);
+    if (writtenBytes !== 0) throw failure("the disk was written while the guest stood still");
+    await this.#qemu.observer?.reportLink(writtenBytes);
   }
 
   #current(): Attempt {

@@ -55,7 +55,7 @@ test.each<[Standing, OwnFile | undefined, string | RegExp]>([
     (standing): [Standing, OwnFile, RegExp] => [standing, "sound", /no command has released it/],
   ),
 ])("the deletion of files that are %s, if the owner's is %s: %s", async (standing, ownFile, outcome) => {
-  const { dir, lines } = copyWith(standing, { askOwner: async () => ownFile });
+  const { dir, lines } = copyWith(standing, { askOwner: async () => ownFile && { ownFile } });
   if (typeof outcome === "string") await admit(dir, { kind: "delete" });
   else await expect(admit(dir, { kind: "delete" })).rejects.toThrow(outcome);
   expect(lines).toEqual(typeof outcome === "string" ? [outcome] : []);

@@ -1,0 +1,71 @@
+/**
+ * Reports what QEMU itself shows, for the trace (`spec/Observations.tla`): its events STOP and RESUME, its run state
+ * after a connection, and its block graph. Nothing here decides, and no pause or kill waits for it.
+ *
+ * A RESUME is reported at once, so it precedes the answers to all later commands. A STOP does not say why the guest has
+ * stopped, so its report waits for the answer to `query-status`. If a RESUME comes first, that answer would be about a
+ * later moment. The STOP is then reported with an unknown state, and the order of the reports stays that of the events.
+ */
+
+import type { QemuObservation, RunStateObservation } from "../../machine/model/vms/observation.ts";
+import { ignore } from "../../system/expected-errors.ts";
+import type { RunDir } from "../driver.ts";
+import { type Qmp, QmpError } from "./qmp-commands.ts";
+import { readLinkGraph } from "./replicas/link-graph.ts";
+
+const unknown = "unknown";
+/** What a trace accepts as a run state. */
+const word = /^[a-z][a-z-]{0,31}$/;
+
+export class QemuObserver {
+  readonly #dir: RunDir;
+  readonly #qmp: Qmp;
+  #listener: ((observation: QemuObservation) => void) | undefined;
+  /** The reports that wait for the run state, oldest first. */
+  readonly #waiting = new Set<Pick<RunStateObservation, "cause">>();
+
+  constructor(dir: RunDir, qmp: Qmp) {
+    this.#dir = dir;
+    this.#qmp = qmp;
+  }
+
+  listen(listener: (observation: QemuObservation) => void): void {
+    this.#listener = listener;
+    this.noteConnection();
+  }
+
+  /** Must be called when events may have been missed. A question that is open is repeated on the new connection. */
+  noteConnection(): void {
+    if (this.#waiting.size === 0) this.#reportRunState("connection");
+  }
+
+  /** Must be called with every event of QEMU. */
+  noteEvent(event: string): void {
+    if (event === "STOP") this.#reportRunState("STOP");
+    if (event !== "RESUME") return;
+    for (const { cause } of this.#waiting) this.#listener?.({ event: "ObserveGuest", cause, status: unknown });
+    this.#waiting.clear();
+    this.#listener?.({ event: "ObserveGuest", cause: "RESUME", status: "running" });
+  }
+
+  /** Must be called after each change of the graph, and after the last round of a resync. The guest is paused. */
+  async reportLink(unsentBytes?: number): Promise<void> {
+    if (this.#listener === undefined) return;
+    const graph = await readLinkGraph(this.#dir, this.#qmp);
+    this.#listener({ event: "ObserveLink", ...graph, ...(unsentBytes !== undefined && { unsentBytes }) });
+  }
+
+  #reportRunState(cause: RunStateObservation["cause"]): void {
+    if (this.#listener === undefined) return;
+    const report = { cause };
+    this.#waiting.add(report);
+    const send = (status: string): void => {
+      if (this.#waiting.delete(report))
+        this.#listener?.({ event: "ObserveGuest", cause, status: word.test(status) ? status : unknown });
+    };
+    void this.#qmp
+      .cleanUp(async (patient) => send(await patient.runState()))
+      .catch(ignore(QmpError))
+      .then(() => send(unknown));
+  }
+}
