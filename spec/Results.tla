@@ -45,7 +45,8 @@ DriverDone(i, uuid, request, subjects) ==
     LET achieved == WithResults(i, uuid, request, "achieved")
         key      == <<i, uuid, IF request = "fence-writers" THEN "blocked-addresses" ELSE "filled-copy">>
     IN  /\ HasActions(applied[i]) /\ ResultsOf(request) # {}
-        /\ results' = IF subjects = {} THEN achieved ELSE Put(achieved, key, subjects)
+        /\ results' = IF HasArguments(applied[i]) /\ ResultsOf(request) \subseteq {"replica-filled", "writers-blocked"}
+                      THEN Put(achieved, key, subjects) ELSE achieved
 
 (* The driver has answered after i had applied entry `since`.              *)
 IsAchieved(i, uuid, result, since) ==

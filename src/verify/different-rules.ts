@@ -14,6 +14,7 @@ export function differentRules(line: TraceLine, name: string): readonly string[]
     const rules = `the firewall rules of ${titleOf(line.vm)} (${network})`;
     const inForce = found.length === 0 ? "unreadable or missing" : found.join(" ");
     const seconds = Math.floor(line.differentMs / 1000);
-    return `${name} has found ${rules} different from the log for ${seconds} s: wanted ${wanted.join(" ")}, in force ${inForce}`;
+    const difference = `wanted ${wanted.join(" ")}, in force ${inForce}`;
+    return `${name} has found ${rules} different from the log for ${seconds} s: ${difference}`;
   });
 }

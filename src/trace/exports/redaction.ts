@@ -19,8 +19,8 @@ interface Schema {
 /**
  * Returns a function that removes names and free text, which people entered, from lines. Names of VMs and nodes become
  * `vm-1`, `node-1` and so on, in the order of their appearance. Free text becomes `redacted`. The same name always gets
- * the same pseudonym, so the lines are still valid steps of the specification. Addresses become `10.0.0.1` and so on, and
- * firewall rules `rule-1`. Addresses in the form of numbers are left out. Ids and fixed words stay unchanged. The
+ * the same pseudonym, so the lines are still valid steps of the specification. Addresses become `10.0.0.1` and so on,
+ * and firewall rules `rule-1`. Addresses in the form of numbers are left out. Ids and fixed words stay unchanged. The
  * lines must satisfy the schema.
  */
 export function redaction(): (line: TraceLine) => TraceLine {

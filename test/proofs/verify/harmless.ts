@@ -186,6 +186,27 @@ export const reasons: Readonly<Record<string, string>> = {
     ...each("field AskDriver", "request", "uuid"),
   ),
   "field AskDriver.force": "a guest that is not suspended may be stopped in either way",
+  "field AskDriver.hasRun": "the log has no file of this VM, which is in Ceph or has not been made",
+  "field AskDriver.image": "cannot be seen after a recovery, until an entry changes the row of an image",
+  "omit AskDriver.addresses[]": "the request is then about fewer clients, and a claim rests on those in `DriverDone`",
+  ...because(
+    "no claim rests on this result, such as a fence that only renews former ones",
+    "hidden drop DriverDone",
+    "field DriverDone.uuid",
+  ),
+  "field ObserveLink.since": "the guest is held, and gets another link before it runs again",
+  ...because(
+    "cannot be seen: the line only shows what QEMU has done, and no later line rests on this one",
+    "hidden drop ObserveGuest",
+    "hidden drop ObserveLink",
+    "field ObserveGuest.uuid",
+    "field ObserveLink.uuid",
+  ),
+  "field ObserveGuest.status": "the guest stands still in this state, too, and it may stop at any time",
+  ...because(
+    "cannot be seen: only the owner has read the stamp, and the file is still as new as the log has it",
+    ...each("field DestroyData.stays", "run", "tick"),
+  ),
   "omit AskDriver.image": "the request is then one about files of the worker, and the VM has none",
   "hidden drop SetDeadline": "cannot be seen: most deadlines have no line, and no later line rests on one",
   "field ExpireLease.leaseMs": waitedEnough,
@@ -362,11 +383,13 @@ export const reasons: Readonly<Record<string, string>> = {
   ...because(waitedForStart, ...each("field LapseReservation", "waitedMs", "ttlMs")),
   ...because(
     onlyForbids,
-    ...["OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData"].map((event) => `hidden drop ${event}`),
+    ...["OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk", "DestroyData", "DestroyFile"].map(
+      (event) => `hidden drop ${event}`,
+    ),
   ),
   ...because(
     unknownDisk,
-    ...["OpenDisk", "UnlinkCopy", "DeleteDisk", "DestroyData"].map((event) => `field ${event}.uuid`),
+    ...["OpenDisk", "UnlinkCopy", "DeleteDisk", "DestroyData", "DestroyFile"].map((event) => `field ${event}.uuid`),
   ),
 
   ...because(
@@ -381,12 +404,16 @@ export const reasons: Readonly<Record<string, string>> = {
     ...each("field WritersFenced", "image", "addresses[]"),
     ...each("field WriterEnded", "image", "address", "orderly"),
   ),
-  "field DeleteImage.vm": `the VM is deleted, so its name is ${forPeople}`,
+  ...because(
+    `the VM is deleted, so its name is ${forPeople}`,
+    ...["DeleteImage", "DestroyData", "DestroyFile"].map((event) => `field ${event}.vm`),
+  ),
   ...because(
     "cannot be seen: no line has the commands about images, and the row fits this command, too; a guest that starts during a replacement is refused at its own line",
     ...each("field Apply.imageChanges[]", "op", "node"),
     "omit Apply.imageChanges[].guest",
   ),
+  "all omit imageChanges[].writers[]": "Ceph has blocked this writer, so the row need not keep it",
 
   ...because(
     "cannot be seen: only the first write to a slot since a start has a line, and no line rests on it",

@@ -131,7 +131,7 @@ plantedBug("QEMU answers a write that only one of the two files has", {
     await isInSync(vm);
     // The daemon would exclude the replica.
     vm.n2.pause();
-    for (const { pid } of processesIn(vm.directoryOn(vm.n1))) killIfThere(pid);
+    for (const { pid } of processesIn(vm.directoryOn(vm.n1))) killIfThere(pid, "SIGKILL");
     await eventually(() => vm.roundsOn(vm.n2) > vm.roundsOn(vm.n1) + 5, waitMs, "the guest writes without its replica");
   },
 });
@@ -242,7 +242,7 @@ plantedBug("a worker never gives a running guest its new firewall rules", {
     const { n1 } = await startVm(cluster, ["--publish", `${address}:80`]);
     // The command waits in vain for the confirmation.
     await n1.cli(["vm", "set", "db", "--allow", "none", "--timeout", "20s"]);
-    expect((await command(n1, "vm", "status", "db")).firewall.wanted).toEqual(["none"]);
+    expect((await command(n1, "vm", "status", "db")).allow).toEqual(["none"]);
     await delay(mostDifferentMs + 10_000);
     expect(await accepts(Number(address.split(":")[1]))).toBe(true);
   },

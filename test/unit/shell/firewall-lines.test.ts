@@ -7,7 +7,7 @@ import { stamp } from "../trace/sample-lines.ts";
 
 const wanted = ["tcp:22,from=192.0.2.0/24"];
 
-/** Lets a daemon look every second, and returns its lines. `foundAt` gives the rules in force, or null while it stalls. */
+/** Returns the lines of a daemon that looks every second. `foundAt` gives the rules, or null while it stalls. */
 function linesIn(seconds: number, foundAt: (second: number) => readonly string[] | null): readonly TraceLine[] {
   const lines = new FirewallLines();
   return Array.from({ length: seconds }).flatMap((_, second) => {

@@ -44,7 +44,7 @@ export type Standing =
 /** What the owner of a VM finds in its file. `doubtful`: another program may have changed it. */
 export type OwnFile = "sound" | "doubtful" | "damaged";
 
-/** The same, with the stamp that was read. The stamp decides nothing: the trace has it, so `verify` checks the verdict. */
+/** That verdict, with the stamp that was read. Only the trace uses the stamp, so that `verify` checks the verdict. */
 export interface OwnFileFinding {
   readonly ownFile: OwnFile;
   readonly stamp?: Stamp | undefined;

@@ -61,6 +61,31 @@ test.each<[Standing, OwnFile | undefined, string | RegExp]>([
   expect(lines).toEqual(typeof outcome === "string" ? [outcome] : []);
 });
 
+test("the line of a deletion has the stamp that the owner has found", async () => {
+  const stamp = { run: 4, tick: 2 };
+  const traced: unknown[] = [];
+  const { dir } = copyWith("forgotten", {
+    askOwner: async () => ({ ownFile: "sound", stamp }),
+    trace: (...line) => void traced.push(line),
+  });
+  await admit(dir, { kind: "delete" });
+  expect(traced).toEqual([["delete", "discarded", { stays: stamp }]]);
+});
+
+test("a call traces the kind of its file, once, and before it changes the file", async () => {
+  const calls: string[] = [];
+  const { dir, path } = copyWith("older", {
+    traceCall: (step, file) => void calls.push(`${step} ${file} ${readFileSync(path, "utf8")}`),
+  });
+  await keepVolume(dir, "disk", { diskMib: 1 });
+  const snapshot = join(dir.path, "snapshots/disk.raw");
+  await removeFile(await admit(dir, { kind: "delete-snapshot", name: "disk", isRequested: true }), snapshot);
+  const permit = await admit(dir, { kind: "fill" });
+  await changeFile(permit, path, "r+", (file) => file.write("DATA"));
+  await removeFile(permit, path);
+  expect(calls).toEqual(["delete-snapshot snapshot data", "fill volume data"]);
+});
+
 test("the deletion of a VM spares a file with the stamp of another one", async () => {
   const { dir, path, lines } = copyWith("discarded");
   writeFileSync(`${path}.stamp.json`, JSON.stringify({ uuid: randomUUID(), stamp: { run: 1, tick: 0 } }));
