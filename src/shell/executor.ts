@@ -16,9 +16,9 @@ import { assert } from "../base/assert.ts";
 import { UserError, withAdvice } from "../base/errors.ts";
 import type { MoveObstacle } from "../machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../machine/model/records.ts";
-import type { Observation } from "../machine/model/vms/observation.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
+import type { TracedObservation } from "../trace/lines/traced-observation.ts";
 import type { TracedJobRequest } from "../trace/lines/traced-request.ts";
 import type { MachineRequest, Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
 import { countOutliving } from "../worker/vms/pinned-process.ts";
@@ -151,7 +151,7 @@ export class Executor {
   }
 
   /** Must be called at once with what was read back about a guest. The worker does not act on it. */
-  traceObservation(uuid: string, observation: Observation): void {
+  traceObservation(uuid: string, observation: TracedObservation): void {
     this.#traceOutsideStep(observationLine(uuid, observation, this.#ports.machine()));
   }
 

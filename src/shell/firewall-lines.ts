@@ -6,13 +6,10 @@
  * `mostDifferentMs`. So an idle node writes nothing, even if its rules stay wrong.
  */
 
-import {
-  differs,
-  type FirewallObservation,
-  mostDifferentMs,
-  type NetworkRules,
-} from "../machine/model/vms/observation.ts";
+import type { TracedFirewall, TracedRules } from "../trace/lines/traced-observation.ts";
 
+/** From this time on, `verify` warns of a difference. */
+export const mostDifferentMs = 60_000;
 const readEveryMs = { different: 5_000, equal: 60_000 };
 /** A longer time between two readings does not count: the daemon has stood still, and could not set the rules. */
 const longestStepMs = 3 * readEveryMs.different;
@@ -32,10 +29,10 @@ export class FirewallLines {
   }
 
   /** Returns undefined if the reading needs no line. */
-  lineFor(settings: string, networks: readonly NetworkRules[], nowMs: number): FirewallObservation | undefined {
+  lineFor(settings: string, networks: readonly TracedRules[], nowMs: number): TracedFirewall | undefined {
     const beforeMs = settings === this.#settings ? this.#differentMs : undefined;
     const differentMs = beforeMs === undefined ? 0 : beforeMs + Math.min(nowMs - this.#readMs, longestStepMs);
-    const isDifferent = networks.some(differs);
+    const isDifferent = networks.some(({ wanted, found }) => wanted.join(" ") !== found.join(" "));
     const isOverdue = isDifferent && differentMs >= mostDifferentMs;
     const traced = JSON.stringify([networks, isOverdue]);
     const isNew = traced !== this.#traced;

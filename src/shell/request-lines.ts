@@ -11,10 +11,10 @@
 import { noDeadlineMs } from "../base/time-limits.ts";
 import { actionTraceLevel, argumentTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import type { Observation } from "../machine/model/vms/observation.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
+import type { TracedObservation } from "../trace/lines/traced-observation.ts";
 import type {
   TracedArguments,
   TracedDriverRequest,
@@ -199,7 +199,7 @@ export function freezeLine(uuid: string, machine: MachineState): TracedClusterSt
 /** Returns the line for what was read back about a guest; undefined below level 10. */
 export function observationLine(
   uuid: string,
-  observation: Observation,
+  observation: TracedObservation,
   machine: MachineState,
 ): TracedClusterStep | undefined {
   return hasArguments(machine) ? { ...observation, vm: nameOfVm(uuid, machine), uuid } : undefined;

@@ -7,6 +7,7 @@ import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./lines/
 import type { TracedCapacityChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
 import type { TracedImageChange, TracedImageStep, TracedPoolChange } from "./lines/traced-image.ts";
+import type { TracedObservation } from "./lines/traced-observation.ts";
 import type { TracedQuotaChange, TracedRange } from "./lines/traced-quota.ts";
 import type {
   TracedArguments,
@@ -15,7 +16,6 @@ import type {
   TracedSubject,
 } from "./lines/traced-request.ts";
 import type { TracedShardStep, TracedShare } from "./lines/traced-shard.ts";
-import type { Observation } from "../machine/model/vms/observation.ts";
 import type { Role } from "../raft/message.ts";
 
 export type { TracedCapacityChange as TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
@@ -447,7 +447,7 @@ export type TracedClusterStep =
       readonly request: TracedDriverResult | "failed-probe";
     } & TracedSubject)
   /** What the worker has read back from QEMU or from the kernel. From level 10 on. */
-  | ({ readonly vm: string; readonly uuid: string } & Observation)
+  | ({ readonly vm: string; readonly uuid: string } & TracedObservation)
   /** The driver has found the guest frozen. From level 9 on. */
   | { readonly event: "FreezeVm"; readonly vm: string; readonly uuid: string }
   /**

@@ -4,13 +4,15 @@
  */
 
 import { titleOf } from "../base/workload-name.ts";
-import { differs, mostDifferentMs } from "../machine/model/vms/observation.ts";
 import type { TraceLine } from "../trace/event.ts";
+
+const mostDifferentMs = 60_000;
 
 /** Takes an accepted line, whose node has this `name`. Returns the warnings that it gives. */
 export function differentRules(line: TraceLine, name: string): readonly string[] {
   if (line.event !== "ObserveFirewall" || line.differentMs < mostDifferentMs) return [];
-  return line.networks.filter(differs).map(({ network, wanted, found }) => {
+  const different = line.networks.filter(({ wanted, found }) => wanted.join(" ") !== found.join(" "));
+  return different.map(({ network, wanted, found }) => {
     const rules = `the firewall rules of ${titleOf(line.vm)} (${network})`;
     const inForce = found.length === 0 ? "unreadable or missing" : found.join(" ");
     const seconds = Math.floor(line.differentMs / 1000);

@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
-import { mostDifferentMs } from "../../../src/machine/model/vms/observation.ts";
+import { mostDifferentMs } from "../../../src/shell/firewall-lines.ts";
 import { countingDisk, countsOn } from "../boot-disk.ts";
 import { eventually } from "../eventually.ts";
 import { freeAddress } from "../free-port.ts";

@@ -203,15 +203,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   HoldLease: { event: "HoldLease", epoch: 7 },
   LoseLease: { event: "LoseLease", epoch: 7 },
   ObserveGuest: { event: "ObserveGuest", vm: "web", uuid: "u1", cause: "STOP", status: "io-error" },
-  ObserveLink: {
-    event: "ObserveLink",
-    vm: "web",
-    uuid: "u1",
-    files: ["own", "replica"],
-    threshold: 2,
-    since: 9,
-    unsentBytes: 0,
-  },
+  ObserveLink: { event: "ObserveLink", vm: "web", uuid: "u1", files: ["own"], threshold: 1 },
   ObserveFirewall: {
     event: "ObserveFirewall",
     vm: "web",

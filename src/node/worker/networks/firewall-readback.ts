@@ -7,11 +7,11 @@
 import { argumentTraceLevel, levelOf } from "../../../machine/model/level.ts";
 import { isFiltered } from "../../../machine/model/networks/firewall.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import type { FirewallObservation } from "../../../machine/model/vms/observation.ts";
 import { describesProcess } from "../../../machine/model/vms/vm-size.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { FirewallLines } from "../../../shell/firewall-lines.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
+import type { TracedFirewall } from "../../../trace/lines/traced-observation.ts";
 import type { VmHandle } from "../../../vm/driver.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -20,7 +20,7 @@ import { rulesHere } from "./firewall-status.ts";
 const roundEveryMs = 1_000;
 
 interface Options extends Pick<ExecutorOptions, "self" | "machine" | "runs" | "networks" | "mayRun"> {
-  readonly trace: (uuid: string, observation: FirewallObservation) => void;
+  readonly trace: (uuid: string, observation: TracedFirewall) => void;
 }
 
 export class FirewallReadback {

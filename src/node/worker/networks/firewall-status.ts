@@ -4,8 +4,8 @@ import { within } from "../../../base/time-limits.ts";
 import { type Allow, allowAll, allowNone, closedPorts, copyOfAllow } from "../../../machine/model/networks/firewall.ts";
 import { isOverlay, nicsOf, portNic, tapOf } from "../../../machine/model/networks/nic.ts";
 import type { PublishedPort, VmSpec } from "../../../machine/model/records.ts";
-import type { NetworkRules } from "../../../machine/model/vms/observation.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
+import type { TracedRules } from "../../../trace/lines/traced-observation.ts";
 import type { RunDir, VmHandle } from "../../../vm/driver.ts";
 import { allowIn, type FoundFilter } from "../../../vm/network/firewall-listing.ts";
 import { machineFirewall } from "../../../vm/network/tap-firewall.ts";
@@ -65,7 +65,7 @@ export async function firewallHere(spec: VmSpec, sources: FirewallSources): Prom
 }
 
 /** Returns the rules in force beside those of the state, so that another program can compare them. */
-export async function rulesHere(spec: VmSpec, sources: FirewallSources): Promise<readonly NetworkRules[]> {
+export async function rulesHere(spec: VmSpec, sources: FirewallSources): Promise<readonly TracedRules[]> {
   const { wanted, networks } = await firewallHere(spec, sources);
   return networks.map(({ network, allow }) => ({
     network,
