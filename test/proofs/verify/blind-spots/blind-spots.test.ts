@@ -34,6 +34,22 @@ const withoutRun: Readonly<Record<string, string>> = {
     ].map((field) => [`ServeCall.${field}`, "only a daemon writes it: see test/system/call-lines.test.ts"]),
   ),
   "CloseTrace.event": "only a daemon writes it: see test/system/closed-traces.test.ts",
+  ...Object.fromEntries(
+    [
+      "event",
+      "vm",
+      "uuid",
+      "differentMs",
+      "networks",
+      "networks[].network",
+      "networks[].wanted",
+      "networks[].found",
+    ].map((field) => [
+      `ObserveFirewall.${field}`,
+      "only a daemon writes it, and no step rests on it: see test/system/planted/observations.test.ts",
+    ]),
+  ),
+  "DestroyData.leaves": "simulated hosts have no pools: see ../observations.test.ts",
   "Header.afterLoss": "only a daemon writes it: see test/system/power-cut.test.ts",
   "Header.bootId": "only a daemon writes it: see test/system/power-cut.test.ts",
   "Header.formerBootId": "only a daemon writes it: see test/system/power-cut.test.ts",
