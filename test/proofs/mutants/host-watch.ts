@@ -1,6 +1,7 @@
 /**
  * Judges a simulated run without its traces. The hosts already notice a VM that runs twice, and lost data. This module
- * adds the third harm: a guest that is changed although the applied state of its worker gives no reason.
+ * adds a guest that is changed or killed although the applied state of its worker gives no reason, and one that stays
+ * down after all faults. `calm-days.ts` finds the other needless kills, and guests that stay frozen.
  *
  * A harm does not end the run at once, as it would not in a real cluster. So the nodes write the lines that follow it.
  */
@@ -15,18 +16,20 @@ import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { Process } from "../../../src/sim/node/host.ts";
 import { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
-
-export interface Harm {
-  readonly kind: "runs twice" | "changed without an entry" | "loses data";
-  readonly text: string;
-}
+import { killedNeedlessly, staysDown } from "./calm-days.ts";
+import type { HarmKind, Symptom } from "./trial.ts";
 
 const withoutEntry = "without an entry";
 
-const harms: readonly (readonly [Harm["kind"], RegExp])[] = [
+const harms: readonly (readonly [HarmKind, RegExp])[] = [
   ["runs twice", /VM \S+ (?:runs on \S+ and on|is started on \S+ while it runs on)| has two writers/],
   ["changed without an entry", new RegExp(`${withoutEntry}$`)],
   ["loses data", / has lost |a former link may still write|a mixture/],
+  ["needless kill", new RegExp(`${killedNeedlessly}$`)],
+  ["stays down", new RegExp(`${staysDown}$`)],
+  // The simulator says this after all faults have ended.
+  ["stays down", /: desired running, observed | is running and does not run| stays \w+ after a power failure/],
+  ["ignores a request", /: desired (?:stopped|paused), observed (?:running|starting)/],
 ];
 
 const goesOnMs = 8_000;
@@ -63,8 +66,7 @@ function mustGoOn(node: SimulatedNode, vm: VmRecord, process: Process): boolean 
 }
 
 export class HostWatch {
-  /** The first one. */
-  harm: Harm | undefined;
+  readonly harms: Symptom[] = [];
   world: World | undefined;
 
   /** Must be called when a daemon has started. */
@@ -88,8 +90,8 @@ export class HostWatch {
     world.problems.push = (text: string) => {
       const kind = harms.find(([, pattern]) => pattern.test(text))?.[0];
       if (kind === undefined) return push(text);
-      if (this.harm === undefined) world.scheduler.after(goesOnMs, () => push(text));
-      this.harm ??= { kind, text };
+      if (this.harms.length === 0) world.scheduler.after(goesOnMs, () => push(text));
+      this.harms.push({ kind, text });
       return world.problems.length;
     };
   }

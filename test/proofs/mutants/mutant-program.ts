@@ -4,8 +4,9 @@
  */
 
 import { parseArgs } from "node:util";
-import { survivorText, trials } from "./mutant-sample.ts";
+import { trials } from "./mutant-sample.ts";
 import { MutantSearch } from "./mutant-search.ts";
+import { report } from "./trial.ts";
 
 const { values: options } = parseArgs({
   options: {
@@ -20,12 +21,5 @@ const { values: options } = parseArgs({
 
 const search = await MutantSearch.build();
 const { seed, count, runs, only } = options;
-const counts = { harmless: 0, rejected: 0, listed: 0, survived: 0 };
-for await (const trial of trials(search, { seed: Number(seed), count: Number(count), runs: Number(runs), only })) {
-  const { mutant, finding, outcome } = trial;
-  counts[outcome] += 1;
-  if (options.json) console.log(JSON.stringify({ ...mutant, ...finding, outcome }));
-  else if (outcome === "survived") console.log(`SURVIVED: ${survivorText(trial)}`);
-}
-console.log(JSON.stringify({ mutants: search.mutants.length, ...counts }));
-process.exitCode = counts.survived === 0 ? 0 : 1;
+const plan = { seed: Number(seed), count: Number(count), runs: Number(runs), only };
+process.exitCode = await report(trials(search, plan), search.mutants.length, options.json);

@@ -9,13 +9,16 @@ import { outages } from "../simulation/outages.ts";
 import { copiesBySeed } from "../simulation/replicas.ts";
 import { runWithSlowVms } from "../simulation/slow-vms.ts";
 import { play, stories } from "../simulation/stories.ts";
-import { type Harm, HostWatch, whileWatching } from "./host-watch.ts";
-import { MutantSwitch, setSwitch } from "./mutant-switch.ts";
+import { calmDays } from "./calm-days.ts";
+import { HostWatch, whileWatching } from "./host-watch.ts";
+import { EndlessLoop, MutantSwitch, setSwitch } from "./mutant-switch.ts";
+import { gravest, type Symptom } from "./trial.ts";
 
 const withClients = (options: Partial<SimulationOptions>) => (seed: number) =>
   simulate({ ...movingDisks, seed, nodes: 3, seconds: 15, faults: [], clients: 2, thinkMs: 150, ...options });
 
 const workloads: Readonly<Record<string, (seed: number) => unknown>> = {
+  calm: calmDays,
   failovers: withClients({ faults: ["pause", "isolate-leader", "one-way", "crash", "guest-ends"], seconds: 25 }),
   moves: withClients({ faults: ["loss", "crash", "launch-crash"], moveShare: 0.85, slowVmsMs: 100 }),
   programs: withClients({ faults: ["pause", "crash", "guest-ends"], programShare: 0.95 }),
@@ -36,9 +39,8 @@ export function runNames(seeds: readonly number[]): readonly string[] {
 }
 
 export interface RunOutcome {
-  readonly harm: Harm | undefined;
-  /** Anything else that went wrong, such as a violated assertion, or a cluster that does not settle. */
-  readonly problem: string | undefined;
+  /** The gravest one. */
+  readonly symptom: Symptom | undefined;
   readonly reached: ReadonlySet<number>;
   readonly calls: number;
   readonly lines: readonly (readonly TraceLine[])[];
@@ -48,18 +50,21 @@ export function runWithMutant(run: string, mutant: number | null, mostCalls?: nu
   const [name = "", seed] = run.split(" ");
   const switches = new MutantSwitch(mutant, mostCalls);
   const watch = new HostWatch();
-  let thrown: string | undefined;
+  const symptoms: Symptom[] = [];
   setSwitch(switches);
   try {
     whileWatching(watch, () =>
       seed === undefined ? play(stories[name as (typeof storyNames)[number]]) : workloads[name]!(Number(seed)),
     );
   } catch (error) {
-    thrown = String(error);
+    symptoms.push({ kind: error instanceof EndlessLoop ? "crash" : "unknown", text: String(error) });
   }
   const nodes = [...(watch.world?.nodes.values() ?? [])].filter(({ incarnation }) => incarnation > 0);
   for (const node of nodes) node.flush();
   const { reached, calls } = switches;
   const lines = nodes.map(({ trace }) => trace.lines);
-  return { harm: watch.harm, problem: watch.world?.problems[0] ?? thrown, reached, calls, lines };
+  // An error of a daemon ends the run. Other problems have no kind, such as a move that never ends.
+  const kind = nodes.some(({ state }) => state === "broken") ? "crash" : "unknown";
+  const problems = (watch.world?.problems ?? []).map((text): Symptom => ({ kind, text }));
+  return { symptom: gravest([...watch.harms, ...problems, ...symptoms]), reached, calls, lines };
 }

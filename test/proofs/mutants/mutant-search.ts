@@ -2,21 +2,17 @@
  * Finds out whether a mutant does harm, and whether `verify` then rejects the traces.
  *
  * Each run is first played without a mutant, which shows the mutants that it reaches. A mutant is tried in some of the
- * runs that reach it. The hosts say whether it has done harm. Only then does the unchanged checker get the traces.
+ * runs that reach it. The hosts say whether a run has gone wrong. Only then does the unchanged checker get the traces.
  */
 
-import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { bundledWith } from "../simulation/planted-sources.ts";
-import type { Harm } from "./host-watch.ts";
 import type * as Runs from "./mutant-runs.ts";
-import { mutate, type Mutant } from "./mutation.ts";
-
-const sources = fileURLToPath(new URL("../../../src", import.meta.url));
-const switchPath = fileURLToPath(new URL("mutant-switch.ts", import.meta.url));
+import { modulesIn, mutate, type Mutant, sources } from "./mutation.ts";
+import { type Finding, lawOf, outcomeOf, type Trial, trialOf } from "./trial.ts";
+import { withUnseenKind } from "./unseen-kinds.ts";
 
 /** The shells and ports through which a worker or a leader acts on guests, leases and disks. */
 const shells = [
@@ -34,20 +30,6 @@ const shells = [
   "vm-commands",
   "volume-writers",
 ];
-
-function mutatedFiles(): readonly string[] {
-  const below = (folder: string): string[] =>
-    readdirSync(join(sources, folder), { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".ts"))
-      .map((name) => `${folder}/${name}`);
-  return [...below("worker"), ...below("shell/ceph"), ...shells.map((name) => `shell/${name}.ts`)].sort();
-}
-
-export type Finding =
-  /** `problem`: the simulator has noticed something else, such as a VM that never starts. */
-  | { readonly kind: "harmless"; readonly problem: string | undefined }
-  | { readonly kind: "rejected"; readonly run: string; readonly harm: Harm; readonly by: string }
-  | { readonly kind: "accepted"; readonly run: string; readonly harm: Harm };
 
 interface HonestRun {
   readonly name: string;
@@ -69,14 +51,10 @@ export class MutantSearch {
   }
 
   static async build(): Promise<MutantSearch> {
-    const mutants: Mutant[] = [];
-    const texts = new Map<string, string>();
-    for (const file of mutatedFiles()) {
-      const mutated = mutate(file, readFileSync(join(sources, file), "utf8"), mutants.length);
-      mutants.push(...mutated.mutants);
-      texts.set(join(sources, file), `import { mutation } from ${JSON.stringify(switchPath)};${mutated.text}`);
-    }
-    return new MutantSearch(mutants, await bundledWith("test/proofs/mutants/mutant-runs.ts", texts));
+    const files = [...modulesIn("worker"), ...modulesIn("shell/ceph"), ...shells.map((name) => `shell/${name}.ts`)];
+    const { mutants, texts } = mutate(files, new URL("mutant-switch.ts", import.meta.url));
+    const byPath = new Map([...texts].map(([file, text]) => [join(sources, file), text]));
+    return new MutantSearch(mutants, await bundledWith("test/proofs/mutants/mutant-runs.ts", byPath));
   }
 
   runNames(seeds: readonly number[]): readonly string[] {
@@ -88,21 +66,18 @@ export class MutantSearch {
     return runs.filter((run) => this.#honestRun(run).reached.has(mutant.id));
   }
 
-  /** Ends with the first run that `verify` accepts despite a harm, or when `enough` harmful runs were rejected. */
-  async judge(mutant: Mutant, runs: readonly string[], enough = 1): Promise<Finding> {
-    const rejected: Finding[] = [];
-    let problem: string | undefined;
+  /** Shows each run with a symptom to `verify`. Ends early after a survivor, or after two rejected harms. */
+  async judge(mutant: Mutant, runs: readonly string[]): Promise<Trial> {
+    const findings: Finding[] = [];
     for (const run of runs) {
-      const outcome = this.play(mutant, run);
-      const { harm, lines } = outcome;
-      problem ??= outcome.problem;
-      if (harm === undefined) continue;
-      const verdict = await verifyLines(lines, { specDirectory: ownSpecDirectory() });
-      if (verdict.kind !== "rejected") return { kind: "accepted", run, harm };
-      rejected.push({ kind: "rejected", run, harm, by: verdict.explanation?.law ?? verdict.law ?? verdict.code });
-      if (rejected.length >= enough) break;
+      const { symptom, lines } = this.play(mutant, run);
+      if (symptom === undefined) continue;
+      const rejectedBy = lawOf(await verifyLines(lines, { specDirectory: ownSpecDirectory() }));
+      findings.push(withUnseenKind(mutant, { ...symptom, run, rejectedBy }));
+      const outcomes = findings.map(outcomeOf);
+      if (outcomes.includes("survived") || outcomes.filter((outcome) => outcome === "rejected").length === 2) break;
     }
-    return rejected[0] ?? { kind: "harmless", problem };
+    return trialOf(mutant, findings);
   }
 
   play(mutant: Mutant, run: string): Runs.RunOutcome {
@@ -117,9 +92,8 @@ export class MutantSearch {
   #honestRun(name: string): HonestRun {
     const known = this.#honest.get(name);
     if (known !== undefined) return known;
-    const { harm, problem, reached, calls } = this.#runs.runWithMutant(name, null);
-    if (harm !== undefined || problem !== undefined)
-      throw new Error(`the run "${name}" fails without a mutant: ${harm?.text ?? problem}`);
+    const { symptom, reached, calls } = this.#runs.runWithMutant(name, null);
+    if (symptom !== undefined) throw new Error(`the run "${name}" fails without a mutant: ${symptom.text}`);
     this.#honest.set(name, { name, reached, calls });
     return { name, reached, calls };
   }

@@ -3,8 +3,9 @@
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
 import { runWithMutant } from "./mutant-runs.ts";
-import { runsOf, survivorText, type Trial, trials } from "./mutant-sample.ts";
+import { runsOf, trials } from "./mutant-sample.ts";
 import { MutantSearch } from "./mutant-search.ts";
+import { type Trial, trialText } from "./trial.ts";
 import { unseenKinds } from "./unseen-kinds.ts";
 
 const timeout = 600_000;
@@ -20,7 +21,7 @@ test("while no switch is on, the code with the mutants writes the same traces as
 
 test("each rule makes mutants, and each mutant has a name of its own", () => {
   const { mutants } = search;
-  expect(new Set(mutants.map(({ rule }) => rule)).size).toBe(5);
+  expect(new Set(mutants.map(({ rule }) => rule)).size).toBe(6);
   expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
 });
 
@@ -39,14 +40,15 @@ test.each(knownMutants)("%s: %s, and verify names %s", { timeout }, async (part,
   const mutant = search.mutants.find(({ name }) => name.includes(part));
   if (mutant === undefined) throw new Error("the code has changed: name another mutant of this kind");
   const runs = search.reaching(mutant, runsOf(search, 1));
-  const run = runs.find((one) => search.play(mutant, one).harm?.kind === kind);
-  expect(await search.judge(mutant, run === undefined ? [] : [run])).toMatchObject({ kind: "rejected", by });
+  const run = runs.find((one) => search.play(mutant, one).symptom?.kind === kind);
+  const trial = await search.judge(mutant, run === undefined ? [] : [run]);
+  expect(trial).toMatchObject({ outcome: "rejected", finding: { kind, rejectedBy: by } });
 });
 
 test("of a sample of mutants, none does harm that verify accepts without a reason", { timeout }, async () => {
   const all: Trial[] = [];
   for await (const trial of trials(search, { seed: 1, count: 100, runs: 3 })) all.push(trial);
-  expect(all.filter(({ outcome }) => outcome === "survived").map(survivorText)).toEqual([]);
+  expect(all.filter(({ outcome }) => outcome === "survived").map(trialText)).toEqual([]);
   expect(all.map(({ outcome }) => outcome)).toContain("rejected");
 });
 

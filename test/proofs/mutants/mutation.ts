@@ -3,9 +3,18 @@
  * thousands of mutants, and a run without any shows which of them would have made a difference in it.
  */
 
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { childrenOf, nameIn, parseModule, type SyntaxNode } from "../../syntax-tree.ts";
 
-export type Rule = "negate" | "drop-condition" | "drop-statement" | "swap-constant" | "swap-request";
+export type Rule =
+  | "negate"
+  | "drop-condition"
+  | "drop-statement"
+  | "swap-constant"
+  | "swap-request"
+  | "change-argument";
 
 export interface Mutant {
   /** The number of its switch. */
@@ -23,6 +32,10 @@ const otherRequests: Readonly<Record<string, string>> = {
   resume: "pause",
   stop: "pause",
   renew: "resume",
+  "permit-freeze": "forbid-freeze",
+  "forbid-freeze": "freeze",
+  freeze: "thaw",
+  thaw: "freeze",
   sight: "stop",
   "ask-guest": "resume",
   "fit-disks": "remove-directory",
@@ -60,6 +73,13 @@ const otherTexts: Readonly<Record<string, string>> = {
   copying: "complete",
   complete: "copying",
   never: "always",
+  // Commands and events of QEMU, and signals.
+  cont: "stop",
+  quit: "cont",
+  STOP: "RESUME",
+  RESUME: "STOP",
+  SIGTERM: "SIGKILL",
+  SIGKILL: "SIGCONT",
 };
 
 const otherOperators: Readonly<Record<string, string>> = { "+": "-", "-": "+" };
@@ -76,6 +96,18 @@ const isFunction = ({ type }: SyntaxNode): boolean => /Function(Declaration|Expr
 const isLogical = (node: SyntaxNode): boolean => node.type === "LogicalExpression" && node["operator"] !== "??";
 const isComparison = (node: SyntaxNode): boolean =>
   node.type === "BinaryExpression" && /^([!=]==?|[<>]=?)$/.test(String(node["operator"]));
+
+/** Whether the node is a call that is made for its effect, and not only for its result. */
+const isAction = (node: SyntaxNode, parent: SyntaxNode): boolean =>
+  node.type === "CallExpression" && /^(ExpressionStatement|AwaitExpression|YieldExpression)$/.test(parent.type);
+
+/** Whether the node is a request, a command, an event or a result. */
+const hasKind = (node: SyntaxNode): boolean =>
+  node.type === "ObjectExpression" && childrenOf(node, "properties").some((field) => nameIn(field, "key") === "kind");
+
+/** Whether the value of the node is computed, and may be a boolean, a number or a string. */
+const mayBePrimitive = ({ type }: SyntaxNode): boolean =>
+  /^(Identifier|(Member|Chain|Call|Binary|Logical|Conditional|Unary)Expression)$/.test(type);
 
 /** Whether the node only writes to the log for operators, or asserts. A mutant of it cannot do harm by itself. */
 const isReport = (node: SyntaxNode, text: string): boolean =>
@@ -138,6 +170,30 @@ class FileMutation {
       this.#add("drop-statement", node, (id) => [`{ if (!mutation.isOn(${id})) `, " }"]);
     if (node.type === "Literal" && !/^(SwitchCase|TSAs)/.test(parent.type)) this.#swapLiteral(node, parent);
     if (node.type === "BinaryExpression" && String(node["operator"]) in otherOperators) this.#swapSign(node);
+    if (isAction(node, parent)) this.#changeArguments(node);
+    if (hasKind(node)) this.#changeFields(node);
+  }
+
+  #changeArguments(call: SyntaxNode): void {
+    for (const argument of childrenOf(call, "arguments").filter(mayBePrimitive)) this.#change(argument, call, "");
+  }
+
+  #changeFields(object: SyntaxNode): void {
+    for (const field of childrenOf(object, "properties")) {
+      const value = one(field, "value");
+      if (value === undefined || !mayBePrimitive(value) || nameIn(field, "key") === "kind") continue;
+      this.#change(value, object, field["shorthand"] === true ? `${this.#keyOf(field)}: ` : "");
+    }
+  }
+
+  /** `key` is for a field in shorthand notation. */
+  #change(value: SyntaxNode, shown: SyntaxNode, key: string): void {
+    const change = ` at \`${this.#codeOf(value)}\``;
+    this.#add("change-argument", value, (id) => [`${key}mutation.change(${id}, `, ")"], change, shown);
+  }
+
+  #codeOf({ start, end }: SyntaxNode): string {
+    return this.#text.slice(start, end).replace(/\s+/g, " ").slice(0, 70);
   }
 
   /** Gives a condition a fixed value. */
@@ -169,8 +225,7 @@ class FileMutation {
 
   #add(rule: Rule, node: SyntaxNode, wrap: (id: number) => [string, string], change = "", shown = node): void {
     const id = this.#firstId + this.mutants.length;
-    const code = this.#text.slice(shown.start, shown.end).replace(/\s+/g, " ").slice(0, 70);
-    const title = `${this.#file} ${this.#function}: ${rule} \`${code}\`${change}`;
+    const title = `${this.#file} ${this.#function}: ${rule} \`${this.#codeOf(shown)}\`${change}`;
     const count = (this.#names.get(title) ?? 0) + 1;
     this.#names.set(title, count);
     const line = this.#text.slice(0, node.start).split("\n").length;
@@ -180,8 +235,28 @@ class FileMutation {
   }
 }
 
-/** The new text expects the switches under the name `mutation`. */
-export function mutate(file: string, text: string, firstId: number): { text: string; mutants: readonly Mutant[] } {
-  const mutated = new FileMutation(file, text, firstId);
-  return { text: mutated.text, mutants: mutated.mutants };
+export const sources = fileURLToPath(new URL("../../../src", import.meta.url));
+
+/** Returns the modules in a folder of `src`, by their paths below `src`. */
+export function modulesIn(folder: string): readonly string[] {
+  const names = readdirSync(join(sources, folder), { recursive: true, encoding: "utf8" });
+  return names.filter((name) => name.endsWith(".ts")).map((name) => `${folder}/${name}`);
+}
+
+export interface MutatedSources {
+  readonly mutants: readonly Mutant[];
+  /** The new text of each file. */
+  readonly texts: ReadonlyMap<string, string>;
+}
+
+/** The new texts import their switches from the module `switches`, under the name `mutation`. */
+export function mutate(files: readonly string[], switches: URL): MutatedSources {
+  const mutants: Mutant[] = [];
+  const texts = new Map<string, string>();
+  for (const file of files.toSorted()) {
+    const mutated = new FileMutation(file, readFileSync(join(sources, file), "utf8"), mutants.length);
+    mutants.push(...mutated.mutants);
+    texts.set(file, `import { mutation } from ${JSON.stringify(fileURLToPath(switches))};${mutated.text}`);
+  }
+  return { mutants, texts };
 }

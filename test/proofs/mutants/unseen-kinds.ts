@@ -1,11 +1,12 @@
 /** The kinds of harmful mutants that no trace can show. `spec/README.md` has a row with the reason for each. */
 
 import type { Mutant } from "./mutation.ts";
+import { type Finding, outcomeOf } from "./trial.ts";
 
 interface UnseenKind {
   /** The beginning of its row. */
   readonly row: string;
-  readonly covers: (mutant: Mutant, run: string) => boolean;
+  readonly covers: (mutant: Mutant, finding: Finding) => boolean;
 }
 
 /** In these runs of `cephBySeed`, a second cluster takes the pool over. */
@@ -18,10 +19,11 @@ export const unseenKinds: readonly UnseenKind[] = [
   },
   {
     row: "The port to Ceph misreads or omits the metadata",
-    covers: ({ file }, run) => file.startsWith("shell/ceph/") && hasSecondCluster(run),
+    covers: ({ file }, { run }) => file.startsWith("shell/ceph/") && hasSecondCluster(run),
   },
 ];
 
-export function unseenKindOf(mutant: Mutant, run: string): string | undefined {
-  return unseenKinds.find(({ covers }) => covers(mutant, run))?.row;
+export function withUnseenKind(mutant: Mutant, finding: Finding): Finding {
+  if (outcomeOf(finding) !== "survived") return finding;
+  return { ...finding, listedAs: unseenKinds.find(({ covers }) => covers(mutant, finding))?.row };
 }
