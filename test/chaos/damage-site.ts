@@ -12,7 +12,7 @@ import { Cluster, shortLeases } from "../system/cluster.ts";
 import { atThisPace, eventually } from "../system/eventually.ts";
 import { endProcessesIn, guardProcessesIn, isAlive, killIfThere, processesIn } from "../system/own-processes.ts";
 import { filesIn, poolPath } from "../system/pool-files.ts";
-import { blixard, succeeded } from "../system/program.ts";
+import { blixard, programUnderTest, succeeded } from "../system/program.ts";
 import type { TestNode } from "../system/test-node.ts";
 import { withTestMonitor } from "../system/written-vm.ts";
 import type { MarkedFile } from "./data-ledger.ts";
@@ -40,6 +40,8 @@ export class DamageSite {
   readonly pace = Math.min(4, atThisPace(1));
   /** False once the cluster differs from a new one by more than its VMs. */
   isReusable = true;
+  /** The directory of the program that the daemons run. */
+  protected program = programUnderTest;
   /** The first process of each machine that is on. */
   readonly #inits = new Map<TestNode, number>();
   readonly #read = new Map<string, { readonly version: string; readonly marks: readonly Mark[] }>();
@@ -89,7 +91,7 @@ export class DamageSite {
 
   async #turnOn(node: TestNode): Promise<void> {
     const under = await this.boot(node);
-    node.launchOptions = { under, flags: this.leases.flags, environment: this.#environment };
+    node.launchOptions = { under, program: this.program, flags: this.leases.flags, environment: this.#environment };
     await node.start();
   }
 
@@ -143,8 +145,12 @@ export class DamageSite {
   /** The process of `node` is `nsenter`, which ends with the daemon. */
   async killDaemon(node: TestNode, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
     if (!node.isUp) return;
-    for (const { pid } of this.#childrenOf(node.pid)) killIfThere(pid, signal);
+    this.signalDaemon(node, signal);
     await this.#daemonEnds(node);
+  }
+
+  signalDaemon(node: TestNode, signal: NodeJS.Signals): void {
+    for (const { pid } of this.#childrenOf(node.pid)) killIfThere(pid, signal);
   }
 
   /** `nsenter` stops itself if it has seen its child stopped, and must run again to see it end. */

@@ -1,7 +1,5 @@
 /** `npm run chaos -- --operator`: rounds with consecutive seeds, and the report of all of them. */
 
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { appendFileSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +8,7 @@ import { missingProgram } from "../optional-programs.ts";
 import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
 import { BadDayRound } from "./bad-day-round.ts";
 import { OperatorRound, type RoundReport } from "./operator-round.ts";
+import { canHaveOwnNetwork, runInOwnNetwork } from "./own-network.ts";
 
 export interface OperatorFlags {
   /** The seed of the first round. */
@@ -33,12 +32,9 @@ export interface OperatorReport {
   readonly problems: readonly string[];
 }
 
-/** Runs a program in a new network namespace, so that private networks and published ports leave the machine alone. */
-const inNamespace = ["--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
-
 /** Returns the exit status. */
 export async function runOperator(flags: OperatorFlags): Promise<number> {
-  if (!flags.isInside && spawnSync("unshare", [...inNamespace, "true"]).status === 0) return runInside();
+  if (!flags.isInside && canHaveOwnNetwork()) return runInOwnNetwork();
   const began = performance.now();
   const rounds: RoundReport[] = [];
   do rounds.push(await runRound(flags.seed + rounds.length, flags));
@@ -47,14 +43,6 @@ export async function runOperator(flags: OperatorFlags): Promise<number> {
   const report = { seconds: Math.round((performance.now() - began) / 1_000), rounds, problems };
   process.stdout.write(flags.json ? `${JSON.stringify(report)}\n` : textOf(report));
   return problems.length === 0 ? 0 : 1;
-}
-
-async function runInside(): Promise<number> {
-  const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1), "--inside", "namespace"];
-  const child = spawn("unshare", [...inNamespace, ...program], { stdio: "inherit" });
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => child.kill(signal));
-  const [status] = (await once(child, "exit")) as [number | null];
-  return status ?? 1;
 }
 
 /** The data and the list of commands are kept if a check has failed. */
