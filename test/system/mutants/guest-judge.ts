@@ -18,8 +18,8 @@ import type { OwnProcess } from "../own-processes.ts";
 import type { TestNode } from "../test-node.ts";
 
 const lookEveryMs = 250;
-/** A guest that runs writes several times in this time. */
-const restMs = 1_000;
+/** A guest that runs writes several times during so many looks, on an idle machine. */
+const restLooks = 5;
 
 /** Ends a scenario. The judge has the symptom. */
 export class SymptomFound extends Error {}
@@ -34,7 +34,7 @@ interface SeenProcess extends OwnProcess {
 export class GuestJudge {
   readonly symptoms: Symptom[] = [];
   /** How long a step may take. */
-  readonly patienceMs: number;
+  patienceMs: number;
   readonly #site: DamageSite;
   readonly #ledger = new DataLedger();
   /** In the order of their starts. */
@@ -43,6 +43,8 @@ export class GuestJudge {
   readonly #timer = setInterval(() => this.#look(), lookEveryMs);
   #alive: readonly SeenProcess[] = [];
   #looks = 0;
+  /** The last look that has found a new write. */
+  #wroteAt = 0;
   #allowedBoots = 0;
   /** Whether the guest may lose its process. */
   #mayEnd = true;
@@ -69,25 +71,25 @@ export class GuestJudge {
   /** Requires that the guest runs on this worker, has booted if it should, and has all data in its disk there. */
   async runsOn(node: TestNode): Promise<void> {
     this.#look();
-    const [looks, writes] = [this.#looks, this.#ledger.writes];
+    const looks = this.#looks;
     const runs = (): boolean =>
       this.#ledger.boots === this.#allowedBoots &&
-      this.#ledger.writes > writes &&
+      this.#wroteAt > looks &&
       this.#alive.some(({ directory, lastRan }) => directory.startsWith(`${node.dataDir}/`) && lastRan > looks);
-    if (!(await this.#soon(runs))) this.#fail("stays down", `the guest does not run on ${node.name}: ${this.#state}`);
+    if (!(await this.#soon(runs))) {
+      // A guest that still writes is not down. For example, its migration has failed.
+      const kind = this.#isAtRest ? "stays down" : "unknown";
+      this.#fail(kind, `the guest does not run on ${node.name} as it should: ${this.#state}`);
+    }
     this.#mayEnd = false;
     this.hasAllData(node);
   }
 
   /** Requires that the guest stops writing. It must then rest until `allow`. */
   async rests(): Promise<void> {
-    let [writes, sinceMs] = [-1, 0];
-    const rests = (): boolean => {
-      if (this.#ledger.writes !== writes) [writes, sinceMs] = [this.#ledger.writes, performance.now()];
-      return performance.now() - sinceMs > restMs * this.#site.pace;
-    };
-    if (!(await this.#soon(rests))) this.#fail("ignores a request", "the guest goes on writing");
-    this.#restsAt = writes;
+    this.#wroteAt = this.#looks;
+    if (!(await this.#soon(() => this.#isAtRest))) this.#fail("ignores a request", "the guest goes on writing");
+    this.#restsAt = this.#ledger.writes;
   }
 
   /** Requires that only so many processes of the VM are left. */
@@ -134,7 +136,9 @@ export class GuestJudge {
     this.#looks += 1;
     this.#lookAtProcesses();
     const files = this.#site.markedFiles();
+    const { writes } = this.#ledger;
     this.#ledger.record(files);
+    if (this.#ledger.writes > writes) this.#wroteAt = this.#looks;
     if (this.#ledger.writes > (this.#restsAt ?? Infinity))
       this.#note("changed without an entry", "the guest writes although it should be paused or stopped");
     if (this.#ledger.boots > this.#allowedBoots) this.#note("needless kill", "the guest has booted again");
@@ -169,6 +173,10 @@ export class GuestJudge {
   #checkData(files: readonly MarkedFile[], where: string): void {
     const missing = this.#ledger.missingIn(files);
     if (missing.length > 0) this.#note("loses data", `${where} lacks ${this.#ledger.describe(missing, files)}`);
+  }
+
+  get #isAtRest(): boolean {
+    return this.#looks - this.#wroteAt > restLooks * this.#site.pace;
   }
 
   get #state(): string {

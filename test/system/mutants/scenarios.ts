@@ -34,7 +34,7 @@ export class Stage {
   /** Waits until the next step makes sense. This is no verdict about the guest. */
   async statusShows(what: string, holds: (vm: Json) => boolean): Promise<void> {
     const shows = async (): Promise<boolean> => holds(await this.n1.json(["vm", "status", "db", "--timeout", "5s"]));
-    await eventually(shows, 2 * this.judge.patienceMs, what);
+    await eventually(shows, this.judge.patienceMs + this.site.leases.leaseMs, what);
   }
 
   async create(node: TestNode, ...flags: readonly string[]): Promise<void> {
