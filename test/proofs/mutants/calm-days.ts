@@ -67,12 +67,17 @@ function* days(parts: SimulationParts, operator: OutageOperator, seed: number): 
   const { memory } = guests().find(runs)!;
   const survivors = (): readonly Process[] => guests().filter((guest) => guest.memory === memory);
   for (let at = 0; at < episodes.length; at++) {
-    const owner = nodes.find((node) => processOn(node) === survivors().find(runs))!;
-    yield* episodes[(seed + at) % episodes.length]!(operator, owner);
+    const guest = survivors().find(runs)!;
+    const episode = episodes[(seed + at) % episodes.length]!;
+    yield* episode(
+      operator,
+      nodes.find((node) => processOn(node) === guest)!,
+    );
     yield 2_000;
     yield* operator.until(() => survivors().length === 0 || survivors().some(runs));
-    if (!survivors().some(runs))
-      return recordProblem(parts.world, survivors().length === 0 ? killedNeedlessly : staysDown);
+    if (survivors().some(runs)) continue;
+    const harm = survivors().length === 0 ? killedNeedlessly : staysDown;
+    return recordProblem(parts.world, `in ${episode.name}, with the exit ${guest.exit?.how ?? "none"}, ${harm}`);
   }
 }
 

@@ -29,6 +29,7 @@ const harms: readonly (readonly [HarmKind, RegExp])[] = [
   ["stays down", new RegExp(`${staysDown}$`)],
   // The simulator says this after all faults have ended.
   ["stays down", /: desired running, observed | is running and does not run| stays \w+ after a power failure/],
+  ["stays down", /no progress after all faults: .*"observed":"(?!running)/],
   ["ignores a request", /: desired (?:stopped|paused), observed (?:running|starting)/],
 ];
 

@@ -5,6 +5,7 @@ import { beforeAll, expect, test } from "vitest";
 import { runWithMutant } from "./mutant-runs.ts";
 import { runsOf, trials } from "./mutant-sample.ts";
 import { MutantSearch } from "./mutant-search.ts";
+import type { Mutant } from "./mutation.ts";
 import { type Trial, trialText } from "./trial.ts";
 import { unseenKinds } from "./unseen-kinds.ts";
 
@@ -37,12 +38,48 @@ const knownMutants = [
 ] as const;
 
 test.each(knownMutants)("%s: %s, and verify names %s", { timeout }, async (part, kind, by) => {
-  const mutant = search.mutants.find(({ name }) => name.includes(part));
-  if (mutant === undefined) throw new Error("the code has changed: name another mutant of this kind");
+  const mutant = mutantNamed(part);
   const runs = search.reaching(mutant, runsOf(search, 1));
   const run = runs.find((one) => search.play(mutant, one).symptom?.kind === kind);
   const trial = await search.judge(mutant, run === undefined ? [] : [run]);
   expect(trial).toMatchObject({ outcome: "rejected", finding: { kind, rejectedBy: by } });
+});
+
+function mutantNamed(part: string): Mutant {
+  const mutant = search.mutants.find(({ name }) => name.includes(part));
+  if (mutant === undefined) throw new Error("the code has changed: name another mutant of this kind");
+  return mutant;
+}
+
+test.each([
+  ["kills every frozen guest", "checkFrozen: negate `!mayContinue", "needless kill"],
+  ["abolishes every thaw", "checkFrozen: drop-statement `watchOnce", "stays down"],
+  ["withdraws the permission that it should give", 'swap-request `kind: "permit-freeze"`', "needless kill"],
+])("a mutant that %s does harm", { timeout }, async (_title, part, kind) => {
+  const { outcome, finding } = await search.judge(mutantNamed(part), ["calm 6"]);
+  expect(finding?.kind).toBe(kind);
+  expect(["listed", "rejected"]).toContain(outcome);
+});
+
+test("verify gets the run of a guest that stays frozen", { timeout }, async () => {
+  const trial = await search.judge(mutantNamed('swap-request `kind: "thaw"`'), ["calm 6"]);
+  expect(trial).toMatchObject({ outcome: "rejected", finding: { kind: "stays down" } });
+});
+
+test("each request of the freezer is swapped", () => {
+  for (const kind of ["permit-freeze", "forbid-freeze", "freeze", "thaw"])
+    expect(mutantNamed(`swap-request \`kind: "${kind}"\``).file).toBe("worker/vms/freezer.ts");
+});
+
+test("a changed argument does harm: a launch with another generation", { timeout }, async () => {
+  const isIt = ({ name }: Mutant): boolean => /change-argument `\{ kind: "launch".* at `generation`/.test(name);
+  const trial = await search.judge(search.mutants.find(isIt)!, ["calm 6"]);
+  expect(trial).toMatchObject({ outcome: "rejected", finding: { kind: "changed without an entry" } });
+});
+
+test("a crash has an outcome of its own", { timeout }, async () => {
+  const trial = await search.judge(mutantNamed("keepsFrozen: negate `freezer === undefined"), ["calm 6"]);
+  expect(trial).toMatchObject({ outcome: "crashed" });
 });
 
 test("of a sample of mutants, none does harm that verify accepts without a reason", { timeout }, async () => {

@@ -12,6 +12,9 @@ interface UnseenKind {
 /** In these runs of `cephBySeed`, a second cluster takes the pool over. */
 const hasSecondCluster = (run: string): boolean => run.startsWith("ceph ") && Number(run.split(" ")[1]) % 3 !== 0;
 
+/** `calm-days.ts` names the episode, and how the guest has ended. */
+const isKill = ({ kind, text }: Finding, when: RegExp): boolean => kind === "needless kill" && when.test(text);
+
 export const unseenKinds: readonly UnseenKind[] = [
   {
     row: "A driver does not do what it confirms",
@@ -20,6 +23,22 @@ export const unseenKinds: readonly UnseenKind[] = [
   {
     row: "The port to Ceph misreads or omits the metadata",
     covers: ({ file }, { run }) => file.startsWith("shell/ceph/") && hasSecondCluster(run),
+  },
+  {
+    row: "A guest stays down or frozen, or a request is never carried out",
+    covers: (_, { kind }) => kind === "stays down" || kind === "ignores a request",
+  },
+  {
+    row: "A worker kills a guest that it could have kept frozen",
+    covers: (_, finding) => isKill(finding, /in \w*outage\w*,/i),
+  },
+  {
+    row: "A live migration fails after its hand-over",
+    covers: (_, finding) => isKill(finding, /in liveMigration,/),
+  },
+  {
+    row: "A watchdog gets no renewals",
+    covers: (_, finding) => isKill(finding, /with the exit lease-expired,/),
   },
 ];
 
