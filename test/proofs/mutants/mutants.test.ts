@@ -78,7 +78,7 @@ test("a changed argument does harm: a launch with another generation", { timeout
 });
 
 test("a crash has an outcome of its own", { timeout }, async () => {
-  const trial = await search.judge(mutantNamed("keepsFrozen: negate `freezer === undefined"), ["calm 6"]);
+  const trial = await search.judge(mutantNamed("#isAcquiring: drop-condition `this.#acquiring !== null"), ["calm 6"]);
   expect(trial).toMatchObject({ outcome: "crashed" });
 });
 
