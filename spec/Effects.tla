@@ -64,9 +64,9 @@ IsDue(c, tables) ==
           [] c.op = "worker-remove"   -> offer.cpus # 0 \/ offer.memoryMib # 0
           [] OTHER -> IF Has(tables.table, c.vm) THEN IsDueFor(c, tables.table[c.vm], tables.held) ELSE c.op = "vm-create"
 
-(* Sessions, the check of the form, and the rights of a user of projects   *)
-(* come before every decision.                                             *)
-EarlyCodes == {"SESSION_EXPIRED", "REQUEST_ID_REUSED", "INVALID_ARGUMENT", "FORBIDDEN"}
+(* Sessions, the check of the form, the rights of a user of projects, and  *)
+(* what the sender expects of the VM come before every decision.           *)
+EarlyCodes == {"SESSION_EXPIRED", "REQUEST_ID_REUSED", "INVALID_ARGUMENT", "FORBIDDEN", "OBJECT_CHANGED"}
 
 (* Why a command that is due may still be refused.  Most commands depend   *)
 (* on images, disks, networks or the scheduler, which no line has.         *)

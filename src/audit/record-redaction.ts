@@ -5,7 +5,14 @@ import type { TraceLine } from "../trace/event.ts";
 import { LineRedactor, Pseudonyms } from "../trace/exports/redaction.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportProtection, ExportRole } from "./records.ts";
 import { refusalText } from "../machine/texts/credential-wording.ts";
-import { causeIn, matchText, refusalsIn, renamedFrom, subjectValue } from "../machine/texts/former-texts.ts";
+import {
+  causeIn,
+  matchText,
+  type RecordedRequest,
+  requestIn,
+  renamedFrom,
+  subjectValue,
+} from "../machine/texts/former-texts.ts";
 import { phrase, textOf } from "../machine/texts/wording.ts";
 
 export const redactedText = "redacted";
@@ -109,8 +116,14 @@ export class RecordRedaction {
     const name = renamedFrom({ what, text });
     if (name !== undefined && (kind === "vm" || kind === "service" || kind === "task"))
       return textOf(phrase("vm-renamed", this.#lines.vms.of(fullName(kind, shortName(name)))));
-    const refusals = refusalsIn({ kind, text });
-    if (refusals > 0) return refusalText(refusals, redactedText);
+    if (kind === "access" && text !== "") return redactedOutcome(requestIn(text, ""));
     return text === "" || causeIn(text) !== undefined ? text : redactedText;
   }
+}
+
+/** Keeps whether a request was done, without its part and its reason. */
+function redactedOutcome({ outcome, count }: RecordedRequest): string {
+  if (outcome === "requested" || outcome === "done") return outcome;
+  if (outcome === "refused") return refusalText(count, redactedText);
+  return `${outcome === "failed" ? "failed" : "outcome unknown"}: ${redactedText}`;
 }

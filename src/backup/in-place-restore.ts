@@ -36,6 +36,7 @@ export async function restoreInPlace(
   confirm: () => Promise<void>,
   progress = daemon.newProgress(),
   isForTeam = false,
+  expectedUuid = "",
 ): Promise<ReplacedDisks> {
   const { uuid: savedUuid } = archive.head;
   const { spec, bytes: savedBytes } = savedVolume(archive);
@@ -43,7 +44,7 @@ export async function restoreInPlace(
     throw new UserError("INVALID_ARGUMENT", `${archive.path} has no disk: its VM had none, or had never started`, {
       next: "Use another backup.",
     });
-  const asked = { name, spec: JSON.stringify(spec), savedUuid };
+  const asked = { name, spec: JSON.stringify(spec), savedUuid, expectedUuid };
   const { nodeId, layout, keptDisks } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
   const wanted = JSON.parse(layout) as Volume;
   const emptied = disksOnlyIn(wanted, spec).find((disk) => !keptDisks.includes(disk.name));

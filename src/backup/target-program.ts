@@ -13,6 +13,8 @@ import { notify, sendJson, sendToLog } from "./program-output.ts";
 import type { TargetLine, TargetTask } from "../schedule/target-task.ts";
 import { listTarget, restoreFromTarget } from "./target-reading.ts";
 import { ProgressLines } from "../client/session/progress.ts";
+import { actingFor } from "../transport/access/caller.ts";
+import { connectCommand } from "../transport/admin-socket.ts";
 
 const send: (line: TargetLine) => Promise<void> = sendJson;
 
@@ -39,6 +41,8 @@ async function carryOut({ restore, presentTags, ordered, ...target }: TargetTask
       timeoutMs: null,
       requestMs: unattendedRequestMs,
       notify,
+      connect: (address, options) =>
+        connectCommand(address, { ...options, ...(restore.author && { client: actingFor(restore.author) }) }),
     }),
     progress: new SentProgress(notify),
     async permit({ uuid, spec, schedule, owner, takenMs }, wanted) {

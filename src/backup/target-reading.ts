@@ -1,5 +1,6 @@
 /** Lists and restores the files of one schedule on a worker, for a user whose machine does not reach the target. */
 
+import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { VmSpec } from "../machine/model/records.ts";
@@ -19,6 +20,7 @@ import type { ArchiveHead } from "./archive-format.ts";
 import { withHeads } from "./file-heads.ts";
 import { withOwners } from "./file-owners.ts";
 import { formerContentNote } from "../client/snapshots/former-content.ts";
+import { recover } from "../system/expected-errors.ts";
 
 const folderOf = ({ schedule, settings }: TargetOfSchedule): string => `${settings.to}/${schedule}`;
 
@@ -31,9 +33,7 @@ export async function listTarget(
   const store = await openTarget(target);
   const entries = await store.list(folder).catch((error: unknown) => {
     if (!isMissing(error) || target.settings.s3 !== undefined) throw error;
-    // A local folder exists only on the workers that have written to it.
-    if (!target.isUsed || target.settings.local) return [];
-    throw new UserError("NOT_FOUND", `the folder ${folder} is not there`, { next: "Mount its share on this worker." });
+    return refuseLostFolder(target).then(() => []);
   });
   const listed = entries.flatMap(({ name: file, bytes, isFolder }) => {
     const parsed = isFolder ? null : parseFileName(file);
@@ -44,6 +44,15 @@ export async function listTarget(
   const orders = new Map(heads.map(({ name, base, position }) => [name, { base, position }]));
   const files = listed.map((one) => ({ ...one, ...orders.get(one.file) }));
   return presentTags === undefined ? files : withOwners(store, folder, files, new Set(presentTags));
+}
+
+/** Only the first backup creates the folder of a schedule. Before that, the target itself must be there. */
+async function refuseLostFolder(target: TargetOfSchedule): Promise<void> {
+  const { isUsed, settings } = target;
+  if (!isUsed && (await stat(settings.to).catch(recover(null, "absent"))) !== null) return;
+  throw new UserError("NOT_FOUND", `the folder ${isUsed ? folderOf(target) : settings.to} is not there`, {
+    next: "Mount its share on this worker.",
+  });
 }
 
 export interface RestoreParts {
@@ -89,13 +98,21 @@ export async function restoreFromTarget(
 
 async function replaceDisks(archive: VmArchive, order: RestoreOrder, parts: RestoreParts): Promise<RestoreResult> {
   const { daemon, permit, progress } = parts;
-  const { name, start, team } = order;
+  const { name, start, team, expectedUuid } = order;
   const confirm = (): Promise<void> => permit(archive.head);
-  const { former, notes } = await restoreInPlace(daemon, archive, name, confirm, progress, team !== undefined);
+  const { former, notes } = await restoreInPlace(
+    daemon,
+    archive,
+    name,
+    confirm,
+    progress,
+    team !== undefined,
+    expectedUuid,
+  );
   const all = [...notes, formerContentNote(former)];
   if (!start) return { notes: all, former };
   return daemon
-    .write((client, request, options) => client.vm.start({ request, name }, options))
+    .write((client, request, options) => client.vm.start({ request, name, expected: { uuid: expectedUuid } }, options))
     .then(
       () => ({ notes: all, former }),
       (error: unknown) => ({ notes: [...all, `it was not started: ${failureText(error)}`], former }),

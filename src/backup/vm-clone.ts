@@ -18,6 +18,8 @@ const sectionPieces = 64;
 const copyingStep = "copying the disk";
 
 export interface CloneOptions {
+  /** Another VM that has got the name `vm` is refused. */
+  readonly expectedUuid?: string;
   readonly vm: string;
   readonly name: string;
   /** The worker whose copy of the disk to use; empty: use the disk itself. */
@@ -47,7 +49,7 @@ export async function cloneVm(
   progress = daemon.newProgress(),
 ): Promise<Clone> {
   const { vm, name, from, snapshot = "", node, storage, publish, runsUserData, start } = options;
-  const source = { name: vm, node: from, snapshot };
+  const source = { name: vm, node: from, snapshot, expectedUuid: options.expectedUuid };
   for await (const view of daemon.stream((client, options) => client.vm.holdDisk(source, options))) {
     // An older daemon ignores `snapshot`, and returns a point-in-time view of the current disk.
     if (snapshot !== "" && view.snapshot === "")

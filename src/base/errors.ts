@@ -52,6 +52,7 @@ const codes = {
   TIMEOUT: { exit: exitStatus.outcomeUnknown, retrySafe: true },
   OVERLOADED: { exit: exitStatus.failed, retrySafe: true },
   CONFLICT: { exit: exitStatus.conflict, retrySafe: false },
+  OBJECT_CHANGED: { exit: exitStatus.conflict, retrySafe: false },
   ALREADY_EXISTS: { exit: exitStatus.conflict, retrySafe: false },
   NO_CAPACITY: { exit: exitStatus.conflict, retrySafe: false },
   WRONG_STATE: { exit: exitStatus.conflict, retrySafe: false },

@@ -20,7 +20,7 @@ export interface VmChange {
   /** Names of flags or settings that go back to their defaults. */
   readonly unset: readonly string[];
   /** Fields of the request that are no settings of `vm create`. */
-  readonly fields: Pick<Init<VmSetRequest>, "diskMib" | "disk" | "eject">;
+  readonly fields: Pick<Init<VmSetRequest>, "diskMib" | "disk" | "eject" | "expected">;
   /** Default: the flags name files. */
   readonly texts?: TextSource;
 }

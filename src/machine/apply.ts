@@ -6,7 +6,7 @@
  *
  * 1. decodes the envelope, and checks the shape of the command against the level of the cluster;
  * 2. returns the stored reply if the session has had this request, so that a repeated request is applied once;
- * 3. checks the rights of the sender, and decides the command (`decide.ts`), which changes nothing;
+ * 3. checks the rights and the expectation of the sender, and decides the command (`decide.ts`), which changes nothing;
  * 4. carries out the writes of the decision, and derives events and reservations from them;
  * 5. stores the reply in the session, and returns the changed rows.
  *
@@ -51,6 +51,7 @@ import {
 } from "./state/write.ts";
 import type { Passage } from "./tables/packed-bytes.ts";
 import type { RowChange } from "./tables/row-change.ts";
+import { expectationRefusal } from "./decisions/access/expectation.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -99,7 +100,8 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   if (blocker !== null) return unwritten(refusalOf(blocker, index, levelOf(store)));
   const moment = momentOf(store, index, entry.timeMs);
   const forbidden = rightsRefusal(store, envelope);
-  const decision = forbidden ?? decide(store, command, moment, newest);
+  const decision =
+    forbidden ?? expectationRefusal(store, command, envelope.expected) ?? decide(store, command, moment, newest);
   if (!decision.accepted && decision.message[0] === "level-unknown") throw unsupportedLevel(command, newest);
   const writes = decision.accepted ? decision.writes : nothing;
   const [only] = writes;

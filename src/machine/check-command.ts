@@ -78,6 +78,7 @@ import { cephVolumeShapes, writerShapes, isVolumeLayout } from "./model/disks/ce
 import { validationShapes } from "./model/cluster/validation-record.ts";
 import { textOf } from "./texts/wording.ts";
 import { leaseLossActions } from "./model/cluster/cluster-settings.ts";
+import { isExpectation } from "./model/expectation.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -347,7 +348,20 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       { lines: isListOf(isShape(violatingShape), mostAcknowledgedLines) },
     ),
   ],
-  ["access", shape({ kind: isKind, what: isName, subject: isMessage, node: isIdentifier })],
+  ["access", shape({ kind: isKind, what: isName, subject: isMessage, node: isIdentifier }, { part: isMessage })],
+  [
+    "access-outcome",
+    shape(
+      { kind: isKind, what: isName, subject: isMessage, node: isIdentifier },
+      {
+        part: isMessage,
+        uuid: isIdentifier,
+        error: isShape(
+          shape({ outcome: isOneOf("refused", "failed", "unknown"), code: isIdentifier, message: isMessage }),
+        ),
+      },
+    ),
+  ],
   [
     "access-refused",
     shape({
@@ -435,6 +449,7 @@ export const envelopeShapes: readonly Shape[] = Array.from({ length: lastLevel +
         origin: isRequestOrigin,
         projects: areProjects,
         isCounted: isBoolean,
+        expected: isExpectation,
       },
     ),
   ),

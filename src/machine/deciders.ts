@@ -60,10 +60,10 @@ import {
   decideStop,
 } from "./decisions/vms/vm.ts";
 import type { Command } from "./model/commands.ts";
-import { accept, type Decision } from "./model/decision.ts";
+import { type Decision } from "./model/decision.ts";
 import type { Moment } from "./model/moment.ts";
-import { recordEvent } from "./state/events.ts";
 import type { MachineState } from "./state/state.ts";
+import { decideAccess, decideOutcome } from "./decisions/access/recorded-access.ts";
 
 /** `newest` is the newest level that this program supports. */
 type Decider<C> = (state: MachineState, command: C, moment: Moment, newest: number) => Decision;
@@ -249,7 +249,8 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "web-oidc-login": decideWeb,
   "web-move": decideWeb,
   "web-logout": decideWeb,
-  access: (_state, command) => accept({}, recordEvent({ ...command, kind: "access", text: "" })),
+  access: decideAccess,
+  "access-outcome": decideOutcome,
   "access-refused": decideRefusedAccess,
 
   // Verification of the traces, and `cluster validate`

@@ -8,7 +8,7 @@ import type { BackupOrigin } from "./backup-owner.ts";
 
 export interface TargetOfSchedule extends Pick<ScheduleRecord, "settings" | "encryption"> {
   readonly schedule: string;
-  /** Whether the schedule has written to its target before. */
+  /** Whether the schedule has written to its target before; for a local target, on this worker. */
   readonly isUsed: boolean;
 }
 
@@ -18,6 +18,10 @@ export interface RestoreOrder {
   /** The new VM, or with `inPlace` the stopped VM that gets the disks. */
   readonly name: string;
   readonly inPlace: boolean;
+  /** With `inPlace`: another VM that has got the name is refused. */
+  readonly expectedUuid?: string | undefined;
+  /** The number of the user who has asked for it. The events of the restore name this user. */
+  readonly author?: number | undefined;
   readonly start: boolean;
   /** As the flags of `vm restore`. */
   readonly wishes?: RestoreWishes;

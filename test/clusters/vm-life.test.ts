@@ -405,7 +405,7 @@ test("a VM that another process kills is reported with the signal, and not resta
   };
   const vm = await eventually(ended, 90_000, "its end is reported");
   expect(vm).toMatchObject({ desired: "running", pid: null, exit: { how: "signal", signal: "SIGKILL" } });
-  expect(vm.failure).toMatch(/ended by itself/);
+  expect(vm.failure).toMatch(/was killed by SIGKILL/);
   expect(done("LaunchVm", uuid)).toBe(1);
   await cluster.any.json(["vm", "start", "victim", "--wait"]);
   expect(await cluster.vm("victim")).toMatchObject({ observed: "running", failure: null });

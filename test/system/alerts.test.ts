@@ -44,7 +44,7 @@ test("a crash is reported although the VM restarts at once", async (context) => 
   await cluster.work();
   await cluster.any.json("vm create db --driver process --restart on-failure --node n2 --wait".split(" "));
   process.kill((await cluster.vmWithPid("db")).pid, "SIGKILL");
-  await told("firing: db has crashed, or cannot start (it ended by itself");
+  await told("firing: db has crashed, or cannot start (it was killed by SIGKILL");
   await cluster.any.json(["vm", "stop", "db"]);
   await told("resolved: VM db is stopped");
 });

@@ -113,7 +113,7 @@ test("a repeated request restores once, and the audit log names its user", async
   expect(await as("admin").restoreBackup(asked)).toMatchObject({ id: first.id, state: "done" });
   expect(JSON.stringify(await json("vm status again --consistent"))).toContain("of-db");
   const { stdout } = await blixard("events", "--kind", "access", "--by", "admin", "--addr", n1.address);
-  expect(stdout.match(/backup-restore.*/g)).toHaveLength(1);
+  expect(stdout.match(/backup-restore.*requested/g)).toHaveLength(1);
 });
 
 test("a restore that the cluster refuses later is listed with the reason", async () => {

@@ -165,7 +165,7 @@ step("two of three nodes of a shard are deleted: a backup names it, and its reco
   for (const { name } of lost) await n1.json(["cluster", "remove", name, ...patient]);
   expect(await cluster.vmWithPid("web")).toMatchObject({ pid, observed: "running" });
   const { stdout } = succeeded(await n1.cli(["events", "--kind", "access"]));
-  expect(stdout.match(/shard-1 cluster-recover/g)).toHaveLength(1);
+  expect(stdout.match(/shard-1 cluster-recover.*requested/g)).toHaveLength(1);
   await n1.json(["cluster", "backup", fileOf("recovered"), ...patient]);
 });
 

@@ -52,6 +52,7 @@ type CommandKind = Exclude<
   | "stop-report"
   | "access-report"
   | "freeze-report"
+  | "access-outcome"
   | "guest-access"
   | "node-addresses"
   | `validation-${string}`

@@ -10,6 +10,8 @@ export interface SnapshotChange {
   readonly name: string;
   readonly snapshot: string;
   readonly action: "create" | "restore" | "delete" | "move";
+  readonly expectedUuid?: string;
+  readonly expectedCreatedMs?: number;
 }
 
 /** Returns what a rollback would do to deleted and newer disks. The rollback itself reports an unknown snapshot. */

@@ -5,7 +5,7 @@ import { exitText, parsed } from "./vm-details.ts";
 import type { Phrase } from "../../base/phrase.ts";
 import { inOwnWords, inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
-import { causeIn } from "../../machine/texts/former-texts.ts";
+import { causeIn, requestIn } from "../../machine/texts/former-texts.ts";
 
 const endings: Readonly<Record<VmExit["how"], string>> = {
   exited: "its program has exited",
@@ -76,7 +76,11 @@ export function eventWords(text: string, phrase: Phrase | string | undefined): s
 }
 
 /** Returns the details of any event in the terms of the glossary. */
-export function standardDetails({ kind, text, phrase }: Pick<ClusterEvent, "kind" | "text" | "phrase">): string {
+export function standardDetails(
+  event: Pick<ClusterEvent, "kind" | "text" | "phrase"> & Partial<Pick<ClusterEvent, "nodeId">>,
+): string {
+  const { kind, text, phrase, nodeId = "" } = event;
+  if (kind === "access" && text === "" && requestIn(text, nodeId).outcome === "requested") return "requested";
   if (kind !== "vm" && kind !== "service" && kind !== "task") return inStandardWords(text, phrase);
   // `eventWords` would drop the code and the signal of an end that has a reason, and any text around it.
   const [whole, , , , reason] = matchPhrase(received(text, phrase), "vm-placed", "vm-end") ?? [];

@@ -15,9 +15,9 @@ export const planMs = 60_000;
 /** Between two moves of a drain, nothing is under way for a moment. */
 const stuckMs = 5_000;
 
-/** Prefixes the text of a fencing confirmation with `USER@HOST`. */
-export function assertedBy(said: string): string {
-  return `${userName()}@${hostname()}: ${said}`.slice(0, 256);
+/** Prefixes the text of a fencing confirmation with its author, by default the `USER@HOST` of this process. */
+export function assertedBy(said: string, author = `${userName()}@${hostname()}`): string {
+  return `${author}: ${said}`.slice(0, 256);
 }
 
 /** `begun` is the response to the drain request. Resolves to the drained worker and warnings about killed guests. */

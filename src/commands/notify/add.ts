@@ -13,7 +13,7 @@ import { readTextFileSync } from "../../system/text-file.ts";
 export default class NotifyAdd extends DaemonCommand {
   static override summary = "Send notifications to a webhook or by mail.";
   static override description =
-    "The cluster reports a lost quorum, failed workers, failovers, VMs that crash, stay unhealthy, are paused by their disk or lack their replica, failed backups, violations in the traces, and certificates near their end. Each is sent at least once, and again when it is over. For an existing NAME, the command replaces all settings.";
+    "The cluster reports a lost quorum, failed workers, failovers, VMs that crash, stay unhealthy, are paused by their disk or lack their replica, failed backups, violations in the traces, and certificates near their end. Each is sent at least once, and again when it is over. For an existing NAME, the command replaces all settings, and warns about that.";
   static override examples = [
     "<%= config.bin %> notify add chat --webhook https://chat.example/hooks/SECRET",
     "<%= config.bin %> notify add phone --webhook https://push.example/alerts --format ntfy",
@@ -76,10 +76,14 @@ export default class NotifyAdd extends DaemonCommand {
     const authorities = flags["ca-file"] === undefined ? "" : `${readCertificateFile(flags["ca-file"])}\n`;
     const mail = { mailTo, mailFrom, smtpServer, smtpUser, smtpPassword };
     const settings = { name, webhook, format: flags.format, ...mail, authorities, everyMs };
-    const { index, changed, target } = await setNotifyTarget(this.daemon(flags), settings);
+    const { index, changed, target, replaced } = await setNotifyTarget(this.daemon(flags), settings);
     const format = target?.format ?? "";
     const inFormat = format === "" || format === "json" ? "" : `, in the format ${format}`;
     const warnings = formatWarnings(target === null ? [] : [target]).map((text) => `warning: ${text}`);
+    if (replaced !== null)
+      warnings.unshift(
+        `warning: the target ${name} existed (${replaced.kind}: ${replaced.destination}), and all its settings were replaced`,
+      );
     await this.print(flags, {
       json: { name, changed, index, format },
       text: () => `notification target ${name} ${changed ? "set" : "is unchanged"}${inFormat}`,

@@ -47,6 +47,7 @@ import type { CephPoolCommand } from "./disks/ceph-pool-record.ts";
 import type { CephVolumeCommand, WriterCommand } from "./disks/ceph-volume-record.ts";
 import type { ValidationCommand } from "./cluster/validation-record.ts";
 import type { Volume } from "./disks/volume-layout.ts";
+import type { Expectation } from "./expectation.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -406,10 +407,25 @@ export interface AccessCommand {
   readonly subject: string;
   /** The node that carries out the call. */
   readonly node: NodeId;
+  /** From level 10 on: the part of the object that the call is about, such as `snapshot monday`. */
+  readonly part?: string;
+}
+
+/** Records how a call has ended that `access` has recorded (`node/services/logins/access-record.ts`). */
+export interface AccessOutcome extends Omit<AccessCommand, "kind"> {
+  readonly kind: "access-outcome";
+  /** The workload that had the name `subject` when the call began. */
+  readonly uuid?: string;
+  /** Absent: the call has succeeded. */
+  readonly error?: {
+    readonly outcome: "refused" | "failed" | "unknown";
+    readonly code: string;
+    readonly message: string;
+  };
 }
 
 /** Records requests of one user that a daemon has refused for lack of rights, so that they never reached the log. */
-export interface RefusedAccess extends Omit<AccessCommand, "kind"> {
+export interface RefusedAccess extends Omit<AccessCommand, "kind" | "part"> {
   readonly kind: "access-refused";
   /** True if `subject` is the full name of a workload, which need not exist. */
   readonly isWorkload: boolean;
@@ -440,6 +456,7 @@ export type Command =
   | ViolationCommand
   | NotifyCommand
   | AccessCommand
+  | AccessOutcome
   | RefusedAccess
   | WorkerCommand
   | LeaseCommand
@@ -482,6 +499,8 @@ export interface Envelope {
   readonly projects?: readonly string[];
   /** From level 8 on: a refusal gets no event, because the daemon counts it (`log-refusals.ts`). */
   readonly isCounted?: boolean;
+  /** From level 10 on: what the sender has read of the object of the command. */
+  readonly expected?: Expectation;
   readonly command: Command;
 }
 

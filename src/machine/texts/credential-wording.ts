@@ -32,6 +32,12 @@ export const credentialWordings = {
   "user-role": (role: string) => role,
   /** `rights` is empty for a user who is removed. Both are texts of `rightsInWords`. */
   "user-role-changed": (rights: string, former: string) => `${rights === "" ? "" : `${rights}; `}formerly ${former}`,
+  "request-made": () => "requested",
+  "request-done": () => "done",
+  "request-failed": (code: string, message: string) => `failed: ${message} (${code})`,
+  "request-unknown": (code: string, message: string) => `outcome unknown: ${message} (${code})`,
+  /** `part` is a noun and a name, such as `snapshot monday`. */
+  "request-about": (part: string, outcome: string) => `${part}: ${outcome}`,
   "request-refused": (code: string, message: string) => refusalText(1, `${message} (${code})`),
   "requests-refused": (count: number, code: string, message: string) => refusalText(count, `${message} (${code})`),
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -40,8 +40,6 @@ const patterns: Partial<Record<WordingName, RegExp>> = {
   "vm-moved": /^from (?:worker (?<v2>\S+) \()?(?<v1>[^\s)]+)\)?$/,
   "vm-end": /^(?<v1>[\w-]+)(?:, code (?<v2>-?\d+))?(?:, signal (?<v3>\w+))?(?:, (?<v4>.+))?$/s,
   "user-role-changed": /^(?:(?<v1>.*); )?formerly (?<v2>.*)$/,
-  "request-refused": /^refused: (?<v2>.*?)(?: \((?<v1>[A-Z_]+)\))?$/s,
-  "requests-refused": /^refused (?<v1>\d{1,15}) times: (?<v3>.*?)(?: \((?<v2>[A-Z_]+)\))?$/s,
 };
 
 const placeholder = /@(\d)@/g;
@@ -77,10 +75,36 @@ export function renamedFrom({ what, text }: { readonly what: string; readonly te
   return what === "renamed" ? matchText(text, "vm-renamed")?.[1] : undefined;
 }
 
+export interface RecordedRequest {
+  /** `applied`: the log itself has carried out the request. */
+  readonly outcome: "requested" | "applied" | "done" | "refused" | "failed" | "unknown";
+  /** Such as `snapshot monday`, or "". */
+  readonly part: string;
+  /** Why it was not done, or "". */
+  readonly reason: string;
+  /** The number of requests that the event stands for. */
+  readonly count: number;
+}
+
+const requestText =
+  /^(?:(?<part>(?:snapshot|file) \S+): )?(?<word>requested|done|failed|outcome unknown|refused)(?: (?<count>\d{1,15}) times)?(?:: (?<reason>.*?)(?: \([A-Z_]+\))?)?$/s;
+
+/**
+ * Reads an event of the kind `access`. Before level 10, a request has no text and no outcome. It has the node that was
+ * to carry it out, which a request that the log has applied lacks. A text of a later release has an unknown outcome.
+ */
+export function requestIn(text: string, node: string): RecordedRequest {
+  if (text === "") return { outcome: node === "" ? "applied" : "requested", part: "", reason: "", count: 1 };
+  const { part = "", word, count = "1", reason = "" } = requestText.exec(text)?.groups ?? { reason: text };
+  const outcome = (["requested", "done", "refused", "failed"] as const).find((one) => one === word) ?? "unknown";
+  return { outcome, part, reason, count: Number(count) };
+}
+
 /** Returns the number of refused requests that an event counts, or 0. */
 export function refusalsIn({ kind, text }: { readonly kind: string; readonly text: string }): number {
   if (kind !== "access") return 0;
-  return matchText(text, "request-refused") === undefined ? Number(matchText(text, "requests-refused")?.[1]) || 0 : 1;
+  const { outcome, count } = requestIn(text, "");
+  return outcome === "refused" ? count : 0;
 }
 
 /** Reads the text of an event about the role of a user. Only events from level 8 on name the former one. */

@@ -53,6 +53,14 @@ export const settingsWordings = {
     `${titleOf(vm)} cannot change to the image ${image}: only a kernel can replace a kernel, and an ISO image another one with the same firmware; \`vm set --eject\` removes an ISO image; for others, create a second VM`,
   "settings-changed": (atOnce: string, later: string) =>
     [atOnce, later === "" ? "" : `${later} from its next start on`].filter((text) => text !== "").join("; "),
+  /** `change` is a `settings-changed`. Rules are separated by spaces. */
+  "rules-changed": (change: string, added: string, removed: string) =>
+    [change, added && `new firewall rules: ${added}`, removed && `removed firewall rules: ${removed}`]
+      .filter((text) => text !== "")
+      .join("; "),
+  /** For a change from or to `all` or `none`. */
+  "firewall-changed": (change: string, allowed: string, former: string) =>
+    `${change}; the firewall allows ${allowed}, formerly ${former}`,
   "access-confirmed": (settings: string) => `its worker has confirmed: ${settings}`,
   "pin-chosen": () => "it stays pinned to its worker, also with a replica or in Ceph",
   "vm-renamed": (name: string) => `former name ${name}`,

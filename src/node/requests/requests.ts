@@ -33,6 +33,7 @@ import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import { capacityAdvice } from "./capacity-advice.ts";
 import type { Phrase } from "../../base/phrase.ts";
 import { received } from "../../machine/texts/phrase-match.ts";
+import { readAgainAdvice } from "../../machine/model/expectation.ts";
 
 /** Functions of the daemon that `Requests` needs. */
 export interface RequestsParts {
@@ -333,7 +334,8 @@ export class Requests {
   #error(code: ErrorCode, message: string, phrase?: Phrase): UserError {
     const { leader } = this.#groupMember.raft;
     const address = leader === null ? null : this.#parts.addressOf(leader);
-    const advice = code === "NO_CAPACITY" ? capacityAdvice(received(message, phrase)) : undefined;
+    const ofCapacity = code === "NO_CAPACITY" ? capacityAdvice(received(message, phrase)) : undefined;
+    const advice = code === "OBJECT_CHANGED" ? readAgainAdvice : ofCapacity;
     const details = {
       node: this.#parts.self,
       group: groupName(this.#group),

@@ -1,5 +1,6 @@
 /** Dependencies and helper functions of all gRPC services of the daemon. */
 
+import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { hungDaemonMs, responseReserveMs } from "../../base/time-limits.ts";
 import { isObject } from "../../machine/model/check-value.ts";
@@ -7,7 +8,7 @@ import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf, levelTooLow } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
 import type { GroupMember } from "../../member/group-member.ts";
-import type { Freshness, Read, RequestId } from "../../transport/messages.generated.ts";
+import type { Freshness, Read, RequestId, Expected } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Caller } from "../../transport/access/caller.ts";
@@ -18,6 +19,12 @@ import type { Followers } from "../requests/followers.ts";
 import type { Requests } from "../requests/requests.ts";
 import { freshness, needsLeader } from "../requests/freshness.ts";
 import type { Shards } from "../shards/shards.ts";
+import { type Expectation, expectationLevel } from "../../machine/model/expectation.ts";
+import type { Refused } from "../../machine/model/decision.ts";
+import { expectationRefusal, otherWorkloadRefusal } from "../../machine/decisions/access/expectation.ts";
+import { findReply } from "../../machine/state/session.ts";
+import { phrasedError } from "../../machine/texts/wording.ts";
+import { readAgainAdvice } from "../../machine/model/expectation.ts";
 
 export interface ServiceParts {
   readonly groupMember: GroupMember;
@@ -43,11 +50,44 @@ export function memberTimeOf(context: Pick<CallContext, "deadlineMs">): number {
 /** A request that changes the state and therefore has an id. */
 export interface Asked {
   readonly request: RequestId | null;
+  readonly expected?: Expected | null;
 }
 
 /** Commits the command of a request within the time of its call. Throws if the state machine refuses it. */
-export function executeAsked<Value>(parts: ServiceParts, asked: Asked, command: Command, context: CallContext) {
-  return parts.requests.execute<Value>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+export async function executeAsked<Value>(parts: ServiceParts, asked: Asked, command: Command, context: CallContext) {
+  const envelope = hashedEnvelope(parts, asked, command, context);
+  const expected = expectationOf(asked);
+  if (expected === undefined) return parts.requests.execute<Value>(envelope, timeoutOf(context));
+  if (levelOf(parts.groupMember.machine) >= expectationLevel)
+    return parts.requests.execute<Value>({ ...envelope, expected }, timeoutOf(context));
+  // The log cannot check it yet. This check misses only a change between now and the entry.
+  await parts.requests.linearize(timeoutOf(context));
+  const { machine } = parts.groupMember;
+  if (findReply(machine, envelope, 0) === undefined) throwRefusal(expectationRefusal(machine, command, expected));
+  return parts.requests.execute<Value>(envelope, timeoutOf(context));
+}
+
+/** Commits a command that precedes the main one of a request. It has its own id, and the same expectation. */
+export function executeStep(parts: ServiceParts, { expected = null }: Asked, command: Command, context: CallContext) {
+  const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
+  return executeAsked(parts, { request, expected }, command, context);
+}
+
+function expectationOf({ expected }: Asked): Expectation | undefined {
+  const { absent = false, uuid = "", version = "" } = expected ?? {};
+  if (!absent && uuid === "" && version === "") return undefined;
+  return { ...(absent && { isAbsent: true }), ...(uuid !== "" && { uuid }), ...(version !== "" && { version }) };
+}
+
+/** For work outside the log: throws if the workload with this name has another uuid. An empty one allows each. */
+export function requireUuid({ groupMember }: Pick<ServiceParts, "groupMember">, name: string, uuid = ""): void {
+  throwRefusal(otherWorkloadRefusal(groupMember.machine, name, uuid || undefined));
+}
+
+function throwRefusal(refusal: Refused | null): void {
+  if (refusal === null) return;
+  const { code, message } = refusal;
+  throw phrasedError(code, message, code === "OBJECT_CHANGED" ? { next: readAgainAdvice } : {});
 }
 
 /**

@@ -41,15 +41,28 @@ export type Caller =
   | { readonly kind: "web" }
   /**
    * A process on this machine that administers the daemon. It needs no credentials. `mayBeNode`: daemons of this
-   * cluster connect in the same way. `source` is `local:NODE`.
+   * cluster connect in the same way. `source` is `local:NODE`. `author`: see `actingFor`.
    */
-  | { readonly kind: "local"; readonly role: "admin"; readonly mayBeNode?: true; readonly source?: string };
+  | {
+      readonly kind: "local";
+      readonly role: "admin";
+      readonly mayBeNode?: true;
+      readonly source?: string;
+      readonly author?: number;
+    };
 
 export const stranger: Caller = { kind: "stranger" };
 /** The other side of a TCP connection that is not encrypted. */
 export const local: Caller = { kind: "local", role: "admin", mayBeNode: true };
 /** The other side of a connection to the Unix socket of a daemon. */
 export const administrator: Caller = { kind: "local", role: "admin" };
+
+/**
+ * The client that a process of a daemon names in `clientField` while it works for the user with this number, as in a
+ * restore. The events of its requests name that user. Its rights stay those of an administrator, because the daemon has
+ * checked those of the user before. These events have the source `local:NODE` and no credential, unlike the user's own.
+ */
+export const actingFor = (author: number): Caller => ({ kind: "local", role: "admin", author });
 
 /**
  * Header that passes the caller to grpc-js, which serves some calls. `Relay` removes the header from requests of
@@ -59,7 +72,7 @@ export const callerField = "blixard-caller";
 
 /**
  * Header with which a node names the client for whom it calls another node. Only nodes may send it: the node to which
- * the client is connected has checked its role.
+ * the client is connected has checked its role. The one exception is `actingFor`.
  */
 export const clientField = "blixard-for";
 
@@ -85,9 +98,17 @@ export const readCaller = (text: string): Caller => JSON.parse(decodeURIComponen
 /** Returns the client that `caller` names in `clientField`, or null if the caller may not name this one. */
 export function readClient(caller: Caller, text: string): Caller | null {
   const isNode = caller.kind === "node" || (caller.kind === "local" && caller.mayBeNode === true);
-  if (!isNode) return null;
   try {
     const client = readCaller(text);
+    // An administrator keeps its own source, and can name nothing but an author.
+    if (
+      caller.kind === "local" &&
+      client.kind === "local" &&
+      client.author !== undefined &&
+      client.source === undefined
+    )
+      return Number.isSafeInteger(client.author) && client.author > 0 ? { ...caller, author: client.author } : null;
+    if (!isNode) return null;
     if (client.kind === "user") return { ...client, isForwarded: true };
     return client.kind === "local" ? client : null;
   } catch {

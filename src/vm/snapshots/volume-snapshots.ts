@@ -8,7 +8,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, stat, utimes, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { assert } from "../../base/assert.ts";
@@ -208,8 +208,10 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   await refuseExisting(dir, former);
   // This completes an interrupted resync. The volume may be damaged or lost.
   await inspectVolume(dir);
+  let isKept = false;
   try {
-    if (await canBeKept(dir)) {
+    isKept = await canBeKept(dir);
+    if (isKept) {
       await describeSnapshot(dir, former, await readContent(dir, layout));
       await syncDirectory(volumeDirectory(dir));
       await nameAsSnapshot(dir, former);
@@ -220,6 +222,18 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
     await undoReplacement(dir);
     throw error;
   }
+  if (isKept) await dateFormerVolume(snapshotPath(dir, former));
+}
+
+/**
+ * The time of a snapshot is that of its file, which for a former volume is its last write. A file with a further name
+ * keeps that time, because the time identifies the other snapshot. The replacement is complete without this step.
+ */
+async function dateFormerVolume(path: string): Promise<void> {
+  const now = new Date();
+  await stat(path)
+    .then(({ nlink }) => (nlink === 1 ? utimes(path, now, now) : undefined))
+    .catch(ignore("absent", "denied", "disk-full"));
 }
 
 /** Removes `before-` snapshots of a failed `replaceVolume`. They are the volume, and would change with it. */

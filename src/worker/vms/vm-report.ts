@@ -115,5 +115,8 @@ export function ownEnd(exit: VmExit = { how: "unknown", code: null, signal: null
   const { how, code, signal } = exit;
   if (how === "guest-shutdown" || (how === "exited" && code === 0)) return { observed: "stopped", exit, failure: null };
   const program = signal === null ? `it exited with code ${code ?? "unknown"}` : `it was ended by ${signal}`;
-  return { observed: "failed", exit, failure: how === "exited" ? program : `it ended by itself (${how})` };
+  if (how === "exited") return { observed: "failed", exit, failure: program };
+  if (how === "signal") return { observed: "failed", exit, failure: `it was killed by ${signal ?? "a signal"}` };
+  if (how === "unknown") return { observed: "failed", exit, failure: "it has ended, and nothing shows how" };
+  return { observed: "failed", exit, failure: `it ended by itself (${how})` };
 }

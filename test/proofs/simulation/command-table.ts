@@ -187,7 +187,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
     "web-move",
     "web-logout",
   ),
-  ...row(notAboutVms, "access-refused"),
+  ...row(notAboutVms, "access-refused", "access-outcome"),
   ...row(notAboutVms, "network-create", "network-delete"),
   ...row(notAboutVms, "notify-set", "notify-remove", "notify-report", "notify-result"),
   ...row(notAboutVms, "project-create", "project-set", "project-delete"),

@@ -149,8 +149,10 @@ test("events show what a user has done, also calls that change nothing, and keys
   expect((await events("--by", "lena")).split("\n").map((line) => line.split("  ").slice(2).join("  "))).toEqual([
     "user lena logged-in  admin  by lena",
     expect.stringMatching(/^vm seen created  node \S+ .* by lena$/),
-    expect.stringMatching(/^access seen vm-exec  node \S+  by lena$/),
-    "access n1 cluster-backup  by lena",
+    expect.stringMatching(/^access seen vm-exec  node \S+  requested  by lena$/),
+    expect.stringMatching(/^access seen vm-exec  node \S+  done  by lena$/),
+    "access n1 cluster-backup  requested  by lena",
+    "access n1 cluster-backup  done  by lena",
     "key /colour put  version 1  by lena",
     expect.stringMatching(/^access none vm-start  refused: .* \(NOT_FOUND\)  by lena$/),
   ]);

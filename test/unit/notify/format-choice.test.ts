@@ -13,7 +13,17 @@ const noMail = { mailTo: [], mailFrom: "", smtpServer: "", smtpUser: "", smtpPas
 
 /** Returns the format that the target then has. */
 function add(log: MachineLog, webhook: string, more: Partial<SetNotifyTargetRequest> = {}): string {
-  const asked = { request: null, name: "ops", webhook, ...noMail, format: "", authorities: "", everyMs: 0, ...more };
+  const asked = {
+    request: null,
+    expected: null,
+    name: "ops",
+    webhook,
+    ...noMail,
+    format: "",
+    authorities: "",
+    everyMs: 0,
+    ...more,
+  };
   log.accept({ kind: "notify-set", name: name("ops"), settings: settingsOf(log.state, asked) });
   return targetViews(log.state)[0]!.format;
 }

@@ -41,18 +41,18 @@ test.each([
     { "driver.log": `${requestFailed}\n${fenced}\n${requestFailed}\n` },
     `it ended by itself (crash): ${fenced}`,
   ],
-  ["a QEMU that somebody has killed", killed, { ready: "", "driver.log": unrelated }, "it ended by itself (signal)"],
+  ["a QEMU that somebody has killed", killed, { ready: "", "driver.log": unrelated }, "it was killed by SIGKILL"],
   [
     "a QEMU that the daemon has killed for Ceph",
     killed,
     { "driver.log": fenced },
-    `it ended by itself (signal): ${fenced}`,
+    `it was killed by SIGKILL: ${fenced}`,
   ],
   [
     "an adopted QEMU that has vanished",
     { how: "unknown", code: null, signal: null },
     { ready: "", "driver.log": unrelated },
-    `it ended by itself (unknown): its last message, which may be unrelated, was: ${unrelated}`,
+    `it has ended, and nothing shows how: its last message, which may be unrelated, was: ${unrelated}`,
   ],
   [
     "a kernel panic",

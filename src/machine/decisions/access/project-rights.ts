@@ -83,8 +83,9 @@ function commandRefusal(state: MachineState, command: Command, projects: Project
       return unlessOwn(command.subject);
     case "backup-run":
       return command.vm === undefined ? closed : unlessOwn(command.vm);
-    // Only daemons submit this command, to record requests of the user that they have refused.
+    // Only daemons submit these two, to record requests of the user that they have refused or carried out.
     case "access-refused":
+    case "access-outcome":
     case "web-logout":
       return null;
     default:

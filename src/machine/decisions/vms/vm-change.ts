@@ -4,7 +4,7 @@
  */
 
 import type { VmCommand } from "../../model/commands.ts";
-import { firewallMissing } from "../../model/networks/firewall.ts";
+import { firewallMissing, allowAll, allowNone } from "../../model/networks/firewall.ts";
 import { builtInImage } from "../../model/vms/image-record.ts";
 import { accept, isRefusal, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import type { VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
@@ -32,6 +32,7 @@ import { packageMissing, pcProblem } from "./pc.ts";
 import { machineMissing, replicaSupportMissing } from "./processor.ts";
 import { needsNvram } from "../../model/vms/pc-settings.ts";
 import { copyOfSpec } from "./vm-spec.ts";
+import { requestOutcomeLevel } from "../../model/access/request-outcome.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -215,9 +216,19 @@ function eventsFor(state: MachineState, before: VmRecord, after: VmRecord, comma
   const others = differingSettings(withNextSettings(before).spec, wanted).filter((name) => !withOwnEvent.has(name));
   const waiting = levelOf(state) < firstBootLevel ? differingSettings(after.spec, wanted) : pendingSettings(after);
   const [atOnce, later] = [false, true].map((waits) => others.filter((name) => waiting.includes(name) === waits));
-  if (others.length > 0) add(phrase("settings-changed", atOnce?.join(", ") ?? "", later?.join(", ") ?? ""));
+  const change = phrase("settings-changed", atOnce?.join(", ") ?? "", later?.join(", ") ?? "");
+  const namesRules = others.includes("allow") && levelOf(state) >= requestOutcomeLevel;
+  if (others.length > 0) add(namesRules ? withRules(change, withNextSettings(before).spec, wanted) : change);
   if (before.spec.isPinChosen !== after.spec.isPinChosen && !others.includes("failover")) add(phrase("pin-chosen"));
   return events;
+}
+
+function withRules(change: Phrase, { allow: former = [allowAll] }: VmSpec, { allow = [allowAll] }: VmSpec): Phrase {
+  if ([...former, ...allow].some((rule) => rule === allowAll || rule === allowNone))
+    return phrase("firewall-changed", change, allow.join(" "), former.join(" "));
+  const added = allow.filter((rule) => !former.includes(rule));
+  const removed = former.filter((rule) => !allow.includes(rule));
+  return phrase("rules-changed", change, added.join(" "), removed.join(" "));
 }
 
 const withOwnEvent: ReadonlySet<SettingName> = new Set(["cpus", "memory", "label"]);

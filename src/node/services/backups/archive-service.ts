@@ -32,12 +32,12 @@ import { patched } from "../../../machine/model/vms/vm-settings.ts";
 import { mostAncestors } from "../../../machine/decisions/vms/vm-spec.ts";
 import { withDefaultPin } from "../../../machine/decisions/failover/pin-choice.ts";
 import { throwIfRefused } from "../projects/new-vm-rights.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recordedStream } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
 import { replaceDisk } from "./disk-replacement.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { SpareSpace } from "../projects/spare-space.ts";
-import { readAs, requireCluster, timeoutOf } from "../service-parts.ts";
+import { readAs, requireCluster, timeoutOf, requireUuid } from "../service-parts.ts";
 import { chooseSnapshot, searchSnapshots } from "../snapshots/snapshot-search.ts";
 import { type SnapshotCalls, snapshotHandlers } from "../snapshots/snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
@@ -106,18 +106,30 @@ async function* openDiskView(
 ): AsyncGenerator<Init<HeldDisk>> {
   await readAs(parts, { consistent: true }, context);
   const vm = vmNamed(parts, parseWorkload("vm", request.name));
+  requireUuid(parts, vm.spec.name, request.expectedUuid);
   if (request.snapshot !== "") return yield* openSnapshotView(parts, vm, request.snapshot, context);
   const node = request.node === "" ? vm.owner : parts.resolveNode(request.node);
   if (node !== vm.owner) return yield* openCopyView(parts, vm, node, context);
   if (vm.owner === parts.self) {
-    await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    const release = await spare.forReading(vm, context);
-    try {
-      yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request, levelOf(parts.groupMember.machine));
-    } finally {
-      release();
-    }
+    yield* recordedView(parts, vm, context, async function* () {
+      const release = await spare.forReading(vm, context);
+      try {
+        yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request, levelOf(parts.groupMember.machine));
+      } finally {
+        release();
+      }
+    });
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
+}
+
+/** The request has succeeded when the view is open. The worker cannot know what the client makes of the data. */
+function recordedView(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  context: CallContext,
+  open: () => AsyncIterable<Init<HeldDisk>>,
+): AsyncGenerator<Init<HeldDisk>> {
+  return recordedStream(parts, context, { what: "vm-read-disk", subject: vm.spec.name }, open, () => true);
 }
 
 async function* openSnapshotView(
@@ -129,15 +141,16 @@ async function* openSnapshotView(
   const chosen = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
   requireWholeSnapshot(chosen);
   if (chosen.node === parts.self) {
-    await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    const volume = await parts.snapshots.storeOf(vm.uuid, chosen.name);
-    return yield* parts.pointInTimeViews.openSnapshotView(
-      vm,
-      volume,
-      chosen.name,
-      contentOfSnapshot(chosen),
-      context.signal,
-    );
+    return yield* recordedView(parts, vm, context, async function* () {
+      const volume = await parts.snapshots.storeOf(vm.uuid, chosen.name);
+      yield* parts.pointInTimeViews.openSnapshotView(
+        vm,
+        volume,
+        chosen.name,
+        contentOfSnapshot(chosen),
+        context.signal,
+      );
+    });
   }
   yield* forwardStream(parts, chosen.node, context, (worker) =>
     worker.vm.holdDisk({ name: vm.spec.name, snapshot: `${chosen.name}@${chosen.nodeName}` }),
@@ -157,10 +170,8 @@ async function* openCopyView(
     throw new UserError("NOT_FOUND", `node ${node} keeps no copy of the disk of ${titleOf(name)}`, {
       next: `See \`blixard volume list\`.`,
     });
-  if (node === parts.self) {
-    await recordAccess(parts, context, "vm-read-disk", name);
-    return yield* parts.pointInTimeViews.openCopyView(vm, jobClientOf(context));
-  }
+  if (node === parts.self)
+    return yield* recordedView(parts, vm, context, () => parts.pointInTimeViews.openCopyView(vm, jobClientOf(context)));
   yield* forwardStream(parts, node, context, (worker) => worker.vm.holdDisk({ name, node }));
 }
 

@@ -37,9 +37,9 @@ import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
 import type { Handover } from "../../worker/backups/incoming-volumes.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { readAs, requireLevel, timeoutOf, requireUuid } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
@@ -69,6 +69,7 @@ export async function replaceDisk(
   const name = parseWorkload("vm", request.name);
   await readAs(parts, { consistent: true }, context);
   const vm = vmNamed(parts, name);
+  requireUuid(parts, name, request.expectedUuid);
   requireResources(context.caller, vm.spec);
   if (vm.owner !== parts.self) return callOwner(parts, vm, context, (owner) => owner.vm.replaceDisk(request));
   const begun = request.polls ? parts.incomingVolumes.handoverOf(request.uuid) : undefined;
@@ -88,7 +89,6 @@ export async function replaceDisk(
       throw new UserError("CONFLICT", `${titleOf(name)} has changed while its disks were sent`, {
         next: "Its disks were not replaced. Run the command again.",
       });
-    await recordAccess(parts, context, "vm-restore-in-place", name);
     if (Object.keys(planned.changes).length > 0)
       await parts.requests.execute(oneTimeEnvelope({ kind: "vm-set", name, ...planned.changes }), timeoutOf(context));
     return now;
@@ -98,7 +98,9 @@ export async function replaceDisk(
   const restored = { ...layout, disks: disksOf(layout).filter((disk) => !keptDisks.includes(disk.name)) };
   const { user } = jobClientOf(context);
   const handover = parts.incomingVolumes.handOver(request.uuid, sent, (arrived, onBytes) =>
-    parts.snapshots.replace(vm.uuid, arrived, { saved: restored, former, user, prepare, onBytes }),
+    recorded(parts, context, { what: "vm-restore-in-place", subject: name }, () =>
+      parts.snapshots.replace(vm.uuid, arrived, { saved: restored, former, user, prepare, onBytes }),
+    ),
   );
   return { ...answer, ...(await outcomeOf(parts, handover, request.polls ? pollMs : Infinity)) };
 }

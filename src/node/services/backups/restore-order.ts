@@ -29,7 +29,7 @@ export function orderOf(parts: ServiceParts, asked: RestoreBackupRequest, { call
     throw new UserError("INVALID_ARGUMENT", "`inPlace`, `isTest` and the settings of a new VM exclude each other", {
       next: "Send only one of them.",
     });
-  const order = { file, name, inPlace, start, isTest, wishes };
+  const order = { file, name, inPlace, start, isTest, wishes, expectedUuid: asked.expectedUuid || undefined };
   const same = JSON.stringify([clientIdOf(caller, request.client), request.sequence, schedule, order]);
   const id = createHash("sha256").update(same).digest("hex").slice(0, 32);
   // A test ends with the deletion of the VM with this name, so no user may choose it.

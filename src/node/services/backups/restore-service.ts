@@ -17,7 +17,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { DialNode } from "../../host/connections.ts";
 import type { Restore, TargetReadings } from "../../worker/backups/target-readings.ts";
 import { forwardCall } from "../forwarded-call.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recordRequest, type RecordOutcome } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { readAs, requireCluster, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { isOwnFile, mayListFile, requireRestore } from "../projects/backup-rights.ts";
@@ -90,8 +90,19 @@ async function targetOf(parts: Parts, name: string, context: CallContext): Promi
   const schedule = parseName(name, "schedule name");
   const record = parts.groupMember.machine.schedules.get(schedule);
   if (record === undefined) throw missingSchedule(schedule);
-  const { settings, encryption, isUsed = false } = record;
+  const { settings, encryption } = record;
+  const isUsed = settings.local
+    ? hasWritten(parts.groupMember.machine, schedule, parts.self.id)
+    : record.isUsed === true;
   return { schedule, settings, isUsed, ...(encryption && { encryption }) };
+}
+
+/** Whether the state knows of a backup that this worker has written for the schedule. */
+function hasWritten({ backups }: MachineState, schedule: string, node: NodeId): boolean {
+  return backups.keys().some((key) => {
+    const backup = backups.peek(key);
+    return backup?.schedule === schedule && backup.good?.node === node;
+  });
 }
 
 /** Every node chooses the same workers, so each finds the restores that another has begun. */
@@ -199,10 +210,10 @@ function isHidden(scope: ProjectScope | null, schedule: string): boolean {
 /** The process has the rights of the daemon. So those of the caller are checked here, before it changes anything. */
 async function restoreHere(parts: Parts, target: TargetOfSchedule, order: IdentifiedOrder, context: CallContext) {
   const { caller } = context;
-  const { name, inPlace } = order;
+  const { name, inPlace, file } = order;
   const scope = ProjectScope.of(parts.groupMember, caller);
   let isOwn = false;
-  const permit = async (saved: SavedVmHead): Promise<void> => {
+  const permit = async (saved: SavedVmHead): Promise<RecordOutcome> => {
     if (scope !== null) {
       isOwn = isOwnFile(scope, parts.clusterId(), saved);
       requireRestore(scope, parts.clusterId(), saved, order);
@@ -214,7 +225,9 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, order: Identi
       throw new UserError("ALREADY_EXISTS", `VM ${name} exists already`, { next: "Give the new VM another name." });
     if (parts.targetReadings.restores.some((other) => other.name === name && other.state === "running"))
       throw new UserError("CONFLICT", `VM ${name} is being restored already`, { next: "Wait for that restore." });
-    await recordAccess(parts, context, "backup-restore", name);
+    // The reason may name the target, and the users of a project read the events of its VMs.
+    const hidesReason = (): boolean => parts.groupMember.machine.vms.peek(name)?.spec.project !== undefined;
+    return recordRequest(parts, context, { what: "backup-restore", subject: name, part: ["file", file], hidesReason });
   };
   const requester = scope === null ? undefined : { number: scope.user.number, projectIds: scope.projectIds };
   const recheck = (): void => {
@@ -223,7 +236,8 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, order: Identi
     throw new UserError("FORBIDDEN", "a project of the user was deleted during the restore");
   };
   const by = caller.kind === "user" ? caller.name : "@local";
-  const asked = { ...order, team: scope?.projects, by, requester };
+  const author = caller.kind === "user" ? caller.number : undefined;
+  const asked = { ...order, team: scope?.projects, by, author, requester };
   const restore = await parts.targetReadings.restore(target, asked, permit, recheck).catch((error: unknown) => {
     throw isHidden(scope, target.schedule) && !isOwn ? missingSchedule(target.schedule) : error;
   });

@@ -32,9 +32,10 @@ import { phrase, textOf } from "../../../machine/texts/wording.ts";
 import { BackupKey } from "../../../system/backup-key.ts";
 import type { BackupView, ScheduleView, SetScheduleRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import { type Asked, executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { uuidOf } from "../vms/vm-service.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 export type ScheduleHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -109,7 +110,12 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
         schedules: schedules.map((name) => {
           const record = machine.schedules.get(name) as ScheduleRecord;
           const renamedVms = followedVms(machine, record).map(({ spec }) => spec.name);
-          return { ...scheduleView(name, record), id: record.id, renamedVms };
+          return {
+            ...scheduleView(name, record),
+            id: record.id,
+            renamedVms,
+            version: versionOf(machine, "schedule", name),
+          };
         }),
         backups: keys.slice(0, pageRows).map((key) => backupView(machine, key)),
         truncated: keys.length > pageRows,
@@ -163,8 +169,8 @@ async function readKeys(parts: ServiceParts, name: string, context: CallContext)
     throw new UserError("NOT_FOUND", `there is no schedule ${name} with a target in S3 or with encryption`, {
       next: "See `blixard backup list`.",
     });
-  await recordAccess(parts, context, "backup-read-key", name);
-  return { accessKey: s3?.accessKey ?? "", secretKey: s3?.secretKey ?? "", recoveryKey: encryption?.key ?? "" };
+  const keys = { accessKey: s3?.accessKey ?? "", secretKey: s3?.secretKey ?? "", recoveryKey: encryption?.key ?? "" };
+  return recorded(parts, context, { what: "backup-read-key", subject: name }, () => keys);
 }
 
 function needsStoredAccess({ schedule, key }: SetScheduleRequest): boolean {
@@ -238,7 +244,7 @@ function settingsOf(asked: SetScheduleRequest, stored: S3Access | undefined): Sc
 function scheduleView(
   name: string,
   { settings, encryption, isResting }: Pick<ScheduleRecord, "settings" | "encryption" | "isResting">,
-): Omit<ScheduleView, "id" | "renamedVms"> {
+): Omit<ScheduleView, "id" | "renamedVms" | "version"> {
   const {
     all,
     vms = [],

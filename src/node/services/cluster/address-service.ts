@@ -11,7 +11,7 @@ import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { addressChanges, requireVacated, stillThere } from "../../membership/addresses.ts";
 import type { Membership } from "../../membership/membership.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import { type ServiceParts, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 
 export interface AddressParts extends ServiceParts {
@@ -64,16 +64,13 @@ export async function readdress(
   }
   await Promise.all(changes.map((change) => requireVacated(change, nameOf(change.id), keys)));
   if (changes.length === 0) return { configurationIndex: index };
-  await recordAccess(
-    parts,
-    context,
-    "cluster-readdress",
-    changes
-      .map(({ id }) => nameOf(id))
-      .slice(0, 3)
-      .join(", "),
+  const subject = changes
+    .map(({ id }) => nameOf(id))
+    .slice(0, 3)
+    .join(", ");
+  const done = await recorded(parts, context, { what: "cluster-readdress", subject }, () =>
+    parts.membership().changes.readdress(changes, timeoutOf(context)),
   );
-  const done = await parts.membership().changes.readdress(changes, timeoutOf(context));
   return {
     configurationIndex: done.index,
     changed: changes.map(({ id, from, to }) => ({ nodeId: id, name: nameOf(id), formerAddress: from, address: to })),

@@ -29,7 +29,7 @@ import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../m
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { isCheckUnchosen } from "../../../machine/decisions/cluster/trace.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded, recordedStream } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
 import { executeAsked, hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import { backUp, type BackupParts } from "../backups/backup-service.ts";
@@ -153,9 +153,10 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     async removeMember({ node, keepDisks }, context) {
       requireCluster(parts);
       if (keepDisks) requireLevel(parts, formerDiskLevel, "a removed node can bring its disks back");
-      await recordAccess(parts, context, "cluster-remove", node);
       const { changes } = parts.membership();
-      const { id, index } = await changes.remove(node, timeoutOf(context), keepDisks, parts.checkDuty.archive);
+      const { id, index } = await recorded(parts, context, { what: "cluster-remove", subject: node }, () =>
+        changes.remove(node, timeoutOf(context), keepDisks, parts.checkDuty.archive),
+      );
       return { nodeId: id, configurationIndex: index, credentials: heldCredentials(groupMember.machine) };
     },
     ...memberChanges(parts),
@@ -229,8 +230,8 @@ function clusterStreams(
     readCheckpoint: ({ hash }) => readCheckpoint(parts.checkpointStore, hash),
     events: (request, context) => readEvents(parts, request, context),
     async *backup(request, context) {
-      await recordAccess(parts, context, "cluster-backup", parts.self.name);
-      yield* backUp(parts, request, context);
+      const access = { what: "cluster-backup", subject: parts.self.name };
+      yield* recordedStream(parts, context, access, () => backUp(parts, request, context));
     },
   };
 }
@@ -243,24 +244,31 @@ function orders(
   return {
     async secure(_request, context) {
       requireCluster(parts);
-      await recordAccess(parts, context, "cluster-secure", "cluster");
-      const without = await parts.certificates.secure(timeoutOf(context));
+      const without = await recorded(parts, context, { what: "cluster-secure", subject: "cluster" }, () =>
+        parts.certificates.secure(timeoutOf(context)),
+      );
       return { without: without.map(({ name }) => name) };
     },
     async rotateCa({ finish }, context) {
       requireCluster(parts);
-      await recordAccess(parts, context, "cluster-rotate-ca", finish ? "finish" : "cluster");
-      await parts.certificates.rotate(finish, timeoutOf(context));
+      await recorded(parts, context, { what: "cluster-rotate-ca", subject: finish ? "finish" : "cluster" }, () =>
+        parts.certificates.rotate(finish, timeoutOf(context)),
+      );
       return {};
     },
     async raiseLevel({ without, hold }, context) {
       requireCluster(parts);
-      await recordAccess(parts, context, hold ? "cluster-hold-level" : "cluster-upgrade", "cluster");
       const members = without.map((node) => parts.membership().resolve(node).id);
       const level = hold ? parts.levels.next() : parts.levels.targetLevel(members);
-      await requests.changeLevel(
-        hold ? { kind: "hold-level", level } : { kind: "raise-level", level, without: members },
-        timeoutOf(context),
+      await recorded(
+        parts,
+        context,
+        { what: hold ? "cluster-hold-level" : "cluster-upgrade", subject: "cluster" },
+        () =>
+          requests.changeLevel(
+            hold ? { kind: "hold-level", level } : { kind: "raise-level", level, without: members },
+            timeoutOf(context),
+          ),
       );
       return { level };
     },
@@ -269,8 +277,9 @@ function orders(
       const member = node === "" ? null : parts.membership().resolve(node);
       if (isShardName(group)) return transferInShard(parts, group, member, context);
       const to = member?.id ?? null;
-      await recordAccess(parts, context, "cluster-transfer", node || "cluster");
-      return { leaderId: await confirmedTransfer(parts, to, 0.9 * timeoutOf(context)) };
+      const access = { what: "cluster-transfer", subject: node || "cluster" };
+      const transfer = () => confirmedTransfer(parts, to, 0.9 * timeoutOf(context));
+      return { leaderId: await recorded(parts, context, access, transfer) };
     },
   };
 }
@@ -297,8 +306,8 @@ function daemonItself(
     },
     nodeSettings: () => Promise.resolve(parts.reload.settings),
     async reloadNode(_request, context) {
-      await recordAccess(parts, context, "node-reload", parts.self.name, true);
-      return parts.reload.run();
+      const access = { what: "node-reload", subject: parts.self.name, isAlwaysAllowed: true };
+      return recorded(parts, context, access, () => parts.reload.run());
     },
     async announceStop({ withdraw }) {
       if (withdraw) notice.withdraw();
@@ -312,8 +321,10 @@ function daemonItself(
           next: "Try again.",
         });
       notice.announce();
-      await recordAccess(parts, context, "node-stop", parts.self.name, true);
-      if (forRestart) await parts.prepareRestart();
+      // A stopped daemon can record nothing, so the outcome says that the stop begins.
+      await recorded(parts, context, { what: "node-stop", subject: parts.self.name, isAlwaysAllowed: true }, () =>
+        forRestart ? parts.prepareRestart() : undefined,
+      );
       parts.stopSoon("asked to stop");
       const vms = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => !hasNoProcess(vm));
       const namesOf = (wanted: readonly VmRecord[]) => wanted.map(({ spec }) => spec.name);
@@ -369,15 +380,20 @@ function memberChanges(
       requireCluster(parts);
       if (leaving.length === 0 || entering.length === 0)
         throw new UserError("INVALID_ARGUMENT", "name the member that leaves and the one that replaces it");
-      await recordAccess(parts, context, "cluster-replace", `${leaving.join(", ")} by ${entering.join(", ")}`);
       const { changes } = parts.membership();
-      const { index, complete } = await changes.replace(leaving, entering, timeoutOf(context), parts.checkDuty.archive);
+      const { index, complete } = await recorded(
+        parts,
+        context,
+        { what: "cluster-replace", subject: `${leaving.join(", ")} by ${entering.join(", ")}` },
+        () => changes.replace(leaving, entering, timeoutOf(context), parts.checkDuty.archive),
+      );
       return { configurationIndex: index, complete };
     },
     async promoteMember({ node }, context) {
       requireCluster(parts);
-      await recordAccess(parts, context, "cluster-promote", node);
-      const { id, index } = await parts.membership().changes.promote(node, timeoutOf(context));
+      const { id, index } = await recorded(parts, context, { what: "cluster-promote", subject: node }, () =>
+        parts.membership().changes.promote(node, timeoutOf(context)),
+      );
       return { nodeId: id, configurationIndex: index };
     },
     async setVoters(asked, context) {
@@ -398,8 +414,12 @@ function memberChanges(
       requireCluster(parts);
       if (isShardName(asked.group))
         return preferInShard(parts, asked, asked.node === "" ? null : parts.membership().resolve(asked.node), context);
-      await recordAccess(parts, context, "cluster-prefer", asked.node || (asked.region === "" ? "none" : "a region"));
-      return preferLeader(parts, parts.membership().changes, asked, context);
+      return recorded(
+        parts,
+        context,
+        { what: "cluster-prefer", subject: asked.node || (asked.region === "" ? "none" : "a region") },
+        () => preferLeader(parts, parts.membership().changes, asked, context),
+      );
     },
   };
 }

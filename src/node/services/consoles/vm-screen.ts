@@ -7,7 +7,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { relayedStream } from "./relayed-stream.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import { requireCluster } from "../service-parts.ts";
 import { adoptedVm, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";
@@ -32,7 +32,7 @@ export async function* screenOf(
       node: parts.self,
       next: `Only VMs that run and boot from a disk image have one. For others: \`blixard vm console ${request.name}\`.`,
     });
-  await recordAccess(parts, context, "vm-vnc", vm.spec.name).catch((error: unknown) => {
+  await recorded(parts, context, { what: "vm-vnc", subject: vm.spec.name }, () => screen).catch((error: unknown) => {
     screen.destroy();
     throw error;
   });

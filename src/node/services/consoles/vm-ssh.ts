@@ -14,7 +14,7 @@ import type { VmExecChunk, VmSshRequest } from "../../../transport/messages.gene
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { connectOnBridge } from "../../../vm/qemu/network/bridge-port.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { requireCluster } from "../service-parts.ts";
 import { relayedStream } from "./relayed-stream.ts";
@@ -48,8 +48,9 @@ export async function* sshOf(
     return yield* askOwner(parts, vm, context, (owner, options) =>
       inputs.relay(session, owner, owner.vm.ssh(request, options)),
     );
-  await recordAccess(parts, context, "vm-ssh", name);
-  const guest = await connectInTime(parts, vm, waitMs, context.signal);
+  const guest = await recorded(parts, context, { what: "vm-ssh", subject: name }, () =>
+    connectInTime(parts, vm, waitMs, context.signal),
+  );
   yield* relayedStream(inputs, session, guest, context.signal);
 }
 

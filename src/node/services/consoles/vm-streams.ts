@@ -12,7 +12,7 @@ import type { Init } from "../../../transport/wire.ts";
 import type { GuestOutput } from "../../../vm/driver.ts";
 import { callAndClose, streamAndClose } from "../../host/member-call.ts";
 import type { GuestConsole } from "../../worker/local-vms.ts";
-import { type ConsoleRecords, recordAccess } from "../logins/access-record.ts";
+import { type ConsoleRecords, recordedStream } from "../logins/access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { requireHostAccess } from "./host-access.ts";
 import { requireCluster, timeoutOf } from "../service-parts.ts";
@@ -34,7 +34,7 @@ export async function* execOf(
   requireCluster(parts);
   const vm = await adoptedVm(parts, request.name);
   requireHostAccess(context.caller, vm.spec.driver);
-  const { argv, timeoutMs, session } = request;
+  const { session } = request;
   if (vm.owner !== parts.self)
     return yield* askOwner(parts, vm, context, (owner, options) =>
       inputs.relay(session, owner, owner.vm.exec(request, options)),
@@ -49,7 +49,19 @@ export async function* execOf(
       next,
     });
   }
-  await recordAccess(parts, context, "vm-exec", vm.spec.name);
+  // An error may quote the command.
+  const access = { what: "vm-exec", subject: vm.spec.name, hidesReason: () => true };
+  yield* recordedStream(parts, context, access, () => execHere(parts, inputs, handle, request, context));
+}
+
+async function* execHere(
+  parts: VmServiceParts,
+  inputs: ExecInputs,
+  handle: GuestConsole,
+  request: VmExecRequest,
+  context: CallContext,
+): AsyncIterable<Init<VmExecChunk>> {
+  const { argv, timeoutMs, session } = request;
   const late = timeoutMs === 0 ? null : AbortSignal.timeout(timeoutMs);
   const signal = late === null ? context.signal : AbortSignal.any([context.signal, late]);
   try {
@@ -82,8 +94,7 @@ export async function typeAt(
   requireHostAccess(context.caller, vm.spec.driver);
   if (vm.owner === parts.self) {
     const handle = await runningHere(parts, vm);
-    await records.record(parts, context, vm);
-    return handle.type(request.data);
+    return records.record(parts, context, vm, async () => handle.type(request.data));
   }
   await callOwner(parts, vm, context, (owner) => owner.vm.type(request));
 }

@@ -1,12 +1,10 @@
 /** `vm start --accept-data-loss`: lets a VM start without its volume, which is on a worker that does not answer. */
 
-import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { chooseSource } from "../../../machine/decisions/disks/data-loss.ts";
 import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import { placeAtCopy } from "../../../machine/decisions/placement/placement.ts";
 import { isRefusal } from "../../../machine/model/decision.ts";
-import type { Command } from "../../../machine/model/commands.ts";
 import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
@@ -19,7 +17,7 @@ import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { callRoll } from "../../membership/roll-call.ts";
 import { salvageAtOwner } from "./damage-service.ts";
-import { executeAsked, memberTimeOf, readAs } from "../service-parts.ts";
+import { executeStep, memberTimeOf, readAs, requireUuid } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
 
@@ -33,13 +31,14 @@ export async function giveUpVolume(
   requireVolumeLevel(parts);
   const { machine } = parts.groupMember;
   const vm = getVm(machine, parseWorkload("vm", request.name));
+  requireUuid(parts, request.name, request.expected?.uuid);
   if (vm?.disk === "shared")
     return `VM ${vm.spec.name} loses nothing: its disks are in the pool ${presentPoolOf(vm)}, and on no worker`;
   if (vm?.disk !== "made" && vm?.disk !== "given-up") return "";
   const { name } = vm.spec;
   const inSync = copyInSync(machine, vm)?.node;
   const isLost = isExpired(machine, vm.owner);
-  if (!isLost && isStartBlocked(machine, vm)) return chooseAfterRecovery(parts, vm, request.from, context);
+  if (!isLost && isStartBlocked(machine, vm)) return chooseAfterRecovery(parts, vm, request, context);
   const salvaged = isLost || request.from !== "" ? "" : await salvageAtOwner(parts, vm, context);
   if (salvaged !== "") return salvaged;
   if (inSync !== undefined && (!isLost || isAlive(machine, inSync)))
@@ -48,7 +47,7 @@ export async function giveUpVolume(
   const from = isLost ? sourceOf(machine, vm, request.from === "" ? undefined : parts.resolveNode(request.from)) : null;
   if (from !== null) await requireAnswer(parts, vm, from, context);
   const named = from !== null && levelOf(machine) >= copyOrderLevel ? { from } : {};
-  await execute(parts, { kind: "volume-give-up", name, ...named }, context);
+  await executeStep(parts, request, { kind: "volume-give-up", name, ...named }, context);
   const source = from === null ? "with an empty disk" : `from the copy on ${workerName(machine, from)}`;
   return `VM ${name} starts ${source}; its disk on ${workerName(machine, vm.owner)} is kept`;
 }
@@ -57,24 +56,20 @@ export async function giveUpVolume(
 async function chooseAfterRecovery(
   parts: VmServiceParts,
   vm: VmRecord,
-  named: string,
+  request: VmNameRequest,
   context: CallContext,
 ): Promise<string> {
+  const named = request.from;
   const { machine } = parts.groupMember;
   const { name } = vm.spec;
   const worker = workerName(machine, vm.owner);
   const from = named === "" ? (vm.source ?? vm.owner) : parts.resolveNode(named);
   if (from === vm.owner && vm.disk === "made") {
-    await execute(parts, { kind: "former-settle", name, uuid: vm.uuid, isAccepted: true }, context);
+    await executeStep(parts, request, { kind: "former-settle", name, uuid: vm.uuid, isAccepted: true }, context);
     return `VM ${name} starts with its disk on ${worker}, although a former worker may have a newer one`;
   }
-  await execute(parts, { kind: "volume-give-up", name, from }, context);
+  await executeStep(parts, request, { kind: "volume-give-up", name, from }, context);
   return `VM ${name} starts from the copy on ${workerName(machine, from)}; its disk on ${worker} is kept`;
-}
-
-async function execute(parts: VmServiceParts, command: Command, context: CallContext): Promise<void> {
-  const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
-  await executeAsked(parts, { request }, command, context);
 }
 
 /** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */

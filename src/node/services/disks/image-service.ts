@@ -38,6 +38,7 @@ import type { LocalImages, ImageProgress as Progress } from "../../worker/local-
 import { forwardStream } from "../forwarded-call.ts";
 import { type Asked, executeAsked, readAs, requireCluster, type ServiceParts } from "../service-parts.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 export interface ImageServiceParts extends ServiceParts {
   readonly self: NodeId;
@@ -192,6 +193,7 @@ function viewOf({ groupMember }: ImageServiceParts, image: ImageRecord, vms: rea
   return {
     name,
     digest,
+    version: versionOf(groupMember.machine, "image", name),
     createdIndex,
     origin,
     manifest: JSON.stringify(manifest),

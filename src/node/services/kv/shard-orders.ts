@@ -17,7 +17,7 @@ import type { CallContext } from "../../../transport/service.ts";
 import { all } from "../../../shell/task.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { shardNamed } from "./shard-service.ts";
 import { treeSizeOf } from "../views.ts";
@@ -59,10 +59,10 @@ export async function transferInShard(
 ): Promise<TransferLeadershipResponse> {
   const { keys } = parts.shards;
   const { shard } = ledBy(parts.groupMember.machine, group, member);
-  await recordAccess(parts, context, "cluster-transfer", member === null ? group : `${group} to ${member.name}`);
+  const subject = member === null ? group : `${group} to ${member.name}`;
   const question = { kind: "transfer", to: member?.id ?? null } as const;
-  const leader = await promiseOf(
-    keys.persist(timeoutOf(context), (leftMs) => keys.calls.attempt(shard, question, leftMs)),
+  const leader = await recorded(parts, context, { what: "cluster-transfer", subject }, () =>
+    promiseOf(keys.persist(timeoutOf(context), (leftMs) => keys.calls.attempt(shard, question, leftMs))),
   );
   return { leaderId: leader ?? "" };
 }
@@ -79,9 +79,11 @@ export async function preferInShard(
     });
   await parts.requests.linearize(timeoutOf(context));
   const { shard } = ledBy(parts.groupMember.machine, group, member);
-  await recordAccess(parts, context, "cluster-prefer", `${member?.name ?? "none"} in ${group}`);
+  const subject = `${member?.name ?? "none"} in ${group}`;
   const command = { kind: "shard-prefer", shard, node: member?.id ?? null } as const;
-  const { index } = await parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context));
+  const { index } = await recorded(parts, context, { what: "cluster-prefer", subject }, () =>
+    parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context)),
+  );
   return { nodeId: member?.id ?? "", configurationIndex: index, region };
 }
 

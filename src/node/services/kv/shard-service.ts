@@ -10,7 +10,7 @@ import type { Sharding } from "../../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { recoveryOf } from "../../../shell/shards/shard-recovery.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import {
   executeAsked,
   hashedEnvelope,
@@ -41,8 +41,9 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
       const command = recoveryOf(record, survivors, groupMember.raft.self, asked.empty);
       if (!asked.dryRun) {
         const envelope = hashedEnvelope(parts, asked, command, context);
-        await recordAccess(parts, context, "cluster-recover", asked.group);
-        await requests.execute(envelope, timeoutOf(context));
+        await recorded(parts, context, { what: "cluster-recover", subject: asked.group }, () =>
+          requests.execute(envelope, timeoutOf(context)),
+        );
       }
       return { founderId: command.founder, survivors: survivors.map((one) => ({ ...one, nodeId: one.node })) };
     },

@@ -33,6 +33,7 @@ import { clientEnvelope, withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { type WebParts, welcomeLink } from "./web-service.ts";
 import { askedProjects } from "../projects/asked-projects.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 export type UserServiceParts = WebParts;
 
@@ -61,6 +62,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
       const freshness = await readAs(parts, read, context);
       const users = listUsers(groupMember.machine).map(({ name, keys, user }) => ({
         name,
+        version: versionOf(groupMember.machine, "user", name),
         role: user.role,
         projects: user.projects,
         keys,

@@ -1,6 +1,7 @@
 /** Handlers for the targets of notifications. */
 
 import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
 import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/cluster/incident-record.ts";
@@ -16,8 +17,9 @@ import type { NotifyTargetView, SetNotifyTargetRequest } from "../../../transpor
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import { deliverBy } from "../../host/notify-process.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import { type Asked, executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 export type NotifyHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -47,8 +49,15 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
       const settings = settingsOf(groupMember.machine, asked);
       if (settings.format !== undefined || settings.authorities !== undefined)
         requireLevel(parts, targetOptionLevel, "a target can have a format and certificate authorities");
+      const before = groupMember.machine.targets.get(name)?.settings;
       const answer = await execute(asked, { kind: "notify-set", name, settings }, context);
-      return { ...answer, target: settingsView(name, settings) };
+      // A repeated request finds the settings of its first attempt.
+      const isReplaced = before !== undefined && !isDeepStrictEqual(before, settings);
+      return {
+        ...answer,
+        target: settingsView(name, settings),
+        replaced: isReplaced ? settingsView(name, before) : null,
+      };
     },
     removeNotifyTarget: async (asked, context) =>
       execute(asked, { kind: "notify-remove", name: nameOf(asked) }, context),
@@ -60,12 +69,13 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
         throw new UserError("NOT_FOUND", `there is no notification target ${name}`, {
           next: "See `blixard notify list`.",
         });
-      await recordAccess(parts, context, "notify-test", name);
-      const message = testMessage(parts.clusterId(), config.name, randomUUID(), Date.now());
-      const { failure } = await deliverBy(config.notifyCommand, { settings, message });
-      if (failure === null) return { nodeName: config.name };
-      throw new UserError("FAILED", `${config.name} could not notify ${destinationOf(settings)}: ${failure}`, {
-        next: `Correct the target with \`blixard notify add ${name}\`. Every voter must be able to reach it.`,
+      return recorded(parts, context, { what: "notify-test", subject: name }, async () => {
+        const message = testMessage(parts.clusterId(), config.name, randomUUID(), Date.now());
+        const { failure } = await deliverBy(config.notifyCommand, { settings, message });
+        if (failure === null) return { nodeName: config.name };
+        throw new UserError("FAILED", `${config.name} could not notify ${destinationOf(settings)}: ${failure}`, {
+          next: `Correct the target with \`blixard notify add ${name}\`. Every voter must be able to reach it.`,
+        });
       });
     },
     async listNotifyTargets({ read }, context) {
@@ -93,7 +103,10 @@ export function settingsOf(machine: MachineState, asked: SetNotifyTargetRequest)
   return format === "json" ? settings : { ...settings, format };
 }
 
-function settingsView(name: string, settings: TargetSettings): Omit<NotifyTargetView, "unsent" | "failure"> {
+function settingsView(
+  name: string,
+  settings: TargetSettings,
+): Omit<NotifyTargetView, "unsent" | "failure" | "version"> {
   const { webhook, format, everyMs, authorities } = settings;
   return {
     name,
@@ -112,6 +125,11 @@ export function targetViews(machine: MachineState): readonly NotifyTargetView[] 
   return machine.targets.keys().map((name) => {
     const { settings, sentIndex, failure = "" } = machine.targets.get(name) as TargetRecord;
     const unsent = changes.filter(({ index }) => index > sentIndex).length;
-    return { ...settingsView(name, settings), unsent, failure };
+    return {
+      ...settingsView(name, settings),
+      unsent,
+      failure,
+      version: versionOf(machine, "notification target", name) ?? "",
+    };
   });
 }

@@ -17,6 +17,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { Init } from "../../../transport/wire.ts";
 import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { type ClaimParts, knownNodes, refuseNodeInPool } from "../vms/node-claims.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 export type NetworkHandlers = Pick<ServiceHandlers["cluster"], "createNetwork" | "deleteNetwork" | "listNetworks">;
 
@@ -63,6 +64,7 @@ function viewOf(machine: MachineState, network: NetworkRecord): Init<NetworkView
   return {
     name,
     number,
+    version: versionOf(machine, "network", name),
     vms: machine.networkVms.get(name)?.size ?? 0,
     addresses: last - first + 1,
     absent,

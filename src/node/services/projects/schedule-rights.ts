@@ -30,7 +30,16 @@ export function ownSchedule(scope: ProjectScope, view: Init<ScheduleView>): read
   const schedule = scope.machine.schedules.peek(name);
   if (schedule === undefined || !maySeeSchedule(scope, name)) return [];
   const renamedVms = (view.renamedVms ?? []).filter((vm) => scope.hasName(vm));
-  return [{ ...view, vms: ownNames(scope, schedule), renamedVms, project: scope.hasProject(project) ? project : "" }];
+  // The version covers the names of foreign VMs.
+  return [
+    {
+      ...view,
+      version: "",
+      vms: ownNames(scope, schedule),
+      renamedVms,
+      project: scope.hasProject(project) ? project : "",
+    },
+  ];
 }
 
 /** A hidden schedule gets the same refusal as one that does not exist. */

@@ -52,7 +52,7 @@ export class LogRefusals {
 }
 
 function hasEvents({ command: { kind } }: Envelope): boolean {
-  return !kind.startsWith("kv-") && kind !== "batch-begin" && kind !== "access-refused";
+  return !kind.startsWith("kv-") && kind !== "batch-begin" && kind !== "access-refused" && kind !== "access-outcome";
 }
 
 /** A request takes its part of the budget in advance, because thousands may be under way at once. */

@@ -16,7 +16,7 @@ import {
 import { disksOf, type Volume } from "../../../machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import type { SnapshotProgress, SnapshotView } from "../../../transport/messages.generated.ts";
+import type { SnapshotProgress, SnapshotView, SnapshotRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { datedName, requireWholeSnapshot, contentOfSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
@@ -25,7 +25,7 @@ import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
 import type { OnBytes } from "../../worker/backups/snapshots.ts";
 import { timeoutOf } from "../service-parts.ts";
-import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
+import { chooseSnapshot, searchSnapshots, withTime } from "./snapshot-search.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { hasGrownFrom } from "../../../machine/model/disks/layout-note.ts";
@@ -74,7 +74,7 @@ export function rollbackEffects(
 export async function rollBack(
   parts: VmServiceParts,
   vm: VmRecord,
-  label: string,
+  { snapshot: label, expectedCreatedMs }: SnapshotRequest,
   onBytes: OnBytes,
   context: CallContext,
 ): Promise<Init<SnapshotProgress>> {
@@ -82,7 +82,7 @@ export async function rollBack(
     throw new UserError("WRONG_STATE", `${titleOf(vm.spec.name)} must be stopped before its disk is replaced`, {
       next: `Run \`blixard vm stop ${vm.spec.name} --wait\`.`,
     });
-  const snapshot = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
+  const snapshot = withTime(chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label), expectedCreatedMs);
   requireWholeSnapshot(snapshot);
   const present = unchangedVm(parts, vm);
   const saved = savedLayout(parts.groupMember.machine, present, snapshot);

@@ -11,6 +11,8 @@ import { type PlacedSnapshot, RemoteSnapshots } from "../../worker/backups/remot
 import { memberTimeOf } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
+import { phrase, phrasedError } from "../../../machine/texts/wording.ts";
+import { readAgainAdvice } from "../../../machine/model/expectation.ts";
 
 export interface FoundSnapshot extends PlacedSnapshot {
   readonly nodeName: string;
@@ -112,4 +114,10 @@ export function chooseSnapshot({ found, unreachable }: Search, vm: VmRecord, lab
     `snapshot ${name} of ${title} may be on worker ${silent.nodeName}, which does not answer: ${silent.error.message}`,
     { node: silent.node, next: `Nothing was changed. Try again when ${silent.nodeName} is back. ${list}` },
   );
+}
+
+/** Returns the snapshot, or throws if it is not the one that the caller has read. The time 0 allows each. */
+export function withTime<Snapshot extends PlacedSnapshot>(snapshot: Snapshot, expectedMs: number): Snapshot {
+  if (expectedMs === 0 || snapshot.createdMs === expectedMs) return snapshot;
+  throw phrasedError("OBJECT_CHANGED", phrase("name-reused", `snapshot ${snapshot.name}`), { next: readAgainAdvice });
 }

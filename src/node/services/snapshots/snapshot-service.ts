@@ -19,10 +19,10 @@ import { titleOf } from "../../../base/workload-name.ts";
 import { isUuid } from "../../../vm/vm-name.ts";
 import { reportUntil } from "../../worker/backups/heartbeat.ts";
 import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
-import { recordAccess } from "../logins/access-record.ts";
+import { recorded } from "../logins/access-record.ts";
 import type { SpareSpace } from "../projects/spare-space.ts";
-import { readAs } from "../service-parts.ts";
-import { chooseSnapshot, copiesOf, isStorageError, searchSnapshots, withLabels } from "./snapshot-search.ts";
+import { readAs, requireUuid } from "../service-parts.ts";
+import { chooseSnapshot, copiesOf, isStorageError, searchSnapshots, withLabels, withTime } from "./snapshot-search.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
@@ -48,10 +48,15 @@ export function snapshotHandlers(parts: VmServiceParts, spare: SpareSpace): Pick
       await readAs(parts, { consistent: true }, context);
       const vm = vmNamed(parts, parseWorkload("vm", request.name));
       const { action, snapshot } = request;
+      requireUuid(parts, vm.spec.name, request.expectedUuid);
       // The owner is not needed to delete a snapshot whose worker is named.
       if (vm.owner === parts.self || (action === "delete" && splitSnapshotName(snapshot).worker !== undefined)) {
-        if (actions.includes(action)) await recordAccess(parts, context, `snapshot-${action}`, vm.spec.name);
-        yield* withProgress((onBytes) => change(parts, spare, vm, request, onBytes, context));
+        if (!actions.includes(action)) throw unknownAction(action);
+        const access = { what: `snapshot-${action}`, subject: vm.spec.name, part: ["snapshot", snapshot] } as const;
+        // The work may outlast the stream, and then still gets its outcome.
+        yield* withProgress((onBytes) =>
+          recorded(parts, context, access, () => change(parts, spare, vm, request, onBytes, context)),
+        );
       } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.changeSnapshot(request, options));
     },
     async listLocalSnapshots(request) {
@@ -110,10 +115,11 @@ async function change(
   parts: VmServiceParts,
   spare: SpareSpace,
   vm: VmRecord,
-  { snapshot, action }: SnapshotRequest,
+  request: SnapshotRequest,
   onBytes: OnBytes,
   context: CallContext,
 ): Promise<Init<SnapshotProgress>> {
+  const { snapshot, action, expectedCreatedMs } = request;
   const { snapshots, self } = parts;
   const remote = new RemoteSnapshots(parts.dialNode);
   const name = parseName(action === "create" ? snapshot : splitSnapshotName(snapshot).name, "snapshot name");
@@ -134,19 +140,23 @@ async function change(
       return { done: true, frozen, warning };
     }
     case "restore":
-      return spare.forSnapshot(vm, context, () => rollBack(parts, vm, snapshot, onBytes, context));
+      return spare.forSnapshot(vm, context, () => rollBack(parts, vm, request, onBytes, context));
     case "move":
       await moveSnapshotHere(parts, vm, snapshot, context);
       return { done: true };
     case "delete": {
       const search = await searchSnapshots(parts, vm, context);
-      for (const copy of copiesOf(search.found, chooseSnapshot(search, vm, snapshot)))
+      for (const copy of copiesOf(search.found, withTime(chooseSnapshot(search, vm, snapshot), expectedCreatedMs)))
         await (copy.node === self ? snapshots.remove(vm.uuid, name, copy.createdMs) : remote.remove(copy));
       return { done: true };
     }
     default:
-      throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(action)} is not an action on a snapshot`);
+      throw unknownAction(action);
   }
+}
+
+function unknownAction(action: string): UserError {
+  return new UserError("INVALID_ARGUMENT", `${JSON.stringify(action)} is not an action on a snapshot`);
 }
 
 /** A worker that does not answer does not prevent a snapshot, although it may have one of this name. */

@@ -11,6 +11,7 @@ import { noUsage } from "../../../machine/state/views.ts";
 import type { ProjectRequest, ProjectResource, ProjectView } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 export type ProjectHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -77,6 +78,7 @@ function viewOf(machine: MachineState, name: string): ProjectView {
   const usage = machine.projectUsage.get(name) ?? noUsage;
   return {
     name,
+    version: versionOf(machine, "project", name) ?? "",
     id: limits.identity?.id ?? "",
     createdMs: limits.identity?.createdMs ?? 0,
     ports: limits.ports ?? "",

@@ -44,7 +44,15 @@ import type { JobsHere } from "../../worker/jobs-here.ts";
 import { jobViews } from "./vm-jobs.ts";
 import { guestField, movableGuest } from "./guest-machine.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import { executeAsked, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import {
+  executeAsked,
+  memberTimeOf,
+  readAs,
+  requireCluster,
+  requireLevel,
+  timeoutOf,
+  executeStep,
+} from "../service-parts.ts";
 import type { Asked } from "../service-parts.ts";
 import { slicesOf } from "../slices.ts";
 import type { VmHere } from "../../peers.ts";
@@ -64,7 +72,6 @@ import { silences } from "../workers/worker-health.ts";
 import { freshness } from "../../requests/freshness.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 import { withStopTimeout } from "./new-vm-stop-timeout.ts";
-import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { localMoveOf } from "../disks/storage-move.ts";
 import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
@@ -72,6 +79,7 @@ import { derivedUuid } from "../../../system/derived-uuid.ts";
 import { phraseField } from "../../../base/phrase.ts";
 import { standardText } from "../../../machine/texts/wording.ts";
 import { qemuWarnings } from "./qemu-warnings.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
@@ -209,11 +217,11 @@ async function migrateVm(
     (pool && localMoveOf(parts.groupMember.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ??
     [];
   if (first !== undefined) {
-    const { machine } = parts.groupMember;
     const before = vmNamed(parts, name);
-    if (last !== undefined)
-      await parts.requests.execute(clientEnvelope(machine, first, context.caller), timeoutOf(context));
-    const moved = await changeVm(parts, request, last ?? first, context);
+    if (last !== undefined) await executeStep(parts, request, first, context);
+    // The first step has changed the version.
+    const expected = last === undefined ? request.expected : request.expected && { ...request.expected, version: "" };
+    const moved = await changeVm(parts, { ...request, expected }, last ?? first, context);
     return { ...moved, notes: pinNotes(parts.groupMember.machine, before, vmNamed(parts, name)) };
   }
   await refuseMigrationFromVolume(parts, name, place.to);
@@ -392,6 +400,7 @@ function respond(
     vm: {
       ...view,
       observed,
+      version: versionOf(groupMember.machine, "workload", name),
       doing: here.doing,
       jobs: jobViews(groupMember.machine, vm, here),
       advice: standardText(advice),

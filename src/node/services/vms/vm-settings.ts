@@ -14,7 +14,7 @@ import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
 import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guests/guest-image.ts";
 import { fitDisks } from "../disks/guest-disks.ts";
 import { refuseLostFailover } from "../disks/volume-refusals.ts";
-import { hashedEnvelope, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { accessSettings, type NotInForce, verdictOn } from "../../../machine/model/vms/not-in-force.ts";
 import { notInForceIn } from "../views.ts";
 import { awaitAccess } from "./access-wait.ts";
@@ -81,10 +81,7 @@ export async function setVm(
     ...patch,
   });
   await refuseLostFailover(parts, command, memberTimeOf(context));
-  const { index, value } = await parts.requests.execute<VmAnswered>(
-    hashedEnvelope(parts, request, command, context),
-    timeoutOf(context),
-  );
+  const { index, value } = await executeAsked<VmAnswered>(parts, request, command, context);
   const vm = vmNamed(parts, name);
   const { next, spec } = vm;
   const hasOtherDisks = patch.volumes !== undefined || patch.settings?.cdrom !== undefined;

@@ -306,6 +306,7 @@ function viewOf(machine: MachineState, worker: Worker): Init<WorkerView> {
     leftSnapshots,
     drain,
     leaseExpired: isExpired(machine, node),
+    isConfirmedOff: machine.leases.get(node)?.off !== undefined,
     ...copyWarnings(machine, worker.worker),
   };
 }

@@ -33,6 +33,8 @@ export interface Restore extends RestoreOrder {
   result: RestoreResult;
 }
 
+type OnEnd = (failure?: { readonly error: unknown }) => Promise<void>;
+
 /** These two limits bound the number of processes, even if a network share hangs. */
 const mostListings = 4;
 const mostRestores = 2;
@@ -74,20 +76,21 @@ export class TargetReadings {
 
   /**
    * Resolves when the file is open, and `permit` has accepted its VM. Until then nothing is changed. The restore ends
-   * if `recheck` throws, which is called at each step.
+   * if `recheck` throws, which is called at each step. `permit` returns the function that is called at the end.
    */
   restore(
     target: TargetOfSchedule,
     asked: RestoreOrder & Pick<Restore, "id" | "by" | "requester">,
-    permit: (saved: SavedVmHead) => Promise<void>,
+    permit: (saved: SavedVmHead) => Promise<OnEnd>,
     recheck: () => void = () => {},
   ): Promise<Restore> {
     const { id, by, requester, ...order } = asked;
     const begin = async (): Promise<Restore> => {
       const reader = this.#start({ ...target, restore: order });
+      let onEnd: OnEnd;
       try {
         const line = await reader.next();
-        await permit(present(line.kind === "asks" ? line : undefined, "the question of a restore"));
+        onEnd = await permit(present(line.kind === "asks" ? line : undefined, "the question of a restore"));
       } catch (error) {
         reader.kill();
         throw error;
@@ -96,7 +99,7 @@ export class TargetReadings {
       const facts = { ...order, id, by, requester, schedule: target.schedule, begunMs: Date.now() };
       const restore: Restore = { ...facts, state: "running", text: "", result: { notes: [] } };
       this.#keep(restore);
-      void follow(reader, restore, recheck);
+      void follow(reader, restore, recheck, onEnd);
       return restore;
     };
     const begun = this.#beginnings.get(id) ?? begin();
@@ -127,7 +130,7 @@ export class TargetReadings {
   }
 }
 
-async function follow(reader: TargetProcess, restore: Restore, recheck: () => void): Promise<void> {
+async function follow(reader: TargetProcess, restore: Restore, recheck: () => void, onEnd: OnEnd): Promise<void> {
   try {
     let line = await reader.next();
     for (; line.kind === "progress"; line = await reader.next()) {
@@ -135,8 +138,11 @@ async function follow(reader: TargetProcess, restore: Restore, recheck: () => vo
       restore.text = line.text;
     }
     const result = present(line.kind === "restored" ? line : undefined, "the end of a restore");
+    await onEnd();
     Object.assign(restore, { state: "done", text: "", result });
   } catch (error) {
+    reader.kill();
+    await onEnd({ error });
     const code = error instanceof UserError ? error.code : "FAILED";
     Object.assign(restore, { state: "failed", text: withAdvice(error), code });
     if (error instanceof UserError && error.phrase !== undefined)

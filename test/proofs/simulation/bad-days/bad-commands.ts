@@ -86,7 +86,7 @@ const drain = (how: { live?: true; asserted?: string }): Row => ({
 
 const migrate = (live: boolean): Row => ({
   give: ({ daemon, request, aim }) =>
-    daemon.vm.migrate({ request, name, to: aim.member.name, live, storage: "" }, context),
+    daemon.vm.migrate({ request, name, to: aim.member.name, live, storage: "", expected: null }, context),
   // A move to a worker that fails is given up, with a reason.
   means: (day, aim) =>
     waitsForVictim(day) ||
@@ -97,7 +97,10 @@ const migrate = (live: boolean): Row => ({
 const start = (acceptDataLoss: boolean, namesCopy = false): Row => ({
   ...(namesCopy ? { purpose: "newest data" } : { hasNoAim: true }),
   give: ({ daemon, request, aim }) =>
-    daemon.vm.start({ request, name, acceptDataLoss, from: namesCopy ? aim.member.name : "", uuid: "" }, context),
+    daemon.vm.start(
+      { request, name, acceptDataLoss, from: namesCopy ? aim.member.name : "", uuid: "", expected: null },
+      context,
+    ),
   means: (day) => runsOnLiving(day) || (!acceptDataLoss && waitsForVictim(day)),
 });
 
@@ -200,7 +203,8 @@ export const rows: Readonly<Record<string, Row>> = {
   "vm start db --accept-data-loss --from NODE": start(true, true),
   "vm restart db": {
     hasNoAim: true,
-    give: ({ daemon, request }) => daemon.vm.restart({ request, name, force: true, graceMs: 0 }, context),
+    give: ({ daemon, request }) =>
+      daemon.vm.restart({ request, name, force: true, graceMs: 0, expected: null }, context),
     means: (day) => runsOnLiving(day) || waitsForVictim(day),
   },
   "vm set db --replicas 1": {
@@ -220,7 +224,7 @@ export const rows: Readonly<Record<string, Row>> = {
     hasNoAim: true,
     purpose: "all data",
     give: ({ daemon, request }) =>
-      daemon.vm.delete({ request, name, acceptDataLoss: false, from: "", uuid: "" }, context),
+      daemon.vm.delete({ request, name, acceptDataLoss: false, from: "", uuid: "", expected: null }, context),
     means: ({ vm }) => vm === undefined,
   },
 };

@@ -3,11 +3,14 @@ import { UserError } from "../../../../../src/base/errors.ts";
 import type { Envelope } from "../../../../../src/machine/model/commands.ts";
 import { auditLevel } from "../../../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
-import { ConsoleRecords, recordAccess } from "../../../../../src/node/services/logins/access-record.ts";
+import { ConsoleRecords, recorded, recordedStream } from "../../../../../src/node/services/logins/access-record.ts";
 import type { ServiceParts } from "../../../../../src/node/services/service-parts.ts";
 import { type Caller, local } from "../../../../../src/transport/access/caller.ts";
 import { MachineLog } from "../../../machine/machine-log.ts";
+import { requestOutcomeLevel } from "../../../../../src/machine/model/access/request-outcome.ts";
+import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 
+const exec = { what: "vm-exec", subject: "web" };
 const anna: Caller = { kind: "user", name: "anna", role: "admin", number: 17 };
 
 /** Returns a node, and what it has sent to the log. `refuses`: there is no quorum. */
@@ -24,7 +27,7 @@ function nodeWith({ level = auditLevel, refuses = false, leader = "a" as string 
     },
   } as unknown as ServiceParts;
   const call = (caller: Caller, always = false): Promise<void> =>
-    recordAccess(parts, { caller, deadlineMs: 60_000 }, "vm-exec", "web", always);
+    recorded(parts, { caller, deadlineMs: 60_000 }, { ...exec, isAlwaysAllowed: always }, () => undefined);
   return { parts, sent, call };
 }
 
@@ -54,7 +57,9 @@ test("input to a console is recorded once, and again after a pause", async () =>
   const records = new ConsoleRecords(() => nowMs);
   const { parts, sent } = nodeWith({});
   const type = (caller: Caller, uuid: string): Promise<void> =>
-    records.record(parts, { caller, deadlineMs: 1_000 }, { uuid, spec: { name: "web" } } as VmRecord);
+    records.record(parts, { caller, deadlineMs: 1_000 }, { uuid, spec: { name: "web" } } as VmRecord, () =>
+      Promise.resolve(),
+    );
   for (const uuid of ["1", "1", "2"]) await type(anna, uuid);
   await type(local, "1");
   expect(sent.length).toBe(3);
@@ -63,4 +68,49 @@ test("input to a console is recorded once, and again after a pause", async () =>
     await type(anna, "1");
   }
   expect(sent.length).toBe(4);
+});
+
+/** Returns a node at the level of outcomes, and the texts of the events that its log has. */
+function recordingNode() {
+  const log = MachineLog.started(requestOutcomeLevel);
+  const since = log.index;
+  const parts = {
+    clusterId: () => "cluster",
+    groupMember: { machine: log.state, raft: { leader: "a", role: "Leader", self: "a" } },
+    requests: { execute: (envelope: Envelope) => Promise.resolve(log.send(envelope).reply) },
+  } as unknown as ServiceParts;
+  const context = { caller: local, deadlineMs: 60_000, signal: new AbortController().signal };
+  return { parts, context, texts: () => eventsAfter(log.state, since, 9).events.map(({ text }) => text) };
+}
+
+test.each([
+  [new UserError("WRONG_STATE", "it runs"), "refused: it runs (WRONG_STATE)"],
+  [new UserError("BACKUP_DAMAGED", "it is cut"), "failed: it is cut (BACKUP_DAMAGED)"],
+  [new UserError("TIMEOUT", "no answer"), "outcome unknown: no answer (TIMEOUT)"],
+  [new UserError("UNREACHABLE", "no answer"), "outcome unknown: no answer (UNREACHABLE)"],
+  [new TypeError("a secret"), "failed: see the log of the node (FAILED)"],
+])("a request that ends with %s is recorded as %s", async (error, text) => {
+  const { parts, context, texts } = recordingNode();
+  const access = { what: "snapshot-restore", subject: "web", part: ["snapshot", "monday"] } as const;
+  await expect(recorded(parts, context, access, () => Promise.reject(error))).rejects.toBe(error);
+  expect(texts()).toEqual(["snapshot monday: requested", `snapshot monday: ${text}`]);
+});
+
+test("a hidden reason and an odd name stay out of the events", async () => {
+  const { parts, context, texts } = recordingNode();
+  const access = { ...exec, part: ["file", "x: done"], hidesReason: () => true } as const;
+  const work = () => Promise.reject(new UserError("FAILED", "a password"));
+  await expect(recorded(parts, context, access, work)).rejects.toThrow("a password");
+  expect(texts()).toEqual(["requested", "failed: only the caller gets the reason (FAILED)"]);
+});
+
+test.each([
+  [9, false, "done"],
+  [1, true, "done"],
+  [1, false, "outcome unknown: the client has closed the call (OUTCOME_UNKNOWN)"],
+])("a stream that is read for %i messages, and is done when open: %s", async (count, isDone, text) => {
+  const { parts, context, texts } = recordingNode();
+  const open = () => ReadableStream.from([1, 2, 3]);
+  for await (const message of recordedStream(parts, context, exec, open, () => isDone)) if (message === count) break;
+  expect(texts()).toEqual(["requested", text]);
 });
