@@ -1,6 +1,6 @@
 /** What the pages about backups, networks, projects, users and maintenance read from the server. */
 
-import type { State, Tone } from "./page-data.ts";
+import type { Notice, State, Tone } from "./page-data.ts";
 
 export const clusterSections = [
   "backups",
@@ -14,6 +14,7 @@ export const clusterSections = [
 
 export interface ScheduleRow {
   readonly name: string;
+  readonly version: string;
   readonly covers: string;
   readonly times: string;
   readonly target: string;
@@ -21,6 +22,11 @@ export interface ScheduleRow {
   readonly nextRunMs: number;
   /** The values of the dialog that changes it, by flag. It has no key. */
   readonly form: Readonly<Record<string, string>>;
+}
+
+export interface ScheduleNotice extends Notice {
+  /** Empty unless the cluster has just made one. */
+  readonly recoveryKey: string;
 }
 
 export interface LatestBackup {
@@ -50,6 +56,7 @@ export interface FileRow {
   readonly vm: string;
   /** The name of its VM today; empty if the cluster does not have it. */
   readonly presentName: string;
+  readonly presentUuid: string;
   readonly takenMs: number;
   readonly size: string;
   /** The words with which `vm restore` finds this file. */
@@ -74,6 +81,7 @@ export interface RestoreRow {
 
 export interface NetworkRow {
   readonly name: string;
+  readonly version: string;
   readonly kind: string;
   readonly range: string;
   readonly vms: number;
@@ -101,6 +109,7 @@ export const limitNames = ["vms", "cpus", "memory", "disk"] as const;
 
 export interface ProjectRow {
   readonly name: string;
+  readonly version: string;
   readonly use: Readonly<Record<(typeof limitNames)[number], ResourceUse>>;
   /** The ports that its users may publish. */
   readonly ports: string;
@@ -111,6 +120,7 @@ export interface ProjectRow {
 
 export interface UserRow {
   readonly name: string;
+  readonly version: string;
   readonly role: string;
   /** Empty: the role holds for the whole cluster. */
   readonly projects: readonly string[];

@@ -4,6 +4,7 @@ import type { State } from "./page-data.ts";
 
 export interface TargetRow {
   readonly name: string;
+  readonly version: string;
   readonly kind: string;
   readonly destination: string;
   readonly every: string;

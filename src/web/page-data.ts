@@ -62,13 +62,33 @@ export interface State {
   readonly reason: string;
 }
 
+/** The workload that a page has shown. Its dialogs send both fields, so they never act on a later one of this name. */
+export interface Shown {
+  readonly name: string;
+  readonly uuid: string;
+}
+
+/** What an answer can ask the page to show when its dialog is done. */
+export interface Notice {
+  /** Says that it has worked. */
+  readonly title?: string;
+  readonly notes?: readonly string[];
+  readonly warnings?: readonly string[];
+}
+
+export interface VmSettingsData {
+  /** By flag. */
+  readonly values: Readonly<Record<string, string>>;
+  readonly version: string;
+}
+
 export interface Need {
   readonly tone: Tone;
   readonly text: Sentence;
   readonly advice: string;
   readonly link?: Link;
   /** The VM that can start without its disk. */
-  readonly withoutDisk?: string;
+  readonly withoutDisk?: Shown;
 }
 
 export interface OverviewPage {
@@ -84,6 +104,9 @@ export interface OverviewPage {
 
 export interface WorkerRow {
   readonly name: string;
+  readonly nodeId: string;
+  /** A fencing confirmation would change nothing any more. */
+  readonly isOff: boolean;
   readonly state: State;
   readonly role: string;
   readonly labels: string;
@@ -121,7 +144,7 @@ export interface MemberRow {
   readonly role: string;
   readonly address: string;
   readonly version: string;
-  /** The number of VMs that run there or should; empty if it is no worker. */
+  /** The number of its VMs; empty if it is no worker. */
   readonly runs: string;
 }
 
@@ -154,9 +177,8 @@ export interface PlacedRow {
 
 export type Group = "running" | "waiting" | "failed" | "stopped";
 
-export interface ListRow {
+export interface ListRow extends Shown {
   readonly kind: Kind;
-  readonly name: string;
   readonly state: State;
   readonly worker: string;
   readonly reachedAt: string;
@@ -186,7 +208,6 @@ export interface ListPage {
 export interface WorkloadPage {
   readonly is: "workload";
   readonly row: ListRow;
-  readonly uuid: string;
   readonly sinceMs: number | null;
   readonly description: string;
   readonly advice: string;
@@ -205,14 +226,14 @@ export interface WorkloadPage {
   readonly snapshots: readonly {
     readonly name: string;
     readonly createdMs: number;
+    /** A restore has made it of the former content. */
+    readonly isAutomatic: boolean;
     readonly worker: string;
     /** What a rollback does to deleted and newer disks. */
     readonly effects: readonly string[];
   }[];
   readonly snapshotWarnings: readonly string[];
   readonly settings: readonly (readonly [string, string])[];
-  /** The values of the dialog that changes it, by flag. */
-  readonly form: Readonly<Record<string, string>>;
   readonly steps: Timeline;
 }
 
@@ -308,6 +329,8 @@ export interface Choice {
 
 /** The field of one flag of `vm create` and `vm set`. */
 export interface FormField {
+  /** A list that gets a row of fields for each item. */
+  readonly editor?: "ports" | "firewall";
   readonly flag: string;
   readonly label: string;
   /** A `list` has several words. A `choice` shows all its options at once, each with its hint. */
@@ -333,6 +356,7 @@ export interface FormSection {
 export interface ImagesData {
   readonly images: readonly {
     readonly name: string;
+    readonly version: string;
     /** As the dialog for a new VM names it. */
     readonly choice: string;
     readonly kind: string;

@@ -158,8 +158,8 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.press("Add target");
     await tab.fill("Name", "chat");
     await tab.fill("URL", origin);
-    await tab.sees("chat exists", "dialog");
-    expect(await tab.page.getByRole("button", { name: "Add", exact: true }).isDisabled()).toBe(true);
+    await tab.press("Add");
+    await tab.sees("chat already exists", "dialog");
     await submit(tab, "Cancel");
 
     await tab.press("Replace chat");

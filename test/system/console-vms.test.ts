@@ -221,7 +221,9 @@ step("is offered a live move only while the cluster would accept it", async () =
   await tab.press("Cancel");
   await tab.press("Change");
   // The running QEMU lacks the right to listen below 1024.
-  await tab.fill("Ports", "127.0.0.1:880:80");
+  await tab.press("Add a port");
+  await tab.fill("Worker port", "880");
+  await tab.fill("Guest port", "80");
   await tab.sees("From its next start on: Ports", "dialog");
   await tab.press("Change");
   await tab.closed();
@@ -245,7 +247,7 @@ step("clones it", async () => {
   await tab.page.frameLocator("iframe").getByText("tiny login:").waitFor();
   await tab.press("Dismiss: Clone of web");
   await tab.go("Timeline");
-  await tab.sees("The disk of web is read for a backup or a clone", "[role=option]");
+  await tab.sees("The request to read the disk of web for a backup or a clone has succeeded", "[role=option]");
 });
 
 step("is asked before a VM is powered off", async () => {

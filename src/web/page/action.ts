@@ -4,6 +4,7 @@ import { createContext, type ComponentChildren } from "preact";
 import { useContext, useRef, useState } from "preact/hooks";
 import type { CallError, Frame, Outcome } from "../page-data.ts";
 import { call, pause } from "./server.ts";
+import { reread } from "./read.ts";
 
 export interface Action {
   readonly isBusy: boolean;
@@ -44,6 +45,7 @@ export function useAction(): Action {
     isRunning.current = true;
     setState({ isBusy: true, error: null });
     const outcome = await callOnce<T>(name, fields, (error) => setState({ isBusy: true, error }));
+    await reread();
     isRunning.current = false;
     setState({ isBusy: false, error: "error" in outcome ? outcome.error : null });
     return "error" in outcome ? null : outcome.value;

@@ -6,14 +6,15 @@ import { go } from "./address.ts";
 import { Read } from "./cluster-parts.tsx";
 import { CallDialog, Check, Field, Option } from "./dialog.tsx";
 import { useRead } from "./read.ts";
+import type { Shown } from "../page-data.ts";
 
-export function RunDialog({ schedule: { name, covers, target, keeps } }: { schedule: ScheduleRow }) {
+export function RunDialog({ schedule: { name, version, covers, target, keeps } }: { schedule: ScheduleRow }) {
   return (
     <CallDialog
       title={`Run schedule ${name} now`}
       button="Run"
       call="Backup.Run"
-      fields={{ schedule: name }}
+      fields={{ schedule: name, version }}
       command={["backup", "run", name]}
     >
       <dl>
@@ -28,8 +29,8 @@ export function RunDialog({ schedule: { name, covers, target, keeps } }: { sched
   );
 }
 
-export function BackUpDialog({ vm }: { vm: string }) {
-  const read = useRead<readonly { readonly name: string; readonly to: string }[]>("Backup.Schedules", { vm });
+export function BackUpDialog({ name: vm, uuid }: Shown) {
+  const read = useRead<readonly Record<"name" | "to" | "version", string>[]>("Backup.Schedules", { vm });
   const [chosen, choose] = useState("");
   const schedule = chosen || (read.value?.[0]?.name ?? "");
   return (
@@ -37,7 +38,7 @@ export function BackUpDialog({ vm }: { vm: string }) {
       title={`Back up ${vm}`}
       button="Back up"
       call="Backup.Run"
-      fields={{ schedule, vm }}
+      fields={{ schedule, vm, uuid, version: read.value?.find(({ name }) => name === schedule)?.version }}
       isReady={schedule !== ""}
       command={["backup", "run", schedule || "SCHEDULE", "--vm", vm]}
       onDone={() => go("/backups")}
@@ -69,7 +70,7 @@ export function BackUpDialog({ vm }: { vm: string }) {
 }
 
 export function RestoreDialog({ schedule, file, taken }: { schedule: string; file: FileRow; taken: string }) {
-  const { vm, presentName, words, worker } = file;
+  const { vm, presentName, presentUuid, words, worker } = file;
   const [newName, setName] = useState(presentName === "" ? vm : `${vm.slice(0, 50)}-restored`);
   const [inPlace, setInPlace] = useState(false);
   const [start, setStart] = useState(false);
@@ -82,7 +83,7 @@ export function RestoreDialog({ schedule, file, taken }: { schedule: string; fil
       call="Backup.Restore"
       isReady={name !== ""}
       {...(inPlace && { confirm: name })}
-      fields={{ schedule, file: file.file, worker, name, inPlace, start }}
+      fields={{ schedule, file: file.file, worker, name, inPlace, start, uuid: presentUuid }}
       command={["vm", "restore", ...words, ...flags]}
       onDone={() => go("/backups")}
     >

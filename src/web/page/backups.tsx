@@ -1,16 +1,14 @@
 /** The pages about backups: the schedules with the latest backup of each VM, and the files of one schedule. */
 
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { BackupsData, FileRow, FilesData, LatestBackup, RestoreRow, ScheduleRow } from "../cluster-data.ts";
-import type { Outcome } from "../page-data.ts";
 import { hrefOf } from "../sentence.ts";
 import { queried, withQuery } from "./address.ts";
 import { RestoreDialog, RunDialog } from "./backup-dialogs.tsx";
-import { Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
+import { Opener, Read, Removal, Rows, Unread } from "./cluster-parts.tsx";
 import { Heading, Pager, Prose, StateWord, timeText } from "./parts.tsx";
-import { useRead } from "./read.ts";
+import { useRead, useOnce } from "./read.ts";
 import { ScheduleDialog } from "./schedule-dialog.tsx";
-import { call } from "./server.ts";
 
 const filesHref = (schedule: string, vm = ""): string => `/backups/${schedule}${vm === "" ? "" : `?vm=${vm}`}`;
 const clusterState = "Cluster state";
@@ -52,7 +50,7 @@ const scheduleActions = (schedule: ScheduleRow) => {
       </a>
       <Opener text="Run" of={name} needs="cluster" dialog={<RunDialog schedule={schedule} />} />
       <Opener text="Change" of={name} dialog={<ScheduleDialog schedule={schedule} />} />
-      <Removal verb="Remove" noun="schedule" topic="backup" name={name} call="Schedule.Remove">
+      <Removal verb="Remove" noun="schedule" topic="backup" of={schedule} call="Schedule.Remove">
         No further backups are made. Its files stay in the target, but this page lists only the files of schedules.
         {"encrypt" in schedule.form &&
           " The cluster forgets its key: without the recovery key, no backup can be restored."}
@@ -94,10 +92,7 @@ export function Backups() {
           <h1>Backups</h1>
           <p class="lead">Schedules back up running VMs daily. To restore a VM, open its backups.</p>
         </div>
-        <Opener
-          text="Create schedule"
-          dialog={<ScheduleDialog taken={read.value?.schedules.map(({ name }) => name) ?? []} />}
-        />
+        <Opener text="Create schedule" dialog={<ScheduleDialog />} />
       </div>
       <Restores />
       <Read read={read} loading="Reading the schedules…">
@@ -166,12 +161,13 @@ const restoreColumns = [
 const endedRestores = 3;
 
 function Restores() {
-  const all = useRead<readonly RestoreRow[]>("Backup.Restores", {}).value ?? [];
-  const rows = all.filter(({ state }, at) => state.tone === "wait" || at < endedRestores);
-  if (rows.length === 0) return null;
+  const { value, error } = useRead<readonly RestoreRow[]>("Backup.Restores", {});
+  const rows = (value ?? []).filter(({ state }, at) => state.tone === "wait" || at < endedRestores);
+  if (rows.length === 0) return <Unread error={error} what="the restores" />;
   return (
     <section>
       <Heading title="Restores" />
+      <Unread error={error} />
       <Rows label="Restores" rows={rows} keyOf={({ id }) => id} columns={restoreColumns} empty="" />
     </section>
   );
@@ -196,15 +192,9 @@ const fileColumns = [
 export function BackupFiles({ schedule }: { schedule: string }) {
   const vm = queried("vm");
   const after = queried("after");
-  const [outcome, setOutcome] = useState<Outcome<FilesData> | null>(null);
   const [reads, setReads] = useState(0);
   // Do not poll: each listing starts a process on a worker, and may incur S3 charges.
-  useEffect(() => {
-    let isWanted = true;
-    setOutcome(null);
-    void call<FilesData>("Backup.Files", { schedule, vm, after }).then((read) => isWanted && setOutcome(read));
-    return () => void (isWanted = false);
-  }, [schedule, vm, after, reads]);
+  const read = useOnce<FilesData>("Backup.Files", { schedule, vm, after, reads });
   return (
     <>
       <div class="head">
@@ -224,7 +214,7 @@ export function BackupFiles({ schedule }: { schedule: string }) {
         <button onClick={() => setReads(reads + 1)}>Refresh</button>
       </div>
       <section>
-        <Read read={{ value: null, error: null, ...outcome }} loading="A worker reads the target…">
+        <Read read={read} loading="A worker reads the target…">
           {(data) => <Files schedule={schedule} data={data} />}
         </Read>
       </section>
@@ -255,7 +245,11 @@ function Files({ schedule, data: { files, older, failures } }: { schedule: strin
         keyOf={({ file }) => file}
         columns={fileColumns}
         actions={actions}
-        empty="There is no backup."
+        empty={
+          failures.length === 0
+            ? "There is no backup."
+            : "No backup is known, because a part of the target cannot be read."
+        }
       />
       <nav class="bar paging" aria-label="Rows">
         {queried("after") !== "" && <a href={withQuery({ after: "" })}>Newest</a>}

@@ -14,15 +14,22 @@ interface ReadProps<T> {
   readonly children: (value: T) => ComponentChildren;
 }
 
+/** Says why a list or a choice is incomplete, so that nobody takes it for empty. `what` names it, if it is not plain. */
+export function Unread({ error, what }: { error: CallError | null; what?: string }) {
+  if (error === null) return null;
+  const text = what === undefined ? error.message : `${what} cannot be read: ${error.message}`;
+  return (
+    <div class="outcome unread" role="alert">
+      <Advised tone="bad" text={asSentence(text)} next={error.next} />
+    </div>
+  );
+}
+
 /** Shows what a call has read. After a failure, the last content stays below the error. */
 export function Read<T>({ read: { value, error }, loading, children }: ReadProps<T>) {
   return (
     <>
-      {error && (
-        <div class="outcome unread" role="alert">
-          <Advised tone="bad" text={asSentence(error.message)} next={error.next} />
-        </div>
-      )}
+      <Unread error={error} />
       {value === null ? error === null && <Loading text={loading} /> : children(value)}
     </>
   );
@@ -118,7 +125,7 @@ export function Opener({ text, of, needs = "admin", refusal = "", dialog }: Open
 interface RemovalProps {
   readonly verb: "Delete" | "Remove";
   readonly noun: string;
-  readonly name: string;
+  readonly of: { readonly name: string; readonly version: string };
   readonly call: string;
   /** The topic of the command, if it is not the noun. */
   readonly topic?: string;
@@ -126,13 +133,21 @@ interface RemovalProps {
   readonly children: ComponentChildren;
 }
 
-export function Removal({ verb, noun, name, call, topic = noun, refusal = "", children }: RemovalProps) {
+export function Removal({
+  verb,
+  noun,
+  of: { name, version },
+  call,
+  topic = noun,
+  refusal = "",
+  children,
+}: RemovalProps) {
   const dialog = (
     <CallDialog
       title={`${verb} ${noun} ${name}`}
       button={verb}
       call={call}
-      fields={{ name }}
+      fields={{ name, version }}
       confirm={name}
       needs="admin"
       command={[topic, verb.toLowerCase(), name]}

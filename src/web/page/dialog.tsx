@@ -2,18 +2,21 @@
 
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Choice, Frame } from "../page-data.ts";
+import type { Choice, Frame, Notice } from "../page-data.ts";
 import { useAction, useShell } from "./action.ts";
 import { ActionOutcome, Command, Prose } from "./parts.tsx";
 
 export function Dialog({
   title,
   onSubmit,
+  onCancel,
   showsSecret = false,
   children,
 }: {
   title: string;
   onSubmit?: () => void;
+  /** Is called after Esc has closed it. */
+  onCancel?: () => void;
   /** The secret is shown only once, so only a button closes the dialog. */
   showsSecret?: boolean;
   children: ComponentChildren;
@@ -33,7 +36,7 @@ export function Dialog({
   const reopen = (): void => void (dialog.current?.isConnected === true && dialog.current.showModal());
   const closing = showsSecret
     ? { onCancel: (event: Event) => event.preventDefault(), onClose: reopen }
-    : { onCancel: () => open(null) };
+    : { onCancel: () => (open(null), onCancel?.()) };
   return (
     <dialog ref={dialog} aria-labelledby="dialog-title" {...closing}>
       <form onSubmit={(event) => (event.preventDefault(), onSubmit?.())}>
@@ -68,11 +71,39 @@ interface CallProps<T> {
   /** Notes that stay visible with the button when a long dialog scrolls. */
   readonly notes?: ComponentChildren;
   readonly onDone?: (answer: T) => void;
+  /** True if `onDone` shows the warnings of this answer itself. */
+  readonly showsNotice?: (answer: T) => boolean;
   readonly children?: ComponentChildren;
 }
 
-/** A dialog that makes one call. It shows the command that does the same, and stays open after a refusal. */
-export function CallDialog<T>(props: CallProps<T>) {
+export function Warnings({ warnings = [] }: Notice) {
+  return warnings.map((text) => (
+    <p key={text} class="state wait unread">
+      <Prose text={text} />
+    </p>
+  ));
+}
+
+function NoticeDialog({ title, notice, onRead }: { title: string; notice: Notice; onRead: () => void }) {
+  const { open } = useShell();
+  return (
+    <Dialog title={notice.title ?? `Done: ${title}`} onSubmit={() => (open(null), onRead())} onCancel={onRead}>
+      {notice.notes?.map((text) => (
+        <p key={text}>{text}</p>
+      ))}
+      <Warnings {...notice} />
+      <div class="bar">
+        <button class="main push">Close</button>
+      </div>
+    </Dialog>
+  );
+}
+
+/**
+ * A dialog that makes one call. It shows the command that does the same, and stays open after a refusal. If the answer
+ * is a `Notice`, a second dialog shows it before `onDone`.
+ */
+export function CallDialog<T extends object>(props: CallProps<T>) {
   const { title, button, command, confirm, needs = "change" } = props;
   const { open, frame } = useShell();
   const action = useAction();
@@ -82,8 +113,13 @@ export function CallDialog<T>(props: CallProps<T>) {
   const submit = async (): Promise<void> => {
     const answer = isReady ? await action.run<T>(props.call, { ...props.fields, confirm: typed }) : null;
     if (answer === null) return;
+    const notice: Notice = answer;
+    const hasNotice = notice.title !== undefined || (notice.warnings ?? []).length > 0;
+    const onRead = (): void => props.onDone?.(answer);
+    if (hasNotice && props.showsNotice?.(answer) !== true)
+      return open(<NoticeDialog title={title} notice={notice} onRead={onRead} />);
     open(null);
-    props.onDone?.(answer);
+    onRead();
   };
   return (
     <Dialog title={title} onSubmit={submit}>

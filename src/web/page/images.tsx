@@ -37,7 +37,7 @@ export function Images() {
           <Prose text={asSentence(problem)} />
         </p>
       )}
-      {value === null ? <Loading text="Reading the images…" /> : <OwnImages images={value.images} />}
+      {value === null ? error === null && <Loading text="Reading the images…" /> : <OwnImages images={value.images} />}
       {value !== null && value.catalogue.length > 0 && <Catalogue rows={value.catalogue} />}
     </>
   );
@@ -63,7 +63,7 @@ function OwnImages({ images }: Pick<ImagesData, "images">) {
           </tr>
         </thead>
         <tbody>
-          {images.map(({ name, choice, kind, size, holders, vms }) => (
+          {images.map(({ name, version, choice, kind, size, holders, vms }) => (
             <tr key={name}>
               <td>
                 <b>{name}</b>
@@ -84,7 +84,7 @@ function OwnImages({ images }: Pick<ImagesData, "images">) {
                   needs="cluster"
                   label={`Remove ${name}…`}
                   refusal={vms.length === 0 ? "" : `It is used by ${listed(vms)}.`}
-                  onClick={() => open(<RemoveDialog name={name} />)}
+                  onClick={() => open(<RemoveDialog name={name} version={version} />)}
                 >
                   Remove…
                 </ChangeButton>
@@ -244,14 +244,14 @@ function UrlDialog({ taken }: { taken: readonly string[] }) {
   );
 }
 
-function RemoveDialog({ name }: { name: string }) {
+function RemoveDialog({ name, version }: { name: string; version: string }) {
   return (
     <CallDialog
       title={`Remove the image ${name}`}
       button="Remove"
       call="Image.Remove"
       confirm={name}
-      fields={{ name }}
+      fields={{ name, version }}
       command={["image", "remove", name]}
     >
       <p>Its files are deleted on all nodes. This cannot be undone.</p>

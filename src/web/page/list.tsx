@@ -243,7 +243,7 @@ function Row({ row, isFound, selection }: { row: ListRow; isFound: boolean } & P
             class="small"
             label={`Start ${name}`}
             needs={kind === "service" ? "admin" : "change"}
-            onClick={() => action.run(`${serviceOf(row)}.Start`, { name })}
+            onClick={() => action.run(`${serviceOf(row)}.Start`, { name, uuid: row.uuid })}
           >
             Start
           </ChangeButton>

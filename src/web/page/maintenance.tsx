@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { patchCommand } from "../../forms/patch-command.ts";
 import type { RoundData, RoundPlan } from "../cluster-data.ts";
 import type { State } from "../page-data.ts";
-import { ClusterHead, flagWords, Opener, Read, Rows } from "./cluster-parts.tsx";
+import { ClusterHead, flagWords, Opener, Read, Rows, Unread } from "./cluster-parts.tsx";
 import { CallDialog, Check, Field } from "./dialog.tsx";
 import { Command, Prose, StateWord } from "./parts.tsx";
 import { useRead } from "./read.ts";
@@ -73,7 +73,8 @@ function Round({ state, what, machines }: RoundData) {
 }
 
 function StartDialog() {
-  const members = useRead<readonly string[]>("Maintenance.Members", {}).value ?? [];
+  const read = useRead<readonly string[]>("Maintenance.Members", {});
+  const members = read.value ?? [];
   const [omitted, setOmitted] = useState<readonly string[]>([]);
   const [fallback, setFallback] = useState("stop");
   const chosen = members.filter((name) => !omitted.includes(name));
@@ -96,6 +97,7 @@ function StartDialog() {
     >
       <fieldset>
         <legend>Machines</legend>
+        <Unread error={read.error} />
         <div class="checks">
           {members.map((name) => (
             <Check key={name} label={name} isChecked={!omitted.includes(name)} onChange={choose(name)} />

@@ -1,15 +1,13 @@
 /** The page about networks. */
 
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { Finding, NetworkRow, ProjectRow } from "../cluster-data.ts";
-import type { Outcome } from "../page-data.ts";
 import { digits } from "../sentence.ts";
 import { useShell } from "./action.ts";
-import { asCheck, ClusterHead, flagWords, NamedRows, Opener, Read, Removal } from "./cluster-parts.tsx";
+import { asCheck, ClusterHead, flagWords, NamedRows, Opener, Read, Removal, Unread } from "./cluster-parts.tsx";
 import { CallDialog, Check, CloseButton, Dialog, Field, Option, useForm } from "./dialog.tsx";
 import { Advised, Command, Prose } from "./parts.tsx";
-import { useRead } from "./read.ts";
-import { call } from "./server.ts";
+import { useRead, useOnce } from "./read.ts";
 
 const columns = [
   { title: "Network", cell: ({ name }: NetworkRow) => <b>{name}</b> },
@@ -38,14 +36,20 @@ const columns = [
 export function Networks() {
   const read = useRead<readonly NetworkRow[]>("Network.Rows", {});
   const { open } = useShell();
-  const actions = ({ name, vms, isPool }: NetworkRow) => (
+  const actions = ({ name, version, vms, isPool }: NetworkRow) => (
     <>
       {!isPool && (
         <button class="small" aria-label={`Test ${name}`} onClick={() => open(<TestDialog name={name} />)}>
           Test
         </button>
       )}
-      <Removal verb="Delete" noun="network" name={name} call="Network.Delete" refusal={vms > 0 ? "VMs are in it." : ""}>
+      <Removal
+        verb="Delete"
+        noun="network"
+        of={{ name, version }}
+        call="Network.Delete"
+        refusal={vms > 0 ? "VMs are in it." : ""}
+      >
         No VM is in it. Its range becomes free for another network.
       </Removal>
     </>
@@ -66,13 +70,13 @@ export function Networks() {
 function CreateDialog() {
   const [values, field] = useForm({});
   const [isPool, setPool] = useState(false);
-  const projects = useRead<readonly ProjectRow[]>("Project.Rows", {}).value ?? [];
+  const projects = useRead<readonly ProjectRow[]>("Project.Rows", {});
   const { name = "", range = "", project, internal, encrypted, bridge = "", pool = "", vlan, gateway, dns } = values;
   const flags = { range, project, ...(isPool ? { bridge, pool, vlan, gateway, dns } : { internal, encrypted }) };
   const words = flagWords(flags, { switches: ["internal", "encrypted"], repeated: ["dns"] });
   const options = [
     { value: "", label: "All projects" },
-    ...projects.map((row) => ({ value: row.name, label: row.name })),
+    ...(projects.value ?? []).map((row) => ({ value: row.name, label: row.name })),
   ];
   return (
     <CallDialog
@@ -89,6 +93,7 @@ function CreateDialog() {
         <Field label="Range" placeholder={isPool ? "10.0.0.0/24" : "a free one"} {...field("range")} />
         <Field label="For" options={options} {...field("project")} />
       </div>
+      <Unread error={projects.error} what="the projects" />
       <fieldset>
         <legend>Kind</legend>
         <Option group="kind" isChosen={!isPool} onChoose={() => setPool(false)}>
@@ -127,12 +132,11 @@ function PoolFields({ field }: { field: ReturnType<typeof useForm>[1] }) {
 }
 
 function TestDialog({ name }: { name: string }) {
-  const [outcome, setOutcome] = useState<Outcome<readonly Finding[]> | null>(null);
   // Call once and do not poll, because each call makes the workers send probes.
-  useEffect(() => void call<readonly Finding[]>("Network.Check", { name }).then(setOutcome), [name]);
+  const read = useOnce<readonly Finding[]>("Network.Check", { name });
   return (
     <Dialog title={`Test of network ${name}`}>
-      <Read read={{ value: null, error: null, ...outcome }} loading="The workers send probes to each other…">
+      <Read read={read} loading="The workers send probes to each other…">
         {(findings) =>
           findings.map(({ tone, text, next }) => (
             <div class="outcome">

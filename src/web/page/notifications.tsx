@@ -22,7 +22,7 @@ const actions = (target: TargetRow) => (
   <>
     <Opener text="Test" of={target.name} dialog={<TestDialog name={target.name} />} />
     <Opener text="Replace" of={target.name} dialog={<TargetDialog before={target} />} />
-    <Removal verb="Remove" noun="target" topic="notify" name={target.name} call="Notify.Remove">
+    <Removal verb="Remove" noun="target" topic="notify" of={target} call="Notify.Remove">
       {target.name} gets no further notifications.
     </Removal>
   </>
@@ -35,7 +35,7 @@ export function Notifications() {
   return (
     <>
       <ClusterHead section="notifications" lead={lead}>
-        <Opener text="Add target" dialog={<TargetDialog taken={read.value?.map(({ name }) => name) ?? []} />} />
+        <Opener text="Add target" dialog={<TargetDialog />} />
       </ClusterHead>
       <NamedRows
         label="Targets"
@@ -48,15 +48,14 @@ export function Notifications() {
   );
 }
 
-/** Adds a target whose name is not `taken`, or replaces all settings of the target `before`. */
-function TargetDialog({ before, taken = [] }: { before?: TargetRow; taken?: readonly string[] }) {
+/** Adds a target with a free name, or replaces all settings of the target `before`. */
+function TargetDialog({ before }: { before?: TargetRow }) {
   const [values, field] = useForm(before ? { ...before.form, name: before.name } : { kind: "webhook" });
   const { name = "", kind, webhook, format, mail, from, smtp, every, authorities = "" } = values;
   const isMail = kind === "mail";
   const flags = isMail ? { mail, from, smtp, "smtp-user": values["smtp-user"], every } : { webhook, format, every };
   const password = isMail ? (values["password"] ?? "") : "";
   const files = { "password-file": password && "password.txt", "ca-file": authorities.trim() && "ca.pem" };
-  const isTaken = taken.includes(name);
   const usualFormat = { value: "", label: before ? "as before, or by the address" : "by the address" };
   return (
     <CallDialog
@@ -64,8 +63,8 @@ function TargetDialog({ before, taken = [] }: { before?: TargetRow; taken?: read
       button={before ? "Replace" : "Add"}
       call="Notify.Set"
       needs="admin"
-      fields={{ name, ...flags, password, authorities }}
-      isReady={name !== "" && !isTaken && Boolean(isMail ? mail : webhook)}
+      fields={{ name, ...flags, password, authorities, isNew: before === undefined, version: before?.version }}
+      isReady={name !== "" && Boolean(isMail ? mail : webhook)}
       command={["notify", "add", name || "NAME", ...flagWords({ ...flags, ...files }, { repeated: ["mail"] })]}
     >
       {before ? (
@@ -75,11 +74,7 @@ function TargetDialog({ before, taken = [] }: { before?: TargetRow; taken?: read
           {before.hasAuthorities && ", nor the certificate authority,"} of {name}: enter what it needs again.
         </p>
       ) : (
-        <Field
-          label="Name"
-          hint={isTaken ? `${name} exists. Choose Replace beside it.` : undefined}
-          {...field("name")}
-        />
+        <Field label="Name" {...field("name")} />
       )}
       <fieldset>
         <legend>Send by</legend>

@@ -91,7 +91,7 @@ function NeedItem({ need: { tone, text, advice, link, withoutDisk } }: { need: N
           </a>
         )
       ) : (
-        <ChangeButton class="small" onClick={() => open(<WithoutDiskDialog name={withoutDisk} />)}>
+        <ChangeButton class="small" onClick={() => open(<WithoutDiskDialog {...withoutDisk} />)}>
           Start without disk…
         </ChangeButton>
       )}

@@ -1,13 +1,20 @@
 /** The dialogs that create, change and move a VM. Each shows what would happen before it happens. */
 
 import { useState } from "preact/hooks";
-import type { FormSection, MovePlanData, PlanData, WorkloadPage } from "../page-data.ts";
+import type { FormSection, MovePlanData, PlanData, WorkloadPage, Shown, VmSettingsData } from "../page-data.ts";
 import { asSentence, hrefOf } from "../sentence.ts";
 import { go } from "./address.ts";
 import { CallDialog, Field, Option } from "./dialog.tsx";
 import { Loading, Prose } from "./parts.tsx";
-import { useRead } from "./read.ts";
-import { changedValues, flagWords, SettingSections, type Values, withoutPasswords } from "./setting-fields.tsx";
+import { useRead, useOnce } from "./read.ts";
+import {
+  changedValues,
+  flagWords,
+  SettingSections,
+  type Values,
+  withoutPasswords,
+  isComplete,
+} from "./setting-fields.tsx";
 
 function usePlan(fields: object | null): PlanData | null {
   const { value, error } = useRead<PlanData>("Vm.Plan", fields);
@@ -77,7 +84,8 @@ export function CreateDialog({ image = "default" }: { image?: string }) {
   const [picked, pick] = useState("");
   const { changed, failure, ...form } = useSettings({ image });
   const isRead = form.sections.length > 0;
-  const plan = usePlan(isRead ? { ...withoutPasswords(form.sections, changed), name: name || "new-vm" } : null);
+  const isWhole = isRead && isComplete(form.sections, changed);
+  const plan = usePlan(isWhole ? { ...withoutPasswords(form.sections, changed), name: name || "new-vm" } : null);
   const workers = plan?.workers.filter((one, at) => at < 3 || one.name === picked) ?? [];
   // Omit `--node` for the worker that the cluster would choose anyway, because it also constrains later migrations.
   const node = workers.slice(1).some((one) => one.name === picked && one.fits) ? picked : "";
@@ -87,7 +95,7 @@ export function CreateDialog({ image = "default" }: { image?: string }) {
       title="Create VM"
       button="Create and start"
       call="Vm.Create"
-      isReady={name !== "" && isRead}
+      isReady={name !== "" && isWhole}
       fields={{ ...changed, name, node }}
       command={["vm", "create", name || "NAME", ...words]}
       notes={<PlanNotes plan={failure ?? plan} />}
@@ -106,34 +114,36 @@ export function CreateDialog({ image = "default" }: { image?: string }) {
   );
 }
 
-export function ChangeDialog({ page: { row, form: present } }: { page: WorkloadPage }) {
-  const { changed: edited, failure, ...form } = useSettings({}, present);
+/** It reads the settings once, and its change names their version. */
+export function ChangeDialog({ name, uuid }: Shown) {
+  const { value: read, error } = useOnce<VmSettingsData>("Vm.Settings", { name, uuid });
+  const present = read?.values ?? {};
+  const { changed: edited, failure: formFailure, ...form } = useSettings({}, present);
+  const failure = error === null ? formFailure : { refusal: error.message, notes: [error.next] };
   // `--restart` resets the limit and the delay, which the dialog still shows.
   const isReset = edited["restart"] !== undefined && edited["restart"] !== "never";
   const shown = Object.entries(present).filter(([flag]) => isReset && flag.startsWith("restart-"));
   const changed = { ...Object.fromEntries(shown), ...edited };
-  const isReady = Object.keys(changed).length > 0;
-  const plan = usePlan(
-    isReady ? { ...withoutPasswords(form.sections, changed), name: row.name, isChange: true } : null,
-  );
+  const isReady = read !== null && Object.keys(changed).length > 0 && isComplete(form.sections, changed);
+  const plan = usePlan(isReady ? { ...withoutPasswords(form.sections, changed), name, isChange: true } : null);
   return (
     <CallDialog
-      title={`Change ${row.name}`}
+      title={`Change ${name}`}
       button="Change"
       call="Vm.Set"
       isReady={isReady}
-      fields={{ ...changed, name: row.name }}
-      command={["vm", "set", row.name, ...flagWords(form.sections, changed)]}
+      fields={{ ...changed, name, uuid, version: read?.version }}
+      command={["vm", "set", name, ...flagWords(form.sections, changed)]}
       notes={<PlanNotes plan={failure ?? plan} />}
     >
-      {form.sections.length === 0 && failure === null && <Loading text="Reading the settings…" />}
-      <SettingSections {...form} needed="Ports, labels and description" />
+      {(read === null || form.sections.length === 0) && failure === null && <Loading text="Reading the settings…" />}
+      {read !== null && <SettingSections {...form} needed="Ports, labels and description" />}
     </CallDialog>
   );
 }
 
 export function MoveDialog({ page: { row, group, sharedPool } }: { page: WorkloadPage }) {
-  const { name, worker } = row;
+  const { name, uuid, worker } = row;
   const copiesDisk = row.disk !== "" && sharedPool === "";
   const { value: plan, error } = useRead<MovePlanData>("Vm.Plan", { name, isMove: true });
   const [picked, pick] = useState("");
@@ -155,7 +165,7 @@ export function MoveDialog({ page: { row, group, sharedPool } }: { page: Workloa
       button="Move"
       call="Vm.Migrate"
       isReady={isReady}
-      fields={{ name, to, live }}
+      fields={{ name, uuid, to, live }}
       command={["vm", "migrate", name, ...(to === "" ? [] : ["--to", to]), ...(live ? ["--live"] : [])]}
       notes={<PlanNotes plan={{ refusal: error?.message ?? (plan?.refusal || noCapacity), notes: [] }} />}
     >

@@ -52,7 +52,7 @@ function Use({ text, share }: ResourceUse) {
 const actions = (project: ProjectRow) => (
   <>
     <Opener text="Change" of={project.name} dialog={<ProjectDialog project={project} />} />
-    <Removal verb="Delete" noun="project" name={project.name} call="Project.Delete">
+    <Removal verb="Delete" noun="project" of={project} call="Project.Delete">
       Only a project without users, VMs, services and unfinished tasks can be deleted.
     </Removal>
   </>
@@ -92,7 +92,7 @@ function ProjectDialog({ project }: { project?: ProjectRow }) {
       button={isNew ? "Create" : "Change"}
       call={isNew ? "Project.Create" : "Project.Set"}
       needs="admin"
-      fields={{ name, ...limits }}
+      fields={{ name, ...limits, version: project?.version }}
       isReady={isNew ? name !== "" : changed.length > 0}
       command={["project", isNew ? "create" : "set", name || "NAME", ...flagWords(limits)]}
     >

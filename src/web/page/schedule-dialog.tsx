@@ -2,10 +2,10 @@
 
 import { useState } from "preact/hooks";
 import { scheduleLimits } from "../../machine/model/disks/schedule-limits.ts";
-import type { ScheduleRow } from "../cluster-data.ts";
+import type { ScheduleRow, ScheduleNotice } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
-import { asCheck, flagWords, Secret } from "./cluster-parts.tsx";
-import { CallDialog, Check, CloseButton, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
+import { asCheck, flagWords, Secret, Unread } from "./cluster-parts.tsx";
+import { CallDialog, Check, CloseButton, Dialog, Field, SizeField, useForm, Warnings } from "./dialog.tsx";
 import { useRead } from "./read.ts";
 
 type FieldOf = ReturnType<typeof useForm>[1];
@@ -17,13 +17,7 @@ function firstValues(): Record<string, string> {
   return { vms: "all", at: "02:00", zone: Intl.DateTimeFormat().resolvedOptions().timeZone, keep: "7d,4w" };
 }
 
-interface ScheduleProps {
-  readonly schedule?: ScheduleRow;
-  /** The names that a new schedule must not have, because it would replace their settings. */
-  readonly taken?: readonly string[];
-}
-
-export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
+export function ScheduleDialog({ schedule }: { schedule?: ScheduleRow }) {
   const { open } = useShell();
   const [values, field] = useForm(schedule?.form ?? firstValues());
   const {
@@ -45,21 +39,16 @@ export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
   const flags = { ...common, ...(isS3 ? { endpoint, region } : { local }), lock };
   const keys = isS3 ? { "access-key": access, "secret-key": secret } : {};
   return (
-    <CallDialog<{ recoveryKey: string }>
+    <CallDialog<ScheduleNotice>
       title={isNew ? "Create a schedule" : `Change schedule ${name}`}
       button={isNew ? "Create" : "Change"}
       call="Schedule.Set"
       needs="admin"
-      fields={{ name, ...flags, ...keys }}
-      isReady={
-        name !== "" &&
-        !taken.includes(name) &&
-        to !== "" &&
-        Boolean(values["vms"] || values["project"] || values["cluster"])
-      }
-      notes={taken.includes(name) && <p class="state bad">A schedule has this name already.</p>}
+      fields={{ name, ...flags, ...keys, isNew, version: schedule?.version }}
+      isReady={name !== "" && to !== "" && Boolean(values["vms"] || values["project"] || values["cluster"])}
       command={["backup", "schedule", name || "NAME", ...flagWords({ ...flags, to: to || "TARGET" }, { switches })]}
-      onDone={({ recoveryKey }) => recoveryKey !== "" && open(<KeyDialog name={name} recoveryKey={recoveryKey} />)}
+      showsNotice={({ recoveryKey }) => recoveryKey !== ""}
+      onDone={(made) => made.recoveryKey !== "" && open(<KeyDialog name={name} {...made} />)}
     >
       <div class="fields">
         {isNew && <Field label="Name" {...field("name")} />}
@@ -113,7 +102,7 @@ function Keeping({ field, isEncrypted }: { field: FieldOf; isEncrypted: boolean 
   );
 }
 
-function KeyDialog({ name, recoveryKey }: { name: string; recoveryKey: string }) {
+function KeyDialog({ name, recoveryKey, ...notice }: ScheduleNotice & { name: string }) {
   return (
     <Dialog title={`Recovery key of ${name}`} showsSecret>
       <p>
@@ -121,6 +110,7 @@ function KeyDialog({ name, recoveryKey }: { name: string; recoveryKey: string })
         lost, nothing can be restored without it.
       </p>
       <Secret label="Recovery key" text={recoveryKey} />
+      <Warnings {...notice} />
       <div class="bar">
         <CloseButton label="I have saved it" />
       </div>
@@ -132,7 +122,8 @@ function Subjects({ field }: { field: FieldOf }) {
   const { value, onInput } = field("vms");
   const isAll = value === "all";
   const [filter, setFilter] = useState("");
-  const present = useRead<readonly string[]>("Backup.Vms", isAll ? null : {}, 10_000).value ?? [];
+  const read = useRead<readonly string[]>("Backup.Vms", isAll ? null : {}, 10_000);
+  const present = read.value ?? [];
   const chosen = isAll ? [] : value.split(",").filter(Boolean);
   const names = [...new Set([...chosen, ...present])].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const shown = names.filter((name) => name.includes(filter.trim())).slice(0, mostChoices);
@@ -158,6 +149,7 @@ function Subjects({ field }: { field: FieldOf }) {
           ))}
         </div>
       )}
+      <Unread error={read.error} what="the VMs" />
     </fieldset>
   );
 }

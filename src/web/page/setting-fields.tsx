@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import type { FormField, FormSection } from "../page-data.ts";
 import { Check, Field, Option, SizeField } from "./dialog.tsx";
+import { FirewallFields, missing, PortFields } from "./access-fields.tsx";
 
 export type Values = Readonly<Record<string, string>>;
 
@@ -48,6 +49,8 @@ function Setting({ field, value, ...props }: { field: FormField; value: string }
   const [isOther, setOther] = useState(false);
   const onInput = (text: string): void => props.onInput(flag, text);
   const common = { label, value, placeholder, help, onInput };
+  if (field.editor === "ports") return <PortFields value={value} onInput={onInput} />;
+  if (field.editor === "firewall") return <FirewallFields value={value} initial={field.initial} onInput={onInput} />;
   if (is === "switch")
     return <Check label={label} isChecked={value !== ""} onChange={(on) => onInput(on ? "yes" : "")} />;
   if (is === "choice")
@@ -89,6 +92,11 @@ export function changedValues(sections: readonly FormSection[], values: Values, 
     return value !== initial && (value.trim() !== "" || !(isNew || isKept));
   });
   return Object.fromEntries(changed.map(({ flag }) => [flag, values[flag] ?? ""]));
+}
+
+/** False while a row of ports or rules lacks a field. */
+export function isComplete(sections: readonly FormSection[], values: Values): boolean {
+  return fieldsIn(sections).every(({ flag, editor }) => editor === undefined || !values[flag]?.includes(missing));
 }
 
 /** Blanks the passwords. A plan needs to know only that a password is given, and hashing it is slow. */

@@ -82,8 +82,9 @@ function SeveralDialog({ rows, onSelect, verb }: SeveralProps & { verb: Verb }) 
   const [[to, live], setMove] = useState<readonly [string, boolean]>(["", true]);
   const [typed, setTyped] = useState("");
   const left = rows.filter(({ name }) => outcomes.get(name) !== null);
-  const requests = left.map(({ name, state }) => ({
+  const requests = left.map(({ name, uuid, state }) => ({
     name,
+    uuid,
     to,
     force: verb === "Power off",
     confirm: name,

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { rightsInWords } from "../../machine/texts/rights-text.ts";
 import type { Invitation, ProjectRow, TokenRow, UserRow } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
-import { ClusterHead, NamedRows, Opener, Removal, Rows, Secret } from "./cluster-parts.tsx";
+import { ClusterHead, NamedRows, Opener, Removal, Rows, Secret, Unread } from "./cluster-parts.tsx";
 import { CallDialog, Check, CloseButton, Dialog, Field, Option } from "./dialog.tsx";
 import { timeText } from "./parts.tsx";
 import { useRead } from "./read.ts";
@@ -24,8 +24,8 @@ const columns = [
 const actions = (user: UserRow) => (
   <>
     <Opener text="Change role" of={user.name} dialog={<RoleDialog user={user} />} />
-    <Opener text="New link" of={user.name} dialog={<LinkDialog name={user.name} />} />
-    <Removal verb="Remove" noun="user" name={user.name} call="User.Remove">
+    <Opener text="New link" of={user.name} dialog={<LinkDialog user={user} />} />
+    <Removal verb="Remove" noun="user" of={user} call="User.Remove">
       {user.name} is logged out everywhere at once, and loses all access to the cluster. The VMs of the user stay.
     </Removal>
   </>
@@ -92,8 +92,9 @@ interface ProjectsProps {
 }
 
 function ProjectChoice({ projects, setProjects }: ProjectsProps) {
-  const names = useRead<readonly ProjectRow[]>("Project.Rows", {}).value?.map(({ name }) => name) ?? [];
-  if (names.length === 0) return null;
+  const { value, error } = useRead<readonly ProjectRow[]>("Project.Rows", {});
+  const names = value?.map(({ name }) => name) ?? [];
+  if (names.length === 0) return <Unread error={error} what="the projects" />;
   const choose = (name: string, isChecked: boolean): void =>
     setProjects(names.filter((one) => (one === name ? isChecked : projects.includes(one))));
   return (
@@ -166,14 +167,14 @@ function AddDialog() {
 }
 
 function RoleDialog({ user }: { user: UserRow }) {
-  const { name } = user;
+  const { name, version } = user;
   const rights = useRights(user);
   return (
     <CallDialog
       title={`Change the role of ${name}`}
       button="Change"
       call="User.SetRole"
-      fields={{ name, ...rights.fields }}
+      fields={{ name, version, ...rights.fields }}
       needs="admin"
       isReady={rights.isChanged}
       command={["user", "set", name, ...rights.flags]}
@@ -183,14 +184,14 @@ function RoleDialog({ user }: { user: UserRow }) {
   );
 }
 
-function LinkDialog({ name }: { name: string }) {
+function LinkDialog({ user: { name, version } }: { user: UserRow }) {
   const { open } = useShell();
   return (
     <CallDialog<Invitation>
       title={`New link for ${name}`}
       button="Make link"
       call="User.Invite"
-      fields={{ name }}
+      fields={{ name, version }}
       needs="admin"
       command={["user", "token", name]}
       onDone={(invitation) => open(<InvitationDialog name={name} invitation={invitation} />)}

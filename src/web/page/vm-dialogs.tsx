@@ -2,15 +2,14 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { ListRow, WorkloadPage } from "../page-data.ts";
-import { asSentence, hrefOf, nouns } from "../sentence.ts";
+import type { ListRow, WorkloadPage, Shown } from "../page-data.ts";
+import { hrefOf, nouns } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { go } from "./address.ts";
 import { BackUpDialog } from "./backup-dialogs.tsx";
-import { CallDialog, Check, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
+import { CallDialog, Check, Field, SizeField, useForm } from "./dialog.tsx";
 import { watchJobs } from "./jobs.tsx";
 import { Menu, type MenuItem } from "./menu.tsx";
-import { Prose } from "./parts.tsx";
 import { useRead } from "./read.ts";
 
 export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
@@ -18,34 +17,35 @@ export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
 
 export function MoreMenu({ page: { row, desired, group } }: { page: WorkloadPage }) {
   const { open, action } = useShell();
-  const { name } = row;
-  const calling = (label: string): MenuItem => ({ label, onChoose: () => void action.run(`Vm.${label}`, { name }) });
+  const { name, uuid } = row;
+  const vm = { name, uuid };
+  const calling = (label: string): MenuItem => ({ label, onChoose: () => void action.run(`Vm.${label}`, vm) });
   const opening = (label: string, dialog: ComponentChildren): MenuItem => ({ label, onChoose: () => open(dialog) });
   const running = [
     ...(desired === "paused" ? [calling("Resume")] : []),
     ...(desired === "running" && group === "running" ? [calling("Pause")] : []),
   ];
   const keeping = [
-    ...(row.disk ? [opening("Snapshot…", <SnapshotDialog name={name} />)] : []),
-    opening("Back up…", <BackUpDialog vm={name} />),
-    opening("Clone…", <CloneDialog name={name} />),
-    opening("Rename…", <RenameDialog name={name} />),
+    ...(row.disk ? [opening("Snapshot…", <SnapshotDialog {...vm} />)] : []),
+    opening("Back up…", <BackUpDialog {...vm} />),
+    opening("Clone…", <CloneDialog {...vm} />),
+    opening("Rename…", <RenameDialog {...vm} />),
   ];
   const losing = [
-    ...(group === "stopped" ? [] : [opening("Power off…", <PowerOffDialog name={name} />)]),
+    ...(group === "stopped" ? [] : [opening("Power off…", <PowerOffDialog {...vm} />)]),
     opening("Delete…", <DeleteDialog row={row} />),
   ];
   return <Menu label="More" groups={[running, keeping, losing.map((item) => ({ ...item, isDangerous: true }))]} />;
 }
 
-function PowerOffDialog({ name }: { name: string }) {
+function PowerOffDialog({ name, uuid }: Shown) {
   return (
     <CallDialog
       title={`Power off ${name}`}
       button="Power off"
       call="Vm.Stop"
       isDangerous={true}
-      fields={{ name, force: true }}
+      fields={{ name, uuid, force: true }}
       command={["vm", "kill", name]}
     >
       <p>This is like pulling the plug. Data that the guest has not written to its disk is lost.</p>
@@ -53,14 +53,14 @@ function PowerOffDialog({ name }: { name: string }) {
   );
 }
 
-export function CancelTaskDialog({ name }: { name: string }) {
+export function CancelTaskDialog({ name, uuid }: Shown) {
   return (
     <CallDialog
       title={`Cancel the task ${name}`}
       button="End the task"
       call="Task.Cancel"
       isDangerous={true}
-      fields={{ name }}
+      fields={{ name, uuid }}
       command={["task", "cancel", name]}
     >
       <p>Its program ends before it is done, and does not start again.</p>
@@ -69,11 +69,12 @@ export function CancelTaskDialog({ name }: { name: string }) {
 }
 
 export function WorkerField(props: { label: string; value: string; onInput: (name: string) => void }) {
-  const names = useRead<readonly string[]>("Vm.Workers", {}, 5_000).value ?? [];
-  return <Field {...props} options={[{ value: "", label: "the one that fits best" }, ...names]} />;
+  const { value, error } = useRead<readonly string[]>("Vm.Workers", {}, 5_000);
+  const hint = error === null ? undefined : `The workers cannot be read: ${error.message}.`;
+  return <Field {...props} hint={hint} options={[{ value: "", label: "the one that fits best" }, ...(value ?? [])]} />;
 }
 
-function CloneDialog({ name }: { name: string }) {
+function CloneDialog({ name, uuid }: Shown) {
   const [{ newName = "", node = "" }, field] = useForm({});
   const [start, setStart] = useState(false);
   const [runUserData, setRunUserData] = useState(false);
@@ -89,7 +90,7 @@ function CloneDialog({ name }: { name: string }) {
       call="Vm.Clone"
       isReady={newName !== ""}
       onDone={watchJobs}
-      fields={{ name, newName, node, start, runUserData }}
+      fields={{ name, uuid, newName, node, start, runUserData }}
       command={["vm", "clone", name, newName || "NEW-NAME", ...flags]}
     >
       <p>
@@ -107,14 +108,14 @@ function CloneDialog({ name }: { name: string }) {
 }
 
 export function DeleteDialog({ row }: { row: ListRow }) {
-  const { kind, name, disk } = row;
+  const { kind, name, uuid, disk } = row;
   const verb = kind === "vm" ? "Delete" : "Remove";
   return (
     <CallDialog
       title={`${verb} ${nouns[kind]} ${name}`}
       button={verb}
       call={`${serviceOf(row)}.${verb}`}
-      fields={{ name }}
+      fields={{ name, uuid }}
       confirm={name}
       command={[kind, verb.toLowerCase(), name]}
       onDone={() => go(`/${kind}s`)}
@@ -127,13 +128,13 @@ export function DeleteDialog({ row }: { row: ListRow }) {
   );
 }
 
-export function WithoutDiskDialog({ name }: { name: string }) {
+export function WithoutDiskDialog({ name, uuid }: Shown) {
   return (
     <CallDialog
       title={`Start ${name} without its disk`}
       button="Start without disk"
       call="Vm.Start"
-      fields={{ name, acceptDataLoss: true }}
+      fields={{ name, uuid, acceptDataLoss: true }}
       confirm={name}
       command={["vm", "start", name, "--accept-data-loss"]}
     >
@@ -145,23 +146,17 @@ export function WithoutDiskDialog({ name }: { name: string }) {
   );
 }
 
-function RenameDialog({ name }: { name: string }) {
+function RenameDialog({ name, uuid }: Shown) {
   const [newName, setName] = useState("");
-  const { open } = useShell();
-  const onDone = ({ warnings = [] }: { readonly warnings?: readonly string[] }): void => {
-    const show = (): void => go(hrefOf("vm", newName));
-    if (warnings.length === 0) show();
-    else open(<RenamedDialog name={newName} warnings={warnings} onRead={show} />);
-  };
   return (
     <CallDialog
       title={`Rename ${name}`}
       button="Rename"
       call="Vm.Rename"
-      fields={{ name, newName }}
+      fields={{ name, uuid, newName }}
       isReady={newName !== ""}
       command={["vm", "rename", name, newName || "NEW-NAME"]}
-      onDone={onDone}
+      onDone={() => go(hrefOf("vm", newName))}
     >
       <Field label="New name" value={newName} onInput={setName} />
       <p class="quiet">Only a stopped VM can get another name.</p>
@@ -169,34 +164,14 @@ function RenameDialog({ name }: { name: string }) {
   );
 }
 
-function RenamedDialog({ name, warnings, onRead }: { name: string; warnings: readonly string[]; onRead: () => void }) {
-  const { open } = useShell();
-  const close = async (): Promise<void> => {
-    open(null);
-    onRead();
-  };
-  return (
-    <Dialog title={`Renamed to ${name}`} onSubmit={close}>
-      {warnings.map((text) => (
-        <p key={text} class="state wait">
-          <Prose text={asSentence(text)} />
-        </p>
-      ))}
-      <div class="bar">
-        <button class="main">Show {name}</button>
-      </div>
-    </Dialog>
-  );
-}
-
-export function DiskDialog({ name }: { name: string }) {
+export function DiskDialog({ name, uuid }: Shown) {
   const [{ disk = "", size = "" }, field] = useForm({});
   return (
     <CallDialog
       title={`Add a disk to ${name}`}
       button="Add disk"
       call="Vm.CreateVolume"
-      fields={{ name, disk, size }}
+      fields={{ name, uuid, disk, size }}
       isReady={disk !== "" && size !== ""}
       command={["volume", "create", name, disk || "DISK", "--size", size || "SIZE"]}
     >
@@ -208,14 +183,14 @@ export function DiskDialog({ name }: { name: string }) {
   );
 }
 
-function SnapshotDialog({ name }: { name: string }) {
+function SnapshotDialog({ name, uuid }: Shown) {
   const [snapshot, setSnapshot] = useState("");
   return (
     <CallDialog
       title={`Snapshot of ${name}`}
       button="Create snapshot"
       call="Vm.ChangeSnapshot"
-      fields={{ name, snapshot }}
+      fields={{ name, uuid, snapshot }}
       isReady={snapshot !== ""}
       command={["snapshot", "create", name, snapshot || "SNAPSHOT"]}
     >
@@ -224,30 +199,27 @@ function SnapshotDialog({ name }: { name: string }) {
   );
 }
 
-export function OldSnapshotDialog({
-  name,
-  snapshot,
-  action,
-  effects,
-}: {
-  name: string;
-  snapshot: string;
-  effects: readonly string[];
-  action: "restore" | "delete";
-}) {
+interface OldSnapshotProps {
+  readonly vm: Shown;
+  readonly of: WorkloadPage["snapshots"][number];
+  readonly action: "restore" | "delete";
+}
+
+export function OldSnapshotDialog({ vm: { name, uuid }, of, action }: OldSnapshotProps) {
+  const { name: snapshot, createdMs, effects } = of;
   const button = action === "restore" ? "Restore" : "Delete";
   return (
     <CallDialog
       title={`${button} snapshot ${snapshot} of ${name}`}
       button={button}
       call="Vm.ChangeSnapshot"
-      fields={{ name, snapshot, action }}
+      fields={{ name, uuid, snapshot, createdMs, action }}
       confirm={snapshot}
       command={["snapshot", action, name, snapshot]}
     >
       <p>
         {action === "restore"
-          ? `The disks of ${name} get the content of the snapshot. The VM must be stopped.`
+          ? `The disks of ${name} get the content of the snapshot. What they have now becomes a new snapshot. The VM must be stopped.`
           : "This cannot be undone."}
       </p>
       {action === "restore" && effects.map((effect) => <p>{effect}</p>)}

@@ -87,7 +87,8 @@ function Worker({ worker, isWhole }: { worker: WorkerRow; isWhole: boolean }) {
 
 export function WorkerButtons({ worker, size = "small" }: { worker: WorkerRow; size?: string }) {
   const { open, action } = useShell();
-  const { name: node, isSilent, isDraining } = worker;
+  const { name: node, nodeId, isSilent, isDraining } = worker;
+  if (isSilent && worker.isOff) return <span class="quiet">Taken as off</span>;
   if (isSilent)
     return (
       <ChangeButton
@@ -106,7 +107,7 @@ export function WorkerButtons({ worker, size = "small" }: { worker: WorkerRow; s
         class={size}
         needs="cluster"
         label={`Undrain ${node}`}
-        onClick={() => action.run("Worker.SetAdmin", { node, admin: "active" })}
+        onClick={() => action.run("Worker.SetAdmin", { node, nodeId, admin: "active" })}
       >
         Undrain
       </ChangeButton>
@@ -116,7 +117,7 @@ export function WorkerButtons({ worker, size = "small" }: { worker: WorkerRow; s
       title={`Drain ${node}`}
       button="Drain"
       call="Worker.SetAdmin"
-      fields={{ node, admin: "draining" }}
+      fields={{ node, nodeId, admin: "draining" }}
       command={["worker", "drain", node]}
     >
       <p>
@@ -132,14 +133,14 @@ export function WorkerButtons({ worker, size = "small" }: { worker: WorkerRow; s
   );
 }
 
-function OffDialog({ worker: { name: node, bound } }: { worker: WorkerRow }) {
+function OffDialog({ worker: { name: node, nodeId, bound } }: { worker: WorkerRow }) {
   const [assert, setAssert] = useState("");
   return (
     <CallDialog
       title={`State that ${node} is off`}
       button="It is off"
       call="Worker.SetAdmin"
-      fields={{ node, admin: "draining", dead: true, assert }}
+      fields={{ node, nodeId, admin: "draining", dead: true, assert }}
       confirm={node}
       isReady={assert.trim() !== ""}
       command={["worker", "drain", node, "--dead", "--assert", assert || "TEXT"]}

@@ -37,7 +37,7 @@ export function Workload({ page }: { page: WorkloadPage }) {
           {row.reachedAt && <p class="quiet">Reached at {row.reachedAt}</p>}
           {state.reason && (
             <p class="note">
-              <Prose text={asSentence(state.reason)} />
+              <Prose text={asSentence(state.reason.replace(/^(?=waits )/, "it "))} />
             </p>
           )}
           {advice && (
@@ -51,7 +51,7 @@ export function Workload({ page }: { page: WorkloadPage }) {
       </div>
       <div class="columns">
         <div>
-          <Guest key={page.uuid} page={page} />
+          <Guest key={row.uuid} page={page} />
           {kind === "vm" && <VmGraphs name={name} />}
           <section>
             <Heading title="What happened">
@@ -73,12 +73,12 @@ export function Workload({ page }: { page: WorkloadPage }) {
 function Buttons({ page }: { page: WorkloadPage }) {
   const { open, action } = useShell();
   const { row, group } = page;
-  const { kind, name } = row;
+  const { kind, name, uuid } = row;
   const isOver = group === "stopped" || group === "failed";
   const button = (verb: string) => (
     <ChangeButton
       needs={kind === "service" && verb === "Start" ? "admin" : "change"}
-      onClick={() => action.run(`${serviceOf(row)}.${verb}`, { name })}
+      onClick={() => action.run(`${serviceOf(row)}.${verb}`, { name, uuid })}
     >
       {verb}
     </ChangeButton>
@@ -86,10 +86,10 @@ function Buttons({ page }: { page: WorkloadPage }) {
   return (
     <div class="bar actions">
       {page.canStartWithoutDisk && (
-        <ChangeButton onClick={() => open(<WithoutDiskDialog name={name} />)}>Start without disk…</ChangeButton>
+        <ChangeButton onClick={() => open(<WithoutDiskDialog {...row} />)}>Start without disk…</ChangeButton>
       )}
       {kind === "task"
-        ? !isOver && <ChangeButton onClick={() => open(<CancelTaskDialog name={name} />)}>Cancel…</ChangeButton>
+        ? !isOver && <ChangeButton onClick={() => open(<CancelTaskDialog {...row} />)}>Cancel…</ChangeButton>
         : button(isOver ? "Start" : "Stop")}
       {kind !== "task" && group === "running" && button("Restart")}
       {kind === "vm" && <ChangeButton onClick={() => open(<MoveDialog page={page} />)}>Move</ChangeButton>}
@@ -135,12 +135,8 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
 function Disks({ page }: { page: WorkloadPage }) {
   const { row, disks, secondCopy, sharedPool, snapshots, snapshotWarnings, canAddDisk } = page;
   const { open } = useShell();
-  const { name } = row;
-  const button = (snapshot: string, effects: readonly string[], action: "restore" | "delete", text: string) => (
-    <ChangeButton
-      class="small"
-      onClick={() => open(<OldSnapshotDialog name={name} snapshot={snapshot} action={action} effects={effects} />)}
-    >
+  const button = (snapshot: WorkloadPage["snapshots"][number], action: "restore" | "delete", text: string) => (
+    <ChangeButton class="small" onClick={() => open(<OldSnapshotDialog vm={row} of={snapshot} action={action} />)}>
       {text}
     </ChangeButton>
   );
@@ -148,7 +144,7 @@ function Disks({ page }: { page: WorkloadPage }) {
     <section>
       <Heading title="Disks">
         {canAddDisk && (
-          <ChangeButton class="small" onClick={() => open(<DiskDialog name={name} />)}>
+          <ChangeButton class="small" onClick={() => open(<DiskDialog {...row} />)}>
             Add disk
           </ChangeButton>
         )}
@@ -162,17 +158,18 @@ function Disks({ page }: { page: WorkloadPage }) {
               <td class="number">{size}</td>
             </tr>
           ))}
-          {snapshots.map(({ name: snapshot, createdMs, worker, effects }) => (
-            <tr>
+          {snapshots.map((snapshot) => (
+            <tr key={snapshot.name}>
               <td>
-                {snapshot}
+                {snapshot.name}
                 <span class="why">
-                  snapshot, {timeText(createdMs)}
-                  {worker && `, on ${worker}`}
+                  {snapshot.isAutomatic ? "snapshot of the disks before the restore at" : "snapshot,"}{" "}
+                  {timeText(snapshot.createdMs)}
+                  {snapshot.worker && `, on ${snapshot.worker}`}
                 </span>
               </td>
               <td class="number">
-                {button(snapshot, effects, "restore", "Restore…")} {button(snapshot, effects, "delete", "Delete…")}
+                {button(snapshot, "restore", "Restore…")} {button(snapshot, "delete", "Delete…")}
               </td>
             </tr>
           ))}
@@ -199,7 +196,7 @@ function Settings({ page }: { page: WorkloadPage }) {
     <section>
       <Heading title="Settings">
         {page.row.kind === "vm" && (
-          <ChangeButton class="small" onClick={() => open(<ChangeDialog page={page} />)}>
+          <ChangeButton class="small" onClick={() => open(<ChangeDialog {...page.row} />)}>
             Change
           </ChangeButton>
         )}

@@ -13,24 +13,26 @@ import { inputErrorOf } from "../../forms/usage-error.ts";
 import { type RefusedRequest, subjectIn } from "./refused-request.ts";
 import { reportBug } from "./repeater.ts";
 import { UserError } from "../../base/errors.ts";
+import { withNamedNodes } from "../views/named-nodes.ts";
 
 export type OnRefusal = (request: RefusedRequest) => Promise<void>;
 
 const unknownOutcomes = ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"];
 const keptOutcomes = 1_000;
+const reopenAdvice = "Nothing was changed. Close this dialog, and look at the present state before you try again.";
 
 export class Actions {
   readonly jobs = new Jobs((thrown) => errorOf(thrown, false));
   readonly #link: DaemonLink;
-  readonly #workloads: ClusterState["workloads"];
+  readonly #state: ClusterState;
   readonly #onRefusal: OnRefusal | undefined;
   /** By call and id. */
   readonly #outcomes = new Map<string, Promise<Outcome<unknown>>>();
 
-  constructor(link: DaemonLink, workloads: ClusterState["workloads"], onRefusal?: OnRefusal) {
+  constructor(link: DaemonLink, state: ClusterState, onRefusal?: OnRefusal) {
     this.#link = link;
     this.#onRefusal = onRefusal;
-    this.#workloads = workloads;
+    this.#state = state;
   }
 
   /** Whether a running job still needs the connection to the daemon, even if no request is open. */
@@ -48,18 +50,20 @@ export class Actions {
         fields,
         session,
         jobs: this.jobs,
-        workloads: this.#workloads,
+        state: this.#state,
+        workloads: this.#state.workloads,
         signal: AbortSignal.any([gone, signal]),
         write: (ask, options) => session.write(ask, { ...options, client }),
       };
       if ("stream" in call) for await (const value of call.stream(parts)) yield { value };
-      else if (client === "") yield { value: await this.#reporting(name, fields, () => call.run(parts)) };
-      else
-        yield await this.#once(`${name} ${client}`, call.is === "write", () =>
-          this.#reporting(name, fields, () => call.run(parts)),
-        );
+      else {
+        const work = () => this.#reporting(name, fields, () => call.run(parts));
+        const outcome =
+          client === "" ? { value: await work() } : await this.#once(`${name} ${client}`, call.is === "write", work);
+        yield withNamedNodes(outcome, this.#state);
+      }
     } catch (thrown) {
-      if (!gone.aborted) yield { error: errorOf(thrown, false) };
+      if (!gone.aborted) yield withNamedNodes({ error: errorOf(thrown, false) }, this.#state);
     }
   }
 
@@ -98,7 +102,7 @@ export function errorOf(thrown: unknown, hasRequestId: boolean): CallError {
   return {
     code,
     message,
-    next: place.next ?? "",
+    next: code === "OBJECT_CHANGED" ? reopenAdvice : (place.next ?? ""),
     mayRepeat: hasRequestId && unknownOutcomes.includes(code),
   };
 }

@@ -6,9 +6,10 @@ import { UserError } from "../../base/errors.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
 import { parseName } from "../../client/values/name.ts";
 import { backupsData, filesData, restoreRow } from "../views/backup-rows.ts";
-import type { Call, CallParts } from "./call.ts";
+import { type Call, type CallParts, warningsOf } from "./call.ts";
 import type { Fields } from "./fields.ts";
 import { flagsIn } from "./form-flags.ts";
+import type { ScheduleNotice } from "../cluster-data.ts";
 
 /** Up to three workers are asked for a target, and each waits 20 s for it. */
 const targetMs = 75_000;
@@ -19,7 +20,7 @@ const scheduleIn = (fields: Fields, name = "schedule"): string => parseName(fiel
 const vmIn = (fields: Fields): string => (fields.text("vm") === "" ? "" : parseName(fields.text("vm"), "VM"));
 
 /** Without keys, those of the schedule stay. The answer has the recovery key, if the cluster has just made one. */
-async function setSchedule({ fields, session, write }: CallParts): Promise<{ readonly recoveryKey: string }> {
+async function setSchedule({ fields, session, write }: CallParts): Promise<ScheduleNotice> {
   const name = scheduleIn(fields, "name");
   // A relative path would be resolved in the directory of this process, which means nothing to a worker.
   if (!/^(?:\/[^/]|s3:)/i.test(fields.text("to").trim()))
@@ -29,10 +30,10 @@ async function setSchedule({ fields, session, write }: CallParts): Promise<{ rea
   const key = { accessKey: fields.text("access-key").trim(), secretKey: fields.text("secret-key").trim() };
   const wanted = scheduleRequestOf(await flagsIn(fields, scheduleFlags), key);
   await requireScheduleLevel(session, wanted.schedule);
-  const { recoveryKey } = await write((daemon, request, options) =>
-    daemon.cluster.setSchedule({ request, name, ...wanted }, options),
+  const { recoveryKey, notes } = await write((daemon, request, options) =>
+    daemon.cluster.setSchedule({ request, name, ...wanted, expected: fields.expected }, options),
   );
-  return { recoveryKey };
+  return { recoveryKey, ...warningsOf(notes) };
 }
 
 async function restore({ fields, write }: CallParts): Promise<object> {
@@ -44,6 +45,7 @@ async function restore({ fields, write }: CallParts): Promise<object> {
     worker: fields.text("worker"),
     name: parseName(fields.text("name"), "VM"),
     inPlace,
+    expectedUuid: inPlace ? fields.expected.uuid : "",
     start: fields.flag("start"),
   };
   const begun = await write(
@@ -73,16 +75,16 @@ export const backupCalls: Readonly<Record<string, Call>> = {
       const own = schedules.some(({ project }) => project !== "") ? await projectOf(session, vm) : "";
       return schedules
         .filter(({ all, project, vms }) => all || (own !== "" && project === own) || vms.includes(vm))
-        .map(({ name, to }) => ({ name, to }));
+        .map(({ name, to, version }) => ({ name, to, version }));
     },
   },
   "Backup.Vms": { is: "read", run: async ({ workloads }) => [...workloads.vm.all].map(({ view }) => view.name) },
   "Backup.Files": {
     is: "read",
-    async run({ fields, session }) {
+    async run({ fields, session, workloads }) {
       const asked = { schedule: scheduleIn(fields), vm: vmIn(fields), after: fields.text("after") };
       const found = await session.once((daemon, options) => daemon.cluster.listBackupFiles(asked, options), targetMs);
-      return filesData(asked.schedule, found);
+      return filesData(asked.schedule, found, (name) => workloads.vm.get(name)?.view.uuid);
     },
   },
   "Backup.Restores": {
@@ -93,7 +95,7 @@ export const backupCalls: Readonly<Record<string, Call>> = {
   "Backup.Run": {
     is: "write",
     run: ({ fields, write }) => {
-      const asked = { name: scheduleIn(fields), vm: vmIn(fields) };
+      const asked = { name: scheduleIn(fields), vm: vmIn(fields), expected: fields.expected };
       return write((daemon, request, options) => daemon.cluster.runSchedule({ ...asked, request }, options));
     },
   },
@@ -106,7 +108,7 @@ export const backupCalls: Readonly<Record<string, Call>> = {
       fields.requireConfirmed("name");
       const name = scheduleIn(fields, "name");
       // The dialog names the key, and the user has typed the name.
-      const removal = { name, forgetsKey: true };
+      const removal = { name, forgetsKey: true, expected: fields.expected };
       return write((daemon, request, options) => daemon.cluster.removeSchedule({ request, ...removal }, options));
     },
   },

@@ -2,7 +2,7 @@
 
 import { groupBy } from "../../base/lists.ts";
 import { listBackups } from "../../client/backups/backup-list.ts";
-import type { BackupView } from "../../transport/messages.generated.ts";
+import type { BackupView, ScheduleView } from "../../transport/messages.generated.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { Repeater } from "./repeater.ts";
 
@@ -11,6 +11,7 @@ const pollMs = 10_000;
 export class BackupMirror {
   /** By the uuid of the VM. Undefined until they are read, and after a failure. */
   backups: ReadonlyMap<string, readonly BackupView[]> | undefined;
+  schedules: readonly ScheduleView[] = [];
   readonly #poller = new Repeater();
   #seenMs = 0;
 
@@ -18,7 +19,10 @@ export class BackupMirror {
     const poll = async (): Promise<void> => {
       let read: BackupMirror["backups"];
       try {
-        if (this.#isInSight) read = groupBy((await listBackups(link.session, {})).backups, ({ uuid }) => uuid);
+        if (!this.#isInSight) return;
+        const { backups, schedules } = await listBackups(link.session, {});
+        read = groupBy(backups, ({ uuid }) => uuid);
+        this.schedules = schedules;
       } finally {
         this.backups = read;
         if (this.#isInSight) changed();

@@ -9,8 +9,8 @@ import { assertedBy } from "../../client/workers/worker-drain.ts";
 import { parseAssertion } from "../../forms/assertion.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { VmNameRequest, VmResponse } from "../../transport/messages.generated.ts";
-import type { Kind } from "../page-data.ts";
-import type { Call, CallParts } from "./call.ts";
+import type { Kind, Notice } from "../page-data.ts";
+import { type Call, type CallParts, warningsOf } from "./call.ts";
 import type { Fields } from "./fields.ts";
 import { backupCalls } from "./backup-calls.ts";
 import { clusterCalls } from "./cluster-calls.ts";
@@ -19,6 +19,9 @@ import { notifyCalls } from "./notify-calls.ts";
 import { memberCalls } from "./member-calls.ts";
 import { storageCalls } from "./storage-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
+import { deletionLevel } from "../../machine/model/level.ts";
+import { asSentence } from "../sentence.ts";
+import { formerContentNote } from "../../client/snapshots/former-content.ts";
 
 /** The calls with which the page reads the graphs of VMs and workers. */
 const usageCalls = { "Vm.Usage": usage("vm"), "Worker.Usage": usage("worker") };
@@ -32,20 +35,30 @@ const jobCalls: Readonly<Record<string, Call>> = {
 type Method = (daemon: Connection) => (request: VmNameRequest, options: CallOptions) => Promise<VmResponse>;
 
 /** A change of the workload that the field `name` names. `more` returns further fields of the request. */
-function change(kind: Kind, method: Method, more: (fields: Fields) => object = () => ({})): Call {
-  const run = async ({ fields, write, workloads }: CallParts): Promise<object> => {
-    const asked = { name: fields.text("name"), acceptDataLoss: false, from: "", uuid: "", ...more(fields) };
-    const { vm, warnings } = await write((daemon, request, options) => method(daemon)({ ...asked, request }, options));
+function change(kind: Kind, method: Method, more: (parts: CallParts) => object = () => ({})): Call {
+  const run = async (parts: CallParts): Promise<Notice> => {
+    const { fields, write, workloads } = parts;
+    const { expected } = fields;
+    const asked = { name: fields.text("name"), acceptDataLoss: false, from: "", uuid: "", expected, ...more(parts) };
+    const { vm, warnings, notes, dataNote } = await write((daemon, request, options) =>
+      method(daemon)({ ...asked, request }, options),
+    );
     // Add a new workload to the mirror now, so that the next page shows it even before its event arrives.
     if (vm !== null && vm.desired !== "deleted" && workloads[kind].get(vm.name) === undefined) workloads[kind].set(vm);
-    return warnings.length === 0 ? {} : { warnings };
+    return warningsOf([...warnings, ...notes, dataNote]);
   };
   return { is: "write", run };
 }
 
-const confirmed = (fields: Fields): object => (fields.requireConfirmed("name"), {});
-const forced = (fields: Fields): object => ({ force: fields.flag("force") });
-const moved = (fields: Fields): object => ({ to: fields.text("to"), live: fields.flag("live") });
+const confirmed = ({ fields }: CallParts): object => (fields.requireConfirmed("name"), {});
+const forced = ({ fields }: CallParts): object => ({ force: fields.flag("force") });
+const moved = ({ fields }: CallParts): object => ({ to: fields.text("to"), live: fields.flag("live") });
+/** The field `uuid` protects a deletion at the levels that cannot check `expected`, too. */
+function deletion(parts: CallParts): object {
+  const isKnown = (parts.state.own.program?.level ?? 1) >= deletionLevel;
+  return { ...confirmed(parts), ...(isKnown && { uuid: parts.fields.expected.uuid }) };
+}
+
 const consoleLines = 1_000;
 
 function logs(kind: Kind): Call {
@@ -63,7 +76,7 @@ async function* screen({ fields, session, signal }: CallParts): AsyncIterable<st
     yield Buffer.from(stdout).toString("base64");
 }
 
-async function snapshot({ fields, session }: CallParts): Promise<object> {
+async function snapshot({ fields, session }: CallParts): Promise<Notice> {
   const action = (["restore", "delete"] as const).find((one) => one === fields.text("action")) ?? "create";
   if (action !== "create") fields.requireConfirmed("snapshot");
   const text = fields.text("snapshot");
@@ -71,16 +84,34 @@ async function snapshot({ fields, session }: CallParts): Promise<object> {
     name: fields.text("name"),
     snapshot: action === "create" ? parseName(text, "snapshot") : parseExistingSnapshot(text),
     action,
+    expectedUuid: fields.expected.uuid,
+    expectedCreatedMs: fields.count("createdMs"),
   } as const;
-  await changeSnapshot(session, asked);
-  return {};
+  const { former, warning } = await changeSnapshot(session, asked);
+  if (action !== "restore") return warningsOf([warning]);
+  const kept =
+    former === ""
+      ? asSentence(formerContentNote(former))
+      : `What they had before is in the new snapshot ${former}. Restore it to go back, or delete it to free its space.`;
+  const title = `Snapshot ${text} is restored`;
+  return {
+    title,
+    notes: [`The disks of ${asked.name} have the content of the snapshot.`, kept],
+    ...warningsOf([warning]),
+  };
 }
 
-function setAdmin({ fields, write }: CallParts): Promise<unknown> {
+function setAdmin({ fields, write, state: { own } }: CallParts): Promise<unknown> {
   const isDead = fields.flag("dead");
   if (isDead) fields.requireConfirmed("node");
-  const asserted = isDead ? assertedBy(parseAssertion(fields.text("assert"))) : "";
-  const asked = { node: fields.text("node"), admin: fields.text("admin"), asserted, releasesBound: isDead };
+  const asserted = isDead ? assertedBy(parseAssertion(fields.text("assert")), own.caller?.name || undefined) : "";
+  // A machine that replaces this one may get its name, but not its id.
+  const asked = {
+    node: fields.firstText(["nodeId", "node"]),
+    admin: fields.text("admin"),
+    asserted,
+    releasesBound: isDead,
+  };
   return write((daemon, request, options) => daemon.worker.setAdmin({ ...asked, live: true, request }, options));
 }
 
@@ -96,7 +127,7 @@ const table: Readonly<Record<string, Call>> = {
   "Vm.Start": change(
     "vm",
     ({ vm }) => vm.start,
-    (fields) => (fields.flag("acceptDataLoss") ? { ...confirmed(fields), acceptDataLoss: true } : {}),
+    (parts) => (parts.fields.flag("acceptDataLoss") ? { ...confirmed(parts), acceptDataLoss: true } : {}),
   ),
   "Vm.Stop": change("vm", ({ vm }) => vm.stop, forced),
   "Vm.Restart": change("vm", ({ vm }) => vm.restart),
@@ -106,14 +137,16 @@ const table: Readonly<Record<string, Call>> = {
   "Vm.Rename": change(
     "vm",
     ({ vm }) => vm.rename,
-    (fields) => ({ newName: parseName(fields.text("newName"), "VM") }),
+    ({ fields }) => ({ newName: parseName(fields.text("newName"), "VM") }),
   ),
-  "Vm.Delete": change("vm", ({ vm }) => vm.delete, confirmed),
+  "Vm.Delete": change("vm", ({ vm }) => vm.delete, deletion),
   "Vm.CreateVolume": {
     is: "write",
     run: ({ fields, write }) => {
       const asked = { vm: fields.text("name"), disk: parseNewDisk(`${fields.text("disk")}=${fields.text("size")}`) };
-      return write((daemon, request, options) => daemon.vm.createVolume({ ...asked, request }, options));
+      return write((daemon, request, options) =>
+        daemon.vm.createVolume({ ...asked, request, expected: fields.expected }, options),
+      );
     },
   },
   "Vm.ChangeSnapshot": { is: "once", run: snapshot },

@@ -25,7 +25,9 @@ function removal(what: string, method: "deleteNetwork" | "deleteProject" | "remo
   return forAdmins(async ({ fields, write }) => {
     fields.requireConfirmed("name");
     const name = parseName(fields.text("name"), what);
-    await write<object>((daemon, request, options) => daemon.cluster[method]({ request, name }, options));
+    await write<object>((daemon, request, options) =>
+      daemon.cluster[method]({ request, name, expected: fields.expected }, options),
+    );
     return {};
   });
 }
@@ -34,7 +36,11 @@ function projectChange(method: "createProject" | "setProject"): Call {
   return forAdmins(async ({ fields, session, write }) => {
     const name = parseName(fields.text("name"), "project");
     const settings = projectSettingsOf(await flagsIn(fields, projectFlags));
-    return changeProject({ read: session.read.bind(session), write }, method, { name, ...settings });
+    return changeProject({ read: session.read.bind(session), write }, method, {
+      name,
+      ...settings,
+      expected: fields.expected,
+    });
   });
 }
 
@@ -51,6 +57,7 @@ async function setRole(parts: CallParts): Promise<unknown> {
     role: fields.text("role"),
     projects: await projectsIn(parts),
     allProjects: fields.flag("allProjects"),
+    expected: fields.expected,
   };
   return write((daemon, request, options) => daemon.cluster.setUserRole({ request, ...asked }, options));
 }
@@ -63,6 +70,7 @@ function invitation(method: "addUser" | "createUserToken"): Call {
       role: fields.text("role"),
       projects: await projectsIn(parts),
       ttlSeconds: ttlSecondsOf({}),
+      expected: fields.expected,
     };
     const made: UserTokenResponse = await write((daemon, request, options) =>
       daemon.cluster[method]({ request, ...asked }, options),

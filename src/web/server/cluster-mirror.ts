@@ -83,6 +83,10 @@ export class ClusterMirror implements ClusterState {
     return this.backupMirror.backups;
   }
 
+  get schedules(): BackupMirror["schedules"] {
+    return this.backupMirror.schedules;
+  }
+
   get hasFailoverCapacity(): boolean {
     return this.healthMirror.hasFailoverCapacity;
   }

@@ -1,6 +1,7 @@
 /** The fields of a request of the page. */
 
 import { UserError } from "../../base/errors.ts";
+import type { Expected } from "../../transport/messages.generated.ts";
 
 export class Fields {
   readonly #values: Readonly<Record<string, unknown>>;
@@ -41,6 +42,11 @@ export class Fields {
 
   bytes(name: string): Buffer {
     return Buffer.from(this.text(name), "base64");
+  }
+
+  /** What the dialog has shown of its object. Every change passes it on, and the daemon compares it. */
+  get expected(): Expected {
+    return { absent: this.flag("isNew"), uuid: this.text("uuid"), version: this.text("version") };
   }
 
   /** Throws unless the user has typed the value of this field as a confirmation. */

@@ -121,7 +121,9 @@ async function upload(parts: CallParts): Promise<object> {
 function remove({ fields, write }: CallParts): Promise<unknown> {
   fields.requireConfirmed("name");
   const name = fields.text("name");
-  return write((daemon, request, options) => daemon.image.remove({ request, name }, options));
+  return write((daemon, request, options) =>
+    daemon.image.remove({ request, name, expected: fields.expected }, options),
+  );
 }
 
 export const imageCalls: Readonly<Record<string, Call>> = {

@@ -6,6 +6,7 @@ import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { MemberDetails } from "../cluster-data.ts";
 import { lastValidation, networksOn } from "../views/member-pages.ts";
 import type { Call, CallParts } from "./call.ts";
+import { doubtAbout } from "../views/cluster-state.ts";
 
 const mostEvents = 2_000;
 
@@ -20,7 +21,11 @@ async function details(parts: CallParts): Promise<MemberDetails> {
   const worker = workers.find(({ nodeId }) => nodeId === node);
   if (worker === undefined) throw new UserError("NOT_FOUND", "this member is not a worker");
   if (worker.hidden.length > 0) throw new UserError("FORBIDDEN", "a user of projects does not see the machines");
-  return { networks: networksOn(worker, networks), validation: lastValidation(events, node), doubt };
+  return {
+    networks: networksOn(worker, networks, doubtAbout(parts.state, node)),
+    validation: lastValidation(events, node),
+    doubt,
+  };
 }
 
 async function pastEvents({ session, signal }: CallParts): Promise<{ events: ClusterEvent[]; doubt: string }> {

@@ -6,12 +6,14 @@ import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { parseName } from "../../client/values/name.ts";
 import { parseNotifyInterval } from "../../forms/notify-interval.ts";
 import { targetRow } from "../views/target-rows.ts";
-import type { Call, CallParts } from "./call.ts";
+import { type Call, type CallParts, warningsOf } from "./call.ts";
 import type { Fields } from "./fields.ts";
+import type { Notice } from "../page-data.ts";
+import { formatWarnings } from "../../client/monitoring/notify-warnings.ts";
 
 const nameIn = (fields: Fields): string => parseName(fields.text("name"), "target");
 
-async function setTarget({ fields, session, write }: CallParts): Promise<object> {
+async function setTarget({ fields, session, write }: CallParts): Promise<Notice> {
   const text = (name: string): string => fields.text(name).trim();
   const smtpUser = text("smtp-user");
   const smtpPassword = fields.text("password");
@@ -19,10 +21,11 @@ async function setTarget({ fields, session, write }: CallParts): Promise<object>
     throw new UserError("INVALID_ARGUMENT", "a login at the mail server needs a user name and a password", {
       next: "Fill in both fields, or neither.",
     });
-  await setNotifyTarget(
+  const { target } = await setNotifyTarget(
     { read: (...asked) => session.read(...asked), write },
     {
       name: nameIn(fields),
+      expected: fields.expected,
       webhook: text("webhook"),
       format: text("format"),
       mailTo: text("mail")
@@ -36,7 +39,7 @@ async function setTarget({ fields, session, write }: CallParts): Promise<object>
       everyMs: text("every") === "" ? 0 : parseNotifyInterval(text("every")),
     },
   );
-  return {};
+  return warningsOf(formatWarnings(target === null ? [] : [target]));
 }
 
 export const notifyCalls: Readonly<Record<string, Call>> = {
@@ -60,7 +63,9 @@ export const notifyCalls: Readonly<Record<string, Call>> = {
     run: ({ fields, write }) => {
       fields.requireConfirmed("name");
       const name = nameIn(fields);
-      return write((daemon, request, options) => daemon.cluster.removeNotifyTarget({ request, name }, options));
+      return write((daemon, request, options) =>
+        daemon.cluster.removeNotifyTarget({ request, name, expected: fields.expected }, options),
+      );
     },
   },
 };

@@ -29,6 +29,7 @@ import type { Workload } from "../views/workloads.ts";
 import type { ClusterMirror } from "./cluster-mirror.ts";
 import type { EventLogReadings } from "./event-log-readings.ts";
 import type { TraceReadings } from "./trace-readings.ts";
+import { withNamedNodes } from "../views/named-nodes.ts";
 
 /** Maximum number of rows of a page for which progress and advice are fetched. */
 const mostDetailed = 12;
@@ -49,7 +50,10 @@ export class Pages {
 
   update(address: URL): Update {
     const check = checkState(this.#mirror);
-    return { frame: frameOf(this.#mirror, check, this.#settings), page: this.#page(address, check) };
+    return {
+      frame: frameOf(this.#mirror, check, this.#settings),
+      page: withNamedNodes(this.#page(address, check), this.#mirror),
+    };
   }
 
   #page({ pathname, searchParams: query }: URL, check: CheckState): PageData {

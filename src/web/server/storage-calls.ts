@@ -3,7 +3,6 @@
 import { UserError } from "../../base/errors.ts";
 import { inParallel } from "../../base/serial-queue.ts";
 import { withDefaultSpace } from "../../client/disks/pool-space.ts";
-import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { requireUserError } from "../../client/session/user-error.ts";
 import { unreachableNote } from "../../client/snapshots/snapshot-notes.ts";
 import { formatBytes } from "../../client/values/size.ts";
@@ -13,20 +12,29 @@ import { asSentence } from "../sentence.ts";
 import type { PoolData, PoolRow, PoolSnapshots } from "../storage-data.ts";
 import { poolOfVolume, poolRows, storedRows } from "../views/pool-rows.ts";
 import type { Call, CallParts } from "./call.ts";
+import { doubtAbout } from "../views/cluster-state.ts";
 
 /** The snapshots of each VM of a page take one request. */
 const pageRows = 50;
 const requestsAtOnce = 8;
 
-async function poolsOf(session: DaemonSession, isWanted: (pool: PoolView) => boolean): Promise<readonly PoolView[]> {
+/** Only a leader declares a worker failed. Without one, the daemon still lists the last reports as they were. */
+async function poolsOf(
+  { session, state }: CallParts,
+  isWanted: (pool: PoolView) => boolean,
+): Promise<readonly PoolView[]> {
   const { pools } = await session.read((daemon, options) => daemon.worker.listPools({}, options));
-  return pools.filter(isWanted);
+  return pools.filter(isWanted).map((pool) => {
+    const doubt = pool.state === "unknown" ? "" : doubtAbout(state, pool.nodeId);
+    return doubt === "" ? pool : { ...pool, state: "doubtful", problem: doubt };
+  });
 }
 
 /** With `worker`, only its pools, and what it stores. */
-async function rows({ session, fields }: CallParts): Promise<readonly PoolRow[]> {
+async function rows(parts: CallParts): Promise<readonly PoolRow[]> {
+  const { session, fields } = parts;
   const worker = fields.text("worker");
-  const pools = await poolsOf(session, (pool) => worker === "" || pool.worker === worker);
+  const pools = await poolsOf(parts, (pool) => worker === "" || pool.worker === worker);
   const [measured, { volumes }] = await Promise.all([withDefaultSpace(session, pools), listVolumes(session, false)]);
   return poolRows(
     measured,
@@ -34,9 +42,10 @@ async function rows({ session, fields }: CallParts): Promise<readonly PoolRow[]>
   );
 }
 
-async function pageOf({ session, fields }: CallParts) {
+async function pageOf(parts: CallParts) {
+  const { session, fields } = parts;
   const name = fields.text("name");
-  const pools = await poolsOf(session, (pool) => pool.name === name);
+  const pools = await poolsOf(parts, (pool) => pool.name === name);
   if (pools.length === 0) throw new UserError("NOT_FOUND", `there is no pool ${name}`, { next: "See Storage." });
   const { volumes } = await listVolumes(session, false);
   const inPool = volumes.filter((volume) => poolOfVolume(volume) === name);

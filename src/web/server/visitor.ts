@@ -54,7 +54,7 @@ export class Visitor {
   }
 
   get actions(): Actions {
-    return (this.#actions ??= new Actions(this.link, this.mirror.workloads, this.#onRefusal));
+    return (this.#actions ??= new Actions(this.link, this.mirror, this.#onRefusal));
   }
 
   /** Whether a job needs the link, although no request may be open. */

@@ -12,12 +12,12 @@ import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
 import type { PlannedCreate } from "../../node/services/vms/vm-plan.ts";
 import type { PoolView, ProjectView, VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { FormSection, MovePlanData, PlanData } from "../page-data.ts";
+import type { FormSection, MovePlanData, PlanData, Notice, VmSettingsData } from "../page-data.ts";
 import { asSentence, hrefOf, listed } from "../sentence.ts";
 import { imageChoices } from "../views/images.ts";
 import { refusalText } from "../views/refusal-text.ts";
-import { type Choices, formSections, labelOf } from "../views/vm-form.ts";
-import type { Call, CallParts } from "./call.ts";
+import { type Choices, formSections, labelOf, formValues } from "../views/vm-form.ts";
+import { type Call, type CallParts, warningsOf } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
@@ -25,6 +25,9 @@ import { withFirstBootNote } from "../../machine/texts/first-boot-note.ts";
 import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import { copyNotes } from "../../backup/copy-notes.ts";
 import { inStandardWords, received, says } from "../../machine/texts/phrase-match.ts";
+import { settingsIn } from "../../client/vms/viewed-settings.ts";
+import { closedPortNotes } from "../../machine/model/networks/firewall.ts";
+import { phrase, phrasedError } from "../../machine/texts/wording.ts";
 
 const mostWorkers = 50;
 
@@ -64,16 +67,27 @@ async function newVm({ fields, session }: CallParts): Promise<Init<VmCreateReque
   throw new UserError("NOT_FOUND", `the cluster has no image ${row.name} yet`, { next: "Fetch it under Images." });
 }
 
-async function create(parts: CallParts): Promise<object> {
+async function create(parts: CallParts): Promise<Notice> {
   const spec = await newVm(parts);
   const { vm } = await parts.write((daemon, request, options) => daemon.vm.create({ ...spec, request }, options));
-  if (vm !== null) parts.workloads.vm.set(vm);
-  return {};
+  if (vm === null) return {};
+  parts.workloads.vm.set(vm);
+  return warningsOf(closedPortNotes(settingsIn(vm).wanted));
 }
 
-async function set({ fields, session, write }: CallParts): Promise<object> {
-  await setVm({ read: session.read.bind(session), write }, fields.text("name"), await changeOf(fields));
-  return {};
+async function set({ fields, session, write }: CallParts): Promise<Notice> {
+  const change = await changeOf(fields);
+  const asked = { ...change, fields: { ...change.fields, expected: fields.expected } };
+  const answer = await setVm({ read: session.read.bind(session), write }, fields.text("name"), asked);
+  return warningsOf(answer.set.notes);
+}
+
+/** The dialog that changes a VM shows these values, and names their version. The mirror may be behind. */
+async function settings({ fields, session }: CallParts): Promise<VmSettingsData> {
+  const name = fields.text("name");
+  const { vm } = await session.read((daemon, options) => daemon.vm.get({ name, read: { consistent: true } }, options));
+  if (vm?.uuid !== fields.text("uuid")) throw phrasedError("OBJECT_CHANGED", phrase("name-reused", `VM ${name}`));
+  return { values: formValues(settingsIn(vm).wanted), version: vm.version };
 }
 
 function viewOf({ workloads, fields }: CallParts): VmView {
@@ -145,6 +159,7 @@ async function clone({ fields, session, workloads, jobs }: CallParts): Promise<o
   const options = {
     vm,
     name,
+    expectedUuid: fields.expected.uuid,
     from: "",
     node: fields.text("node"),
     start: fields.flag("start"),
@@ -171,6 +186,7 @@ async function workerNames({ session }: CallParts): Promise<readonly string[]> {
 
 export const vmCalls: Readonly<Record<string, Call>> = {
   "Vm.Form": { is: "read", run: form },
+  "Vm.Settings": { is: "read", run: settings },
   "Vm.Plan": { is: "read", run: plan },
   "Vm.Workers": { is: "read", run: workerNames },
   "Vm.Create": { is: "write", run: create },

@@ -5,7 +5,7 @@ import { fullName } from "../../base/workload-name.ts";
 import { eventWords, standardDetails } from "../../client/vms/vm-words.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
-import { accessSentence } from "./access-sentences.ts";
+import { accessSentence, isFailedRequest } from "./access-sentences.ts";
 import { clusterSentence } from "./cluster-sentences.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
 import type { Cause } from "../../machine/texts/event-wording.ts";
@@ -134,7 +134,7 @@ export function eventRows(
     const row = {
       id: `${index}.${place}`,
       text: eventSentence(event, nameOf),
-      isBad: bad.includes(what),
+      isBad: bad.includes(what) || isFailedRequest(event),
       node: nodeId || undefined,
       by: isReport ? undefined : by || undefined,
       timeMs: (kind === "leader" && !datesElections) || timeMs === 0 ? undefined : timeMs,

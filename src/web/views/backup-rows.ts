@@ -40,6 +40,7 @@ function scheduleRow(schedule: ScheduleView): ScheduleRow {
   const state = subjects.length > 0 ? "the cluster state" : "The cluster state";
   return {
     name,
+    version: schedule.version,
     nextRunMs,
     times: `${at.replaceAll(",", ", ")} ${zone}`,
     keeps: `${keepText(keep)}${schedule.lockDays === 0 ? "" : `, locked for ${counted(schedule.lockDays, "day")}`}`,
@@ -68,12 +69,19 @@ function backupState({ state, worker, problem, why }: BackupView): State {
   return state === "done" ? { word: "good", tone: "good", reason: "" } : { word: state, tone: "wait", reason: "" };
 }
 
-export function filesData(schedule: string, { files, truncated, failures }: ListBackupFilesResponse): FilesData {
+export function filesData(
+  schedule: string,
+  { files, truncated, failures }: ListBackupFilesResponse,
+  uuidOf: (vm: string) => string | undefined,
+): FilesData {
   return {
     files: files.map(({ file, worker, vm, presentName, source, takenMs, bytes }) => {
       const at = new Date(takenMs).toISOString().replace(/\.\d+/, "");
       const words = [vm, "--schedule", schedule, "--at", at, "--source", source];
-      return { file, worker, vm, presentName, takenMs, size: formatBytes(bytes), words };
+      const uuid = uuidOf(presentName);
+      // If the mirror is behind, the tag stands for the uuid. No VM has that one, so the daemon refuses.
+      const presentUuid = uuid?.startsWith(source) === true ? uuid : source;
+      return { file, worker, vm, presentName, presentUuid, takenMs, size: formatBytes(bytes), words };
     }),
     older: truncated ? (files.at(-1)?.key ?? "") : "",
     failures: failures.map((failure) => asSentence(failure)),

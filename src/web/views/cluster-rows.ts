@@ -17,7 +17,17 @@ export function networkRow(network: NetworkView): NetworkRow {
     .sort()
     .slice(0, mostNotes);
   if (absent.length > mostNotes) notes.push(`${counted(absent.length - mostNotes, "further worker")} cannot take part`);
-  return { name, kind: networkKind(network), range, vms, addresses, project, isPool: bridge !== "", notes };
+  return {
+    name,
+    version: network.version,
+    kind: networkKind(network),
+    range,
+    vms,
+    addresses,
+    project,
+    isPool: bridge !== "",
+    notes,
+  };
 }
 
 export function networkFindings({ workers, findings }: NetworkStatusResponse): readonly Finding[] {
@@ -39,7 +49,7 @@ export function networkFindings({ workers, findings }: NetworkStatusResponse): r
 
 const exactSize = (mib: number): string => (mib % 1024 === 0 ? `${mib / 1024}GiB` : `${mib}MiB`);
 
-export function projectRow({ name, resources, ports, snapshots, pools }: ProjectView): ProjectRow {
+export function projectRow({ name, version, resources, ports, snapshots, pools }: ProjectView): ProjectRow {
   const useOf = (wanted: string): ResourceUse => {
     const { used = 0, limit = 0, isLimited = false } = resources.find(({ resource }) => resource === wanted) ?? {};
     const isSize = wanted.endsWith("Mib");
@@ -52,6 +62,7 @@ export function projectRow({ name, resources, ports, snapshots, pools }: Project
   };
   return {
     name,
+    version,
     ports,
     pools,
     snapshots: snapshots ? exactSize(snapshots.limit) : "",
@@ -73,5 +84,5 @@ export function userRow(user: UserInfo, nowMs: number): UserRow {
     ...(valid === 0 ? [] : [counted(valid, "API token")]),
     ...(invited ? ["a link that was not used"] : []),
   ];
-  return { name, role, projects, access: ways.join(", ") || "none", tokens };
+  return { name, version: user.version, role, projects, access: ways.join(", ") || "none", tokens };
 }

@@ -12,9 +12,11 @@ import type {
   NodeStatusResponse,
   ShardStatus,
   WorkerView,
+  ScheduleView,
 } from "../../transport/messages.generated.ts";
 import type { Kind } from "../page-data.ts";
 import type { Workloads } from "./workloads.ts";
+import type { NodeNames } from "../../client/session/node-names.ts";
 
 export interface ClusterState {
   /** The status of the daemon that the server asks. */
@@ -31,6 +33,8 @@ export interface ClusterState {
   readonly warnings?: readonly HealthWarning[];
   /** The latest backups of the schedules, by the uuid of the VM. Undefined: not known. */
   readonly backups?: ReadonlyMap<string, readonly BackupView[]> | undefined;
+  /** Known whenever `backups` is. */
+  readonly schedules?: readonly ScheduleView[];
   /** The VMs of any one failed worker would fit on the others. False also while that is unknown. */
   readonly hasFailoverCapacity?: boolean;
   /** How many members should vote. 0: all. */
@@ -58,14 +62,26 @@ export function membersOf({ own }: Pick<ClusterState, "own">): readonly MemberSt
 
 export const votes = ({ role }: MemberStatus): boolean => role.startsWith("voter");
 
-/** Returns a function that gives the name of a node, and any other text unchanged. */
-export function namesIn(state: ClusterState): (node: string) => string {
-  const names = new Map([
+/** Includes the former members that recent events name. */
+export function nodeNames(state: ClusterState): NodeNames {
+  return new Map([
     ...state.events.filter(({ kind }) => kind === "member").map(({ nodeId, subject }) => [nodeId, subject] as const),
     ...state.workers.map(({ nodeId, name }) => [nodeId, name] as const),
     ...membersOf(state).map(({ id, name }) => [id, name] as const),
   ]);
+}
+
+/** Returns a function that gives the name of a node, and any other text unchanged. */
+export function namesIn(state: ClusterState): (node: string) => string {
+  const names = nodeNames(state);
   return (node) => names.get(node) ?? node;
+}
+
+/** Says why the last report of a node may be outdated; "" if it is current. Such a report is never shown in green. */
+export function doubtAbout(state: ClusterState, node: string): string {
+  if (state.lost) return "the web console has no connection";
+  if (lacksAnswer(state, node)) return `${namesIn(state)(node)} does not answer`;
+  return state.lacksLeader ? "the cluster has no leader" : "";
 }
 
 /** Whether a node does not answer the daemon or the leader. All texts about silent nodes use this function. */

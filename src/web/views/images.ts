@@ -19,7 +19,15 @@ export function imagesData(
       const { iso, kernel } = JSON.parse(image.manifest) as ImageManifest;
       const kind = iso !== undefined ? "ISO image" : kernel === undefined ? "disk image" : "kernel";
       const choice = rowOf(image, rows)?.name ?? name;
-      return { name, choice, kind, size: formatBytes(bytes), holders: listed(holderNames), vms };
+      return {
+        name,
+        version: image.version,
+        choice,
+        kind,
+        size: formatBytes(bytes),
+        holders: listed(holderNames),
+        vms,
+      };
     }),
     catalogue: rows.map(({ name, image, url, memoryMib, diskMib }) => ({
       name,

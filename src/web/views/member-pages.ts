@@ -83,8 +83,13 @@ function memberRow(state: ClusterState, { id, name, address, program }: Member):
     state: (worker && workerRows(state, [worker])[0]?.state) ?? nodeState(state, id, status),
     role: roleOf(state, id),
     version: status?.program?.version || status?.version || program?.version || "",
-    runs: worker === undefined ? "" : digits(state.workloads.vm.loadOf(id).reserving.length),
+    runs: worker === undefined ? "" : vmCountText(state, id),
   };
+}
+
+function vmCountText({ workloads: { vm } }: ClusterState, node: string): string {
+  const { all, stopped } = vm.countOn(node);
+  return stopped === 0 ? digits(all) : `${digits(all)} (${digits(stopped)} stopped)`;
 }
 
 function nodeState(state: ClusterState, id: string, status: NodeStatusResponse | undefined): State {
@@ -142,8 +147,14 @@ function clockState(status: NodeStatusResponse | undefined, members: number): st
   return status?.troubles.some(({ kind }) => kind === "wrong-clock") ? { word, tone: "wait", reason: "" } : word;
 }
 
-export function networksOn(worker: WorkerView, networks: readonly NetworkView[]): MemberDetails["networks"] {
+/** `doubt`: why the last report of the worker may be outdated. */
+export function networksOn(
+  worker: WorkerView,
+  networks: readonly NetworkView[],
+  doubt = "",
+): MemberDetails["networks"] {
   return networks.map(({ name, settings, absent }) => {
+    if (doubt !== "") return { name, state: { word: "unknown", tone: "wait", reason: doubt } };
     const { bridge = "" } = settings ?? {};
     const lacksBridge = bridge !== "" && !worker.bridges.includes(bridge) ? `has no bridge ${bridge}` : undefined;
     const lack =

@@ -19,7 +19,7 @@ import {
 import { healthNeeds } from "./health-needs.ts";
 import { vmSummary } from "./vm-summary.ts";
 import { workerRows } from "./worker-rows.ts";
-import { canStartWithoutDisk, type Workload } from "./workloads.ts";
+import { canStartWithoutDisk, type Workload, workText } from "./workloads.ts";
 import { matchPhrase, received, says } from "../../machine/texts/phrase-match.ts";
 import { silentSince } from "./silence.ts";
 import { predicateIn } from "../../machine/model/troubles/trouble.ts";
@@ -187,7 +187,7 @@ function workloadNeeds(state: ClusterState): readonly Need[] {
     const [trouble] = one.troubles;
     if (trouble !== undefined && trouble.label !== one.view.observed) {
       const text = say`${prefix}${bold(name)} ${predicateIn(vmTroubleTable, trouble)}`;
-      const details = [reasonOf(trouble), one.view.doing].filter(Boolean).map((part) => asSentence(part));
+      const details = [reasonOf(trouble), workText("", one.view.doing)].filter(Boolean).map((part) => asSentence(part));
       return { tone: shown.tone, text, advice: [...details, advice].join(" ").trim(), link };
     }
     const verb = shown.word === "failed" ? "has" : "is";
@@ -197,7 +197,13 @@ function workloadNeeds(state: ClusterState): readonly Need[] {
       ? shown.reason
       : `${verb} ${shown.word}${shown.reason && `: ${shown.reason}`}`;
     const text = say`${prefix}${bold(name)} ${predicate}`;
-    return { tone: shown.tone, text, advice, link, ...(canStartWithoutDisk(one) ? { withoutDisk: name } : {}) };
+    return {
+      tone: shown.tone,
+      text,
+      advice,
+      link,
+      ...(canStartWithoutDisk(one) ? { withoutDisk: { name, uuid: one.view.uuid } } : {}),
+    };
   });
   return limited(needs, all.length, "/vms?sort=state");
 }

@@ -35,7 +35,7 @@ function partOf(view: PoolView): PoolPart {
     share: wholeMib === 0 ? 0 : partMib / wholeMib,
   });
   // The last report of a failed worker may be old.
-  const isKnown = totalMib > 0 && view.state !== "unknown" && view.state !== "unavailable";
+  const isKnown = totalMib > 0 && !["unknown", "doubtful", "unavailable"].includes(view.state);
   return {
     worker,
     state: stateOf(view),
@@ -67,6 +67,9 @@ function stateOf({ state, problem }: PoolView): State {
       return { word: state, tone: "bad", reason: `it ${problem}` };
     case "unconfirmed":
       return { word: state, tone: "wait", reason: "after a recovery, its VMs wait for `blixard pool confirm`" };
+    // The server gives this state to a pool whose last report may be outdated.
+    case "doubtful":
+      return { word: "unknown", tone: "wait", reason: problem };
     default:
       return { word: "unknown", tone: "wait", reason: "the worker has failed, or has not reported it yet" };
   }
@@ -109,7 +112,11 @@ export function storedRows(
   return volumes.map((volume) => {
     const { vm, uuid, nodeId, nodeName, diskMib } = volume;
     const [what, usual] = meaningOf(volume);
-    const { state: ofPool = "available" } = pools.find((pool) => pool.nodeId === nodeId && nodeId !== "") ?? {};
+    // A disk in Ceph is on no node, so it is in doubt only if the views of all workers are.
+    const own = pools.filter((pool) => nodeId === "" || pool.nodeId === nodeId);
+    const { state: ofPool = "available", problem = "" } =
+      (nodeId === "" && !own.every(({ state }) => state === "doubtful") ? undefined : own[0]) ?? {};
+    const known: State = ofPool === "doubtful" ? { word: "unknown", tone: "wait", reason: problem } : usual;
     const reason = ofPool === "unknown" ? `${nodeName} has failed` : `${nodeName} cannot use the pool`;
     const isOutOfReach = ofPool === "unknown" || ofPool === "unavailable";
     return {
@@ -118,7 +125,7 @@ export function storedRows(
       hasVm: hasVm(vm, uuid),
       worker: nodeName,
       what,
-      state: isOutOfReach ? { word: "out of reach", tone: "bad", reason } : usual,
+      state: isOutOfReach ? { word: "out of reach", tone: "bad", reason } : known,
       size: formatMebibytes(diskMib),
     };
   });

@@ -13,10 +13,7 @@ export const settingTexts: Readonly<Record<string, (spec: VmSpec) => readonly st
   network: (spec) => nicsOf({ ...spec, offline: false }).map(nicText),
   publish: ({ publish = [], allow }) =>
     publish.map((port) => portText(port) + (opensPort(allow, port) ? "" : "; closed by the firewall")),
-  allow: ({ allow = [] }) => {
-    if (allow.includes(allowAll)) return ["everything is open"];
-    return allow.includes(allowNone) ? ["everything is closed"] : rulesIn(allow).map(ruleInWords);
-  },
+  allow: firewallLines,
   health: ({ health }) => (health === undefined ? [] : [probeText(health.probe)]),
   share: ({ folders = [] }) => folders.map(({ name, path }) => `${path}, as ${name}`),
   label: ({ labels = [] }) => labels,
@@ -24,6 +21,11 @@ export const settingTexts: Readonly<Record<string, (spec: VmSpec) => readonly st
   restart: ({ restart }) => [restart?.when === "on-failure" ? "after a failure" : (restart?.when ?? "never")],
   image: ({ image }) => [image === "default" ? "built-in test image" : image],
 };
+
+export function firewallLines({ allow = [allowAll] }: VmSpec): readonly string[] {
+  if (allow.includes(allowAll)) return ["everything is open"];
+  return allow.includes(allowNone) ? ["everything is closed"] : rulesIn(allow).map(ruleInWords);
+}
 
 function nicText({ network, bridge, vlan, mac, addresses = [], gateways = [], dns = [] }: Nic): string {
   if (network === undefined && bridge === undefined) return "NAT through its worker";

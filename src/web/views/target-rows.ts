@@ -11,6 +11,7 @@ export function targetRow(target: NotifyTargetView): TargetRow {
   const [mail = "", smtp = ""] = kind === "mail" ? destination.split(" by ") : [];
   return {
     name,
+    version: target.version,
     kind: format === "" ? kind : `${kind}, ${format}`,
     destination,
     every: formatDuration(everyMs),

@@ -58,8 +58,8 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     hostname: { label: "Host name", placeholder: "name of the VM" },
   },
   "Ports, labels and description": {
-    publish: { label: "Ports", placeholder: "0.0.0.0:8080:80" },
-    allow: { label: "Firewall: allow only", placeholder: "all; or tcp:443 ping" },
+    publish: { label: "Ports", editor: "ports" },
+    allow: { label: "Firewall", editor: "firewall" },
     label: { label: "Labels", placeholder: "app=shop" },
     description: { is: "long" },
   },

@@ -32,7 +32,10 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
     };
     return {
       name,
+      nodeId,
       isSilent,
+      // A statement ends the lease, drains the worker, and releases its pinned VMs.
+      isOff: worker.leaseExpired && worker.admin !== "active" && (worker.isConfirmedOff || pinned === ""),
       state: stateOf(state, worker),
       role: roleOf(state, nodeId),
       labels: labels.join(", "),

@@ -19,13 +19,16 @@ import { asSentence } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn, pastOf } from "./cluster-state.ts";
 import { manualReason } from "./placement-reason.ts";
-import { settingTexts } from "./setting-texts.ts";
-import { formValues } from "./vm-form.ts";
+import { settingTexts, firewallLines } from "./setting-texts.ts";
 import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
 import { inOwnWords } from "../../machine/texts/phrase-match.ts";
+import { replicaState } from "./protection.ts";
 
 const latestSteps = 12;
 const mostWorkers = 5;
+
+/** The names that a restore gives to the former content of the disks. */
+const isBeforeRestore = /^before-(?:restore-)?\d{4}(?:-\d\d){5}/;
 
 const titles: Readonly<Record<string, string>> = {
   cpus: "CPUs",
@@ -71,14 +74,13 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
   const { view, details, row, group } = workload;
   const nameOf = namesIn(state);
   const { events } = pastOf(state, fullName(row.kind, row.name));
-  const { present, wanted } = settingsIn(view);
+  const { present } = settingsIn(view);
   const disks = disksOf(details.disks === undefined ? present : { ...present, disks: details.disks });
   const isQemu = row.kind === "vm" && view.driver === "qemu";
   return {
     is: "workload",
     row,
     group,
-    uuid: view.uuid,
     desired: view.desired,
     sinceMs: events.findLast(({ what }) => what === view.observed)?.timeMs ?? null,
     description: details.description ?? "",
@@ -94,7 +96,7 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
       `${name}${isDetached ? " (detached)" : ""}`,
       formatMebibytes(diskMib),
     ]),
-    secondCopy: replicaOf(workload),
+    secondCopy: replicaOf(state, workload),
     sharedPool: details.sharedPool ?? "",
     snapshots: parts.snapshots.snapshots.map((one) => {
       const { snapshot, createdMs, nodeName } = one;
@@ -102,6 +104,7 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
       return {
         name: snapshot,
         createdMs,
+        isAutomatic: isBeforeRestore.test(snapshot),
         worker: nodeName === row.worker || details.sharedPool !== undefined ? "" : nodeName,
         effects,
       };
@@ -110,7 +113,6 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
       asSentence(warning),
     ),
     settings: settingsOf(workload),
-    form: formValues(wanted),
     steps: parts.story === null ? eventRows(events.slice(-latestSteps), nameOf) : endOf(parts.story),
   };
 }
@@ -151,14 +153,19 @@ function placementOf(
   ];
 }
 
-function replicaOf({ details: { secondCopy } }: Workload): State | null {
+function replicaOf(cluster: ClusterState, workload: Workload): State | null {
+  const { secondCopy } = workload.details;
   if (secondCopy === undefined) return null;
-  const { worker, state, lacks, movesTo, reason = "" } = secondCopy;
-  if (state === "none") return { word: "no replica", tone: "wait", reason };
+  const { worker, state, lacks, movesTo } = secondCopy;
+  const { word, tone, reason } = replicaState(cluster, workload);
+  if (state === "none") return { word, tone, reason };
+  // The word of this page names the worker already.
+  const why = reason.replace(`on ${worker}`, "").replace(/^; /, "");
+  const isDoubtful = word === "replica silent" || word === "replica unknown";
   return {
-    word: `replica on ${worker} is ${state.replace("-", " ")}${movesTo === undefined ? "" : `, and moves to ${movesTo}`}`,
-    tone: state === "in-sync" && lacks === undefined ? "good" : "wait",
-    reason: lacks === undefined ? "" : `it cannot take over: ${worker} ${lacks}`,
+    word: `replica on ${worker} ${isDoubtful ? "was last" : "is"} ${state.replace("-", " ")}${movesTo === undefined ? "" : `, and moves to ${movesTo}`}`,
+    tone,
+    reason: lacks === undefined ? why : `it cannot take over: ${worker} ${lacks}`,
   };
 }
 
@@ -169,11 +176,13 @@ function settingsOf({ view, details, row }: Workload): WorkloadPage["settings"] 
     .filter((name) => !unused.includes(name))
     .flatMap((name) => {
       const [now = {}, next = {}] = [present, wanted].map((spec) => textsOf(name, spec, hidden.includes(name)));
-      return Object.keys({ ...now, ...next }).map((flag) => {
+      const unconfirmed = view.notInForce.find(({ setting, why }) => setting === name && why !== "next-start");
+      const doubt = unconfirmed === undefined ? "" : `\nThis is not in force yet: ${unconfirmed.reason}.`;
+      return Object.keys({ ...(unconfirmed && { [name]: "" }), ...now, ...next }).map((flag) => {
         const later =
           now[flag] === next[flag] ? "" : ` (${next[flag]?.replaceAll("\n", "; ") ?? "none"} from its next start on)`;
         const title = titles[flag] ?? flag.charAt(0).toUpperCase() + flag.slice(1).replaceAll("-", " ");
-        return [title, (now[flag] ?? "none") + later] as const;
+        return [title, (now[flag] ?? "none") + later + doubt] as const;
       });
     });
   const addresses = details.addresses?.filter((address) => address !== userAddress) ?? [];
@@ -184,6 +193,7 @@ function settingsOf({ view, details, row }: Workload): WorkloadPage["settings"] 
 function textsOf(name: SettingName, spec: VmSpec, isHidden: boolean): Readonly<Record<string, string>> {
   const value = settingValue(name, spec);
   if (name === "memory") return { memory: formatMebibytes(spec.memoryMib) };
+  if (name === "allow" && spec.driver === "qemu") return { allow: firewallLines(spec).join("\n") };
   if (name === "cpus" && value === 0) return { cpus: "none reserved" };
   if (isHidden || (comesFromFile(name) && value !== null)) return { [name]: settingText(name, isHidden || value) };
   const textOf = (word: unknown): string =>

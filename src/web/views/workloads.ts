@@ -66,6 +66,8 @@ export class Workloads {
   readonly #words = new Map<string, number>();
   /** Without the stopped ones. `load` is computed when it is needed. */
   readonly #byOwner = new Map<string, { readonly all: Set<Workload>; load: Load | null }>();
+  /** By owner. */
+  readonly #stopped = new Map<string, number>();
   readonly #byName = new Map<string, Workload>();
   readonly #hostOf: HostOf;
   #sorted: Workload[] | null = null;
@@ -114,13 +116,18 @@ export class Workloads {
     return owned === undefined ? loadOf([]) : (owned.load ??= loadOf([...owned.all]));
   }
 
+  countOn(worker: string): { readonly all: number; readonly stopped: number } {
+    const stopped = this.#stopped.get(worker) ?? 0;
+    return { all: stopped + (this.#byOwner.get(worker)?.all.size ?? 0), stopped };
+  }
+
   #count(workload: Workload, step: 1 | -1): void {
     const { group, heading, view } = workload;
     const change = step === 1 ? "add" : "delete";
     this.counts[group] += step;
     this.#words.set(heading, (this.#words.get(heading) ?? 0) + step);
     if (needsUser(workload)) this.troubled[change](workload);
-    if (group === "stopped") return;
+    if (group === "stopped") return void this.#stopped.set(view.ownerId, (this.#stopped.get(view.ownerId) ?? 0) + step);
     const all = this.#byOwner.get(view.ownerId)?.all ?? new Set();
     all[change](workload);
     this.#byOwner.set(view.ownerId, { all, load: null });
@@ -177,7 +184,7 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
     troubles,
     heading: trouble?.severity === "down" ? trouble.label : word,
     isPinned: details.failover === "never",
-    row: { kind, name, state, worker, reachedAt, project, labels, cpus, ...sizes, action },
+    row: { kind, name, uuid: view.uuid, state, worker, reachedAt, project, labels, cpus, ...sizes, action },
     words: [name, worker, reachedAt, project, description, ...labels].join("\n").toLowerCase(),
   };
 }
@@ -203,7 +210,7 @@ function withTrouble(state: State, trouble: Trouble | undefined): State {
   if (trouble === undefined || trouble.label === state.word) return state;
   if (trouble.severity === "down")
     return { word: state.word === "running" ? trouble.label : state.word, tone: "bad", reason: reasonOf(trouble) };
-  const reason = [trouble.label, state.reason || reasonOf(trouble)].join(": ");
+  const reason = [trouble.label, state.reason || reasonOf(trouble)].filter(Boolean).join(": ");
   return { word: state.word, tone: state.tone === "bad" ? "bad" : "wait", reason };
 }
 
@@ -213,11 +220,17 @@ function usualState(word: string, group: Group, view: VmView, details: Details):
   const ended = group === "failed" ? exitWords(view.exit) : "";
   const reason =
     waitingWords(details) ||
-    [jobsText(view), view.doing].filter(Boolean).join(": ") ||
+    workText(jobsText(view), view.doing) ||
     view.failure ||
     ended ||
-    (details.moving === true ? "moves to another worker" : "");
+    (details.moving === true ? "it moves to another worker" : "");
   return { word, tone, reason };
+}
+
+/** The name of a job is a noun, such as `start`, and `doing` has no subject either. */
+export function workText(jobs: string, doing: string): string {
+  if (jobs === "" && doing === "") return "";
+  return `its worker is busy${jobs && ` with the ${jobs}`}${doing && `: ${doing}`}`;
 }
 
 /** Whether it should run, and cannot start by itself now. */

@@ -28,6 +28,7 @@ test("a project is over a limit only if it uses more, also if the limit is 0", (
   const shareOf = (used: number, limit: number) =>
     projectRow({
       name: "p",
+      version: "",
       id: "",
       createdMs: 0,
       ports: "",

@@ -70,7 +70,7 @@ function isOffered({ state }: MachineLog, daemon: string): boolean {
   expect(text).toContain("--accept-data-loss");
   const fields = { advice: text, advicePhrase: daemon === "former" ? "" : JSON.stringify(advice) };
   const { needs } = overviewPage(stateOf([vmOf("db", { observed: "waiting", ...fields })]));
-  return needs.some(({ withoutDisk }) => withoutDisk === "db");
+  return needs.some(({ withoutDisk }) => withoutDisk?.name === "db");
 }
 
 test.each(["present", "former"])("the page offers no start without the disk that a %s daemon refuses", (daemon) => {

@@ -20,6 +20,7 @@ import { overviewPage } from "../../../src/web/views/overview.ts";
 import { decisionsPage, eventsPage } from "../../../src/web/views/timeline-page.ts";
 import { Workloads } from "../../../src/web/views/workloads.ts";
 import { eventOf, nodes, settings, stateOf, vmOf } from "./sample-state.ts";
+import { standardDetails } from "../../../src/client/vms/vm-words.ts";
 
 const catchingUpDetail = "catching up with the lines from before its start";
 
@@ -382,9 +383,6 @@ test("the overview has each warning of `cluster health`, and its first line name
 });
 
 test.each([
-  ["vm-read-disk", "git", "", "The disk of git is read for a backup or a clone"],
-  ["vm-console", "git", "", "The console of git gets input"],
-  ["snapshot-restore", "git", "", "A snapshot of git is restored"],
   [
     "vm-stop",
     "git",
@@ -395,14 +393,33 @@ test.each([
     "cluster-backup",
     "",
     "refused 9 times: no admin (FORBIDDEN)",
-    "The request “cluster backup” is refused 9 times: no admin",
+    "The request to back up the state of the cluster is refused 9 times: no admin",
   ],
   ["several", "", "refused 70 times: too many (FORBIDDEN)", "Requests are refused 70 times: too many"],
   ["vm-carry", "git", "", "git is asked to migrate live"],
   ["worker-admin", "id-2", "", "A request about n2 is carried out (worker admin)"],
 ])("the access %s is a sentence", (what, subject, text, words) => {
   const nameOf = (node: string): string => (node === "id-2" ? "n2" : node);
-  expect(plainText(eventSentence(eventOf({ kind: "access", what, subject, text }), nameOf))).toBe(words);
+  expect(plainText(eventSentence(eventOf({ kind: "access", what, subject, text, nodeId: "" }), nameOf))).toBe(words);
+});
+
+test.each([
+  ["snapshot-restore", "", "A request to restore a snapshot of git is received"],
+  ["backup-restore", "", "A request to restore git from a backup is received"],
+  ["later-call", "", "A request “later call” about git is received"],
+  ["snapshot-create", "snapshot a@n2: done", "The request to take snapshot a@n2 of git has succeeded"],
+  ["vm-exec", "failed: (no) agent (FAILED)", "The request to run a command in git has failed: (no) agent"],
+  ["vm-ssh", "postponed", "The outcome of the request to open an SSH connection to git is unknown: postponed"],
+])("a request %s with the text %j is never worded as done without its outcome", (what, text, words) => {
+  const event = eventOf({ kind: "access", what, subject: "git", text, nodeId: "id-2" });
+  expect(plainText(eventSentence(event, (node) => node))).toBe(words);
+  expect(standardDetails(event)).toBe(text || "requested");
+});
+
+test("the name of a job does not stand as a sentence", () => {
+  const list = new Workloads("vm");
+  list.set({ ...vmOf("a", { observed: "starting" }), jobs: [{ summary: "start" }] as never });
+  expect(list.get("a")?.row.state.reason).toBe("its worker is busy with the start");
 });
 
 test("a published port is shown with an address at which it can be reached", () => {
