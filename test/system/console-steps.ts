@@ -11,7 +11,8 @@ export async function tick(tab: Tab, name: string | RegExp, role: "checkbox" | "
   const dialog = tab.page.locator("dialog");
   const wanted = dialog.getByRole(role, { name, exact: true });
   // Tab reaches only the chosen one of a group of radio buttons.
-  await tab.reach(role === "radio" ? dialog.getByRole(role, { checked: true }) : wanted);
+  const group = role === "radio" ? await wanted.getAttribute("name") : null;
+  await tab.reach(group === null ? wanted : dialog.locator(`input[name="${group}"]:checked`));
   if (role === "checkbox") return tab.page.keyboard.press("Space");
   for (let presses = 0; presses < 9 && !(await wanted.isChecked()); presses++)
     await tab.page.keyboard.press("ArrowDown");

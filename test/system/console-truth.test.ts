@@ -28,6 +28,7 @@ let n1: TestNode;
 const cli = (line: string, ...more: readonly string[]): Promise<Json> =>
   n1.json([...line.split(" "), ...more, "--timeout", `${patienceMs}ms`]);
 const openAt = (path: string, look = wide): Promise<Tab> => open(look, path, { node: n1 });
+const visit = (tab: Tab, path: string) => tab.page.goto(new URL(path, site.urlOf(n1)).href);
 const listRow = (name: string): string => `.workloads tr:has(a[href="/vms/${name}"])`;
 const fact = (title: string): string => `dt:text-is("${title}") + dd`;
 const timelineRow = "[role=option]";
@@ -68,12 +69,12 @@ async function swapNames(one: string, other: string): Promise<void> {
   for (const names of [`${one} between`, `${other} ${one}`, `between ${other}`]) await cli(`vm rename ${names}`);
 }
 
-/** Opens a page on which this call fails, as if the daemon did not answer it. */
+/** Opens a page on which this call fails, as if the daemon had refused it. */
 async function openWithout(call: string, path: string): Promise<Tab> {
   const tab = await openAt("about:blank");
-  const error = { code: "UNREACHABLE", message: "the daemon does not answer", next: "", mayRepeat: false };
-  await tab.page.route(`**/call/${call}`, (route) => route.fulfill({ json: { error } }));
-  await tab.page.goto(new URL(path, site.urlOf(n1)).href);
+  const error = { code: "FAILED", message: "the daemon has failed", next: "", mayRepeat: false };
+  await tab.page.route(`**/call/${call}`, (route) => route.fulfill({ body: `${JSON.stringify({ error })}\n` }));
+  await visit(tab, path);
   return tab;
 }
 
@@ -319,6 +320,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
         () => tab.choose("More", "Clone…").then(() => tab.fill("Name of the new VM", "copy")),
         () => submit(tab, "Clone").then(() => tab.sees(text, "body")),
       );
+      await tab.press("Dismiss: Clone of app");
       expect(await stateOfTwin()).toEqual(before);
     });
 
@@ -405,7 +407,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       ["Backup.Restores", "/backups", "", "The restores cannot be read"],
       ["Project.Rows", "/users", "Add user", "The projects cannot be read"],
       ["Project.Rows", "/networks", "Create network", "The projects cannot be read"],
-      ["Maintenance.Members", "/maintenance", "Start round", "The daemon does not answer"],
+      ["Maintenance.Members", "/maintenance", "Start round", "The daemon has failed"],
     ])("from %s on %s is not shown as empty if it cannot be read", async (call, path, button, text) => {
       const tab = await openWithout(call, path);
       if (button !== "") await tab.press(button);
@@ -414,7 +416,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
     });
 
     test("of VMs knows that a schedule for all has a new one, and Members counts stopped ones", async () => {
-      await schedule("everything", "--all");
+      await schedule("everything", "--vms all");
       await cli("vm create fresh --driver process --node n2 --disk 2 --no-start");
       const tab = await openAt("/vms");
       await tab.sees("no backup yet", listRow("fresh"));
@@ -425,12 +427,19 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
   });
 
   describe("at last", () => {
-    const step = story("machines fail");
+    const steps = story("machines fail");
+    /** Each step has one tab, and leaves its page at the end: an open page would report the nodes that stop. */
+    const step = (name: string, work: (tab: Tab) => Promise<void>): void =>
+      steps(name, async () => {
+        const tab = await openAt("about:blank");
+        await work(tab);
+        await tab.page.goto("about:blank");
+      });
 
-    step("the replica of a pinned VM is not green", async () => {
+    step("the replica of a pinned VM is not green", async (tab) => {
       await cli("vm create pinned --node n1 --disk 16 --replicas 2 --failover never --wait");
       await cli("vm create mobile --node n1 --disk 16 --replicas 2 --wait");
-      const tab = await openAt("/vms");
+      await visit(tab, "/vms");
       await tab.sees("replica in sync", `${listRow("mobile")} .state.good`);
       await tab.sees("replica, but pinned", `${listRow("pinned")} .state.wait`);
       await shoot(tab, "list");
@@ -439,11 +448,12 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       await cli("vm delete pinned --yes --wait");
     });
 
-    step("a statement that a machine is off names its user, and is offered once", async () => {
+    step("a statement that a machine is off names its user, and is offered once", async (tab) => {
       await cli("vm create ledger --driver process --node n3 --disk 2 --failover lease --wait");
       await cli("vm create journal --driver process --node n2 --disk 2 --wait");
+      await cli("vm create visitor --driver process --node n3 --wait");
       await site.cluster.node("n3").kill9();
-      const tab = await openAt("/workers");
+      await visit(tab, "/workers");
       await tab.press("n3 is off…");
       await tab.fill("How do you know?", "I have pulled its plug");
       await confirm(tab, "n3");
@@ -454,27 +464,30 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       expect(await eventsOf("--kind", "worker")).toContain("says root-admin: I have pulled its plug");
     });
 
-    step("no reason has the id of a node", async () => {
-      const tab = await openAt("/vms/ledger");
+    step("no reason has the id of a node", async (tab) => {
+      await visit(tab, "/vms/ledger");
       await tab.sees(/^ledger$/, "h1");
       await tab.sees("cannot be listed now");
       await shoot(tab, "waiting");
       expect(await tab.page.locator("main").innerText()).not.toMatch(nodeId);
       await tab.go("Timeline");
-      await tab.sees("n3", timelineRow);
-      for (const node of site.nodes.slice(0, 2))
-        expect(await tab.page.locator("main").innerText()).not.toContain(node.id);
+      await tab.page.locator(timelineRow, { hasText: "visitor moves to" }).click();
+      await tab.sees(/from worker n3/, "#step");
+      expect(await tab.page.locator("main").innerText()).not.toMatch(nodeId);
     });
 
-    step("without a quorum, no pool, disk or replica is shown as well", async () => {
-      const tab = await openAt("/storage/default");
+    step("without a quorum, no pool, disk or replica is shown as well", async (tab) => {
+      await visit(tab, "/storage/default");
       await tab.sees("current", rowOf("Disks", "journal"));
       await site.cluster.node("n2").kill9();
       await tab.sees(/unknown.*n2 does not answer/, rowOf("Disks", "journal"));
       const hasGreen = async () => (await tab.page.locator("main .state.good").count()) > 0;
       await eventually(async () => !(await hasGreen()), patienceMs, "nothing is green");
       expect(await tab.page.locator("main").innerText()).not.toMatch(/\b(?:available|current)\b/);
+      expect(await tab.page.locator("main").innerText()).not.toContain("n1 does not answer");
       await shoot(tab, "no-quorum");
     });
+
+    steps("the specification allows each refusal", () => site.cluster.verifyTraces());
   });
 });

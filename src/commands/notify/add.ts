@@ -13,7 +13,7 @@ import { readTextFileSync } from "../../system/text-file.ts";
 export default class NotifyAdd extends DaemonCommand {
   static override summary = "Send notifications to a webhook or by mail.";
   static override description =
-    "The cluster reports a lost quorum, failed workers, failovers, VMs that crash, stay unhealthy, are paused by their disk or lack their replica, failed backups, violations in the traces, and certificates near their end. Each is sent at least once, and again when it is over. For an existing NAME, the command replaces all settings, and warns about that.";
+    "The cluster reports a lost quorum, failed workers, failovers, VMs that crash, stay unhealthy, are paused by their disk or lack their replica, failed backups, violations in the traces, and certificates near their end. Each is sent at least once, and again when it is over. For an existing NAME, the command replaces all settings.";
   static override examples = [
     "<%= config.bin %> notify add chat --webhook https://chat.example/hooks/SECRET",
     "<%= config.bin %> notify add phone --webhook https://push.example/alerts --format ntfy",

@@ -14,7 +14,7 @@ interface ReadProps<T> {
   readonly children: (value: T) => ComponentChildren;
 }
 
-/** Says why a list or a choice is incomplete, so that nobody takes it for empty. `what` names it, if it is not plain. */
+/** Says why a list or a choice is incomplete, so that nobody takes it for empty. `what` names it. */
 export function Unread({ error, what }: { error: CallError | null; what?: string }) {
   if (error === null) return null;
   const text = what === undefined ? error.message : `${what} cannot be read: ${error.message}`;

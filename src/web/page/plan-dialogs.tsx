@@ -137,7 +137,7 @@ export function ChangeDialog({ name, uuid }: Shown) {
       notes={<PlanNotes plan={failure ?? plan} />}
     >
       {(read === null || form.sections.length === 0) && failure === null && <Loading text="Reading the settings…" />}
-      {read !== null && <SettingSections {...form} needed="Ports, labels and description" />}
+      {read !== null && <SettingSections {...form} needed="Ports, firewall, labels and description" />}
     </CallDialog>
   );
 }

@@ -19,7 +19,7 @@ export type OnRefusal = (request: RefusedRequest) => Promise<void>;
 
 const unknownOutcomes = ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"];
 const keptOutcomes = 1_000;
-const reopenAdvice = "Nothing was changed. Close this dialog, and look at the present state before you try again.";
+const reopenAdvice = "Nothing was changed. Look at the present state, and open the dialog again.";
 
 export class Actions {
   readonly jobs = new Jobs((thrown) => errorOf(thrown, false));

@@ -1,4 +1,4 @@
-/** The sentences of the audit log. A request is worded as a request: only the event of its outcome says what happened. */
+/** The sentences of the audit log. Only the event of an outcome says that a request was carried out. */
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";

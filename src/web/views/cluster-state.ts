@@ -80,8 +80,11 @@ export function namesIn(state: ClusterState): (node: string) => string {
 /** Says why the last report of a node may be outdated; "" if it is current. Such a report is never shown in green. */
 export function doubtAbout(state: ClusterState, node: string): string {
   if (state.lost) return "the web console has no connection";
-  if (lacksAnswer(state, node)) return `${namesIn(state)(node)} does not answer`;
-  return state.lacksLeader ? "the cluster has no leader" : "";
+  const isSilent = lacksAnswer(state, node);
+  if (isSilent && !state.statuses.get(node)) return `${namesIn(state)(node)} does not answer`;
+  if (state.lacksLeader) return "the cluster has no leader";
+  // It answers the web console, as does a leader that has just lost its quorum.
+  return isSilent ? `${namesIn(state)(node)} has not renewed its lease` : "";
 }
 
 /** Whether a node does not answer the daemon or the leader. All texts about silent nodes use this function. */

@@ -19,6 +19,7 @@ const textFields: ReadonlySet<string> = new Set([
   "snapshotWarnings",
   "text",
   "warnings",
+  "why",
 ]);
 
 /** `data` is what the page gets as JSON. */

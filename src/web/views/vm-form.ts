@@ -57,7 +57,7 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     "password-file": { label: "Password", is: "secret", placeholder: "none", file: "PASSWORD-FILE" },
     hostname: { label: "Host name", placeholder: "name of the VM" },
   },
-  "Ports, labels and description": {
+  "Ports, firewall, labels and description": {
     publish: { label: "Ports", editor: "ports" },
     allow: { label: "Firewall", editor: "firewall" },
     label: { label: "Labels", placeholder: "app=shop" },

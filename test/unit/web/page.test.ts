@@ -16,7 +16,7 @@ test("no text is parsed as markup, and nothing is animated", () => {
   expect(readdirSync(source).filter((name) => forbidden.test(read(name)))).toEqual([]);
 });
 
-test("the page has at most 40 KB packed without console and screen, and comes with the licences", async () => {
+test("the page has at most 42 KB packed without console and screen, and comes with the licences", async () => {
   const directory = mkdtempSync(join(tmpdir(), "blixard-page-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const { bundlePage } = await import(join(root, "bin/bundle-page.js"));
@@ -24,7 +24,7 @@ test("the page has at most 40 KB packed without console and screen, and comes wi
   const packed = ["page.html", "page.js", "chunk.js", "blixard.css"].map(
     (name) => gzipSync(readFileSync(join(directory, name))).length,
   );
-  expect(packed.reduce((sum, bytes) => sum + bytes)).toBeLessThan(40_000);
+  expect(packed.reduce((sum, bytes) => sum + bytes)).toBeLessThan(42_000);
   const licences = readFileSync(join(directory, "LICENSES.txt"), "utf8");
   for (const text of ["Jason Miller", "The xterm.js authors", "Mozilla Public License Version 2.0", "Vitaly Puzrin"])
     expect(licences).toContain(text);

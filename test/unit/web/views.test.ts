@@ -21,6 +21,8 @@ import { decisionsPage, eventsPage } from "../../../src/web/views/timeline-page.
 import { Workloads } from "../../../src/web/views/workloads.ts";
 import { eventOf, nodes, settings, stateOf, vmOf } from "./sample-state.ts";
 import { standardDetails } from "../../../src/client/vms/vm-words.ts";
+import { noSnapshots, workloadPage } from "../../../src/web/views/workload-page.ts";
+import { withNamedNodes } from "../../../src/web/views/named-nodes.ts";
 
 const catchingUpDetail = "catching up with the lines from before its start";
 
@@ -414,6 +416,26 @@ test.each([
   const event = eventOf({ kind: "access", what, subject: "git", text, nodeId: "id-2" });
   expect(plainText(eventSentence(event, (node) => node))).toBe(words);
   expect(standardDetails(event)).toBe(text || "requested");
+});
+
+test("the page of a VM says that its firewall rules are not in force yet", () => {
+  const notInForce = [{ setting: "allow", why: "unconfirmed", reason: "its worker has not confirmed it" }];
+  const list = new Workloads("vm");
+  list.set(vmOf("a", { driver: "qemu", notInForce, placement: '{"node":""}' }, { allow: ["tcp:22"] }));
+  const { settings: shown } = workloadPage(stateOf([]), list.get("a")!, { story: null, snapshots: noSnapshots });
+  expect(new Map(shown).get("Firewall")).toBe(
+    "allows TCP 22\nThis is not in force yet: its worker has not confirmed it.",
+  );
+});
+
+test("reasons name nodes by their names, and other fields keep their ids", () => {
+  const id = "a9b6f433-183c-44af-9b4f-1bc98670002c";
+  const state = { ...stateOf([]), events: [eventOf({ kind: "member", nodeId: id, subject: "n9" })] };
+  const page = { id, description: id, rows: [{ reason: `node ${id} is silent`, text: [`worker n9 (${id})`] }] };
+  expect(withNamedNodes(page, state)).toEqual({
+    ...page,
+    rows: [{ reason: "node n9 is silent", text: ["worker n9"] }],
+  });
 });
 
 test("the name of a job does not stand as a sentence", () => {

@@ -3,8 +3,8 @@
  *
  * Commands name their object by its name. Between the moment at which a user reads an object and the entry that changes
  * it, somebody else may create it, change it, or give its name to another one. So an envelope can carry what its sender
- * expects: a free name, the uuid of a workload, or a version (`state/versions.ts`). `apply` checks that in the same step
- * as the command, after the stored replies, so a repeated request still gets its first answer.
+ * expects: a free name, the uuid of a workload, or a version (`state/versions.ts`). `apply` checks that in the step of
+ * the command, after the stored replies, so a repeated request still gets its first answer.
  */
 
 import { titleOf } from "../../../base/workload-name.ts";

@@ -55,7 +55,7 @@ export async function recorded<T>(
   return withOutcome(await recordRequest(parts, context, access), work);
 }
 
-export async function withOutcome<T>(recordOutcome: RecordOutcome, work: () => T | Promise<T>): Promise<T> {
+async function withOutcome<T>(recordOutcome: RecordOutcome, work: () => T | Promise<T>): Promise<T> {
   try {
     const result = await work();
     await recordOutcome();

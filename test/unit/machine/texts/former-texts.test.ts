@@ -11,6 +11,7 @@ import {
   rightsIn,
   withoutConsoleLine,
   withoutLogsAdvice,
+  requestIn,
 } from "../../../../src/machine/texts/former-texts.ts";
 import { inOwnWords, received, says } from "../../../../src/machine/texts/phrase-match.ts";
 import { phrase, phrasedError, textOf, type WordingName } from "../../../../src/machine/texts/wording.ts";
@@ -27,8 +28,6 @@ test.each<[WordingName, string, ...string[]]>([
   ["vm-end", "crash, code -1, signal SIGSEGV, no disk, no luck", "crash", "-1", "SIGSEGV", "no disk, no luck"],
   ["vm-end", "host-stop", "host-stop", "", "", ""],
   ["trace-violation", "line 7 of its trace: a: b", "7", "a: b"],
-  ["request-refused", "refused: n1 (id-1) is full (CONFLICT)", "CONFLICT", "n1 (id-1) is full"],
-  ["requests-refused", "refused 9 times: redacted", "9", "", "redacted"],
   ["is-owner", "is where it is now"],
   ["joiner-unreachable", "n1 cannot connect to the joining node: refused", "n1", "refused"],
   ["round-member-silent", "n2 does not answer: timeout; start it, or leave it out with --only", "n2", "timeout"],
@@ -113,4 +112,12 @@ test("the output of a guest and the advice of its driver are found in a failure,
   const failure = textOf(phrase("advised", message, phrase("read-console", "vm", "db")));
   expect(withoutConsoleLine(failure, "…")).not.toContain("SECRET");
   expect(withoutLogsAdvice(failure)).toBe(message);
+});
+
+test.each([
+  ["refused: n1 (id-1) is full (CONFLICT)", { outcome: "refused", part: "", reason: "n1 (id-1) is full", count: 1 }],
+  ["refused 9 times: redacted", { outcome: "refused", part: "", reason: "redacted", count: 9 }],
+  ["file a.b: outcome unknown: late (TIMEOUT)", { outcome: "unknown", part: "file a.b", reason: "late", count: 1 }],
+])("a request is read from: %s", (text, request) => {
+  expect(requestIn(text, "n1")).toEqual(request);
 });

@@ -24,10 +24,14 @@ test("the status and the page follow a snapshot from its grant to its end", asyn
   };
   const grant = await vms.beginJob("uuid", "snapshot", { user: "alice" });
   const job = { kind: "snapshot", user: "alice" };
-  expect(shown()).toEqual(["snapshot by alice", "snapshot by alice", [{ ...job, percent: null }]]);
+  expect(shown()).toEqual([
+    "snapshot by alice",
+    "its worker is busy with the snapshot by alice",
+    [{ ...job, percent: null }],
+  ]);
   grant.noteProgress(2 * 2 ** 20, 5 * 2 ** 20);
   const summary = "snapshot by alice, 40 % of 5.0 MiB";
-  expect(shown()).toEqual([summary, summary, [{ ...job, percent: 40 }]]);
+  expect(shown()).toEqual([summary, `its worker is busy with the ${summary}`, [{ ...job, percent: 40 }]]);
   grant.end();
   expect(shown()).toEqual([undefined, "", []]);
 });

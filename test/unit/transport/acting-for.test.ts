@@ -1,0 +1,25 @@
+/** Who may name a user as the author of a request. */
+
+import { expect, test } from "vitest";
+import {
+  actingFor,
+  administrator,
+  type Caller,
+  readClient,
+  writeCaller,
+} from "../../../src/transport/access/caller.ts";
+
+const anna: Caller = { kind: "user", name: "anna", role: "admin", number: 17 };
+const onN1 = { ...administrator, source: "local:n1" } as Caller;
+
+test("an administrator on the machine can name an author, but keeps its own source", () => {
+  expect(readClient(onN1, writeCaller(actingFor(17)))).toEqual({ ...onN1, author: 17 });
+  expect(readClient(onN1, writeCaller({ ...actingFor(17), source: "192.0.2.1" } as Caller))).toBeNull();
+  expect(readClient(onN1, writeCaller(anna))).toBeNull();
+});
+
+test("a user cannot name another author, and a node passes one on", () => {
+  expect(readClient(anna, writeCaller(actingFor(18)))).toBeNull();
+  const forwarded = { ...onN1, author: 17 } as Caller;
+  expect(readClient({ kind: "node", id: "n1" }, writeCaller(forwarded))).toEqual(forwarded);
+});
