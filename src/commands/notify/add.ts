@@ -76,10 +76,14 @@ export default class NotifyAdd extends DaemonCommand {
     const authorities = flags["ca-file"] === undefined ? "" : `${readCertificateFile(flags["ca-file"])}\n`;
     const mail = { mailTo, mailFrom, smtpServer, smtpUser, smtpPassword };
     const settings = { name, webhook, format: flags.format, ...mail, authorities, everyMs };
-    const { index, changed, target } = await setNotifyTarget(this.daemon(flags), settings);
+    const { index, changed, target, replaced } = await setNotifyTarget(this.daemon(flags), settings);
     const format = target?.format ?? "";
     const inFormat = format === "" || format === "json" ? "" : `, in the format ${format}`;
     const warnings = formatWarnings(target === null ? [] : [target]).map((text) => `warning: ${text}`);
+    if (replaced !== null)
+      warnings.unshift(
+        `warning: the target ${name} existed (${replaced.kind}: ${replaced.destination}), and all its settings were replaced`,
+      );
     await this.print(flags, {
       json: { name, changed, index, format },
       text: () => `notification target ${name} ${changed ? "set" : "is unchanged"}${inFormat}`,

@@ -382,6 +382,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "guest-access",
       "backup-forget",
       "freeze-report",
+      "access-outcome",
     ],
     fields: [
       ...settingsAddedBy(10),
@@ -391,6 +392,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "backup-run.resumes",
       "backup-report.catalogue",
       "backup-report.failedTest",
+      "envelope.expected",
+      "access.part",
     ],
     tables: ["node-address"],
     entryKinds: [],
