@@ -12,7 +12,7 @@ const run = useRun();
 const runsOfVm = 10;
 /** The last two VMs have a replica. The soak asks for all ten. */
 const vms = Array.from({ length: 10 }, (_, at) => ({ at, replicas: at < 8 ? 1 : 2 })).slice(
-  -Number(process.env["BLIXARD_BACKUP_VMS"] ?? 7),
+  -Number(process.env["BLIXARD_BACKUP_VMS"] ?? 3),
 );
 
 describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (seed ${seed})`, () => {
