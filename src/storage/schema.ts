@@ -14,7 +14,7 @@ import { damaged } from "./disk/disk-error.ts";
 import { UserError } from "../base/errors.ts";
 
 /** "blxd" in the header of the file identifies databases of blixard. */
-export const applicationId = 0x626c7864;
+const applicationId = 0x626c7864;
 
 /**
  * Format of a new database. Later formats differ only in their number, so that older programs refuse the data (see

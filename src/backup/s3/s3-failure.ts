@@ -80,3 +80,9 @@ export function required<Value>(field: Value | undefined): Value {
   if (field === undefined) throw new Error("the answer lacks a field");
   return field;
 }
+
+/** The SDK reads each XML document as an empty list, also the page of a proxy. A real list has one of these fields. */
+export function hasMorePages(page: { readonly IsTruncated?: boolean | undefined; readonly Name?: string | undefined }) {
+  required(page.IsTruncated ?? page.Name);
+  return page.IsTruncated === true;
+}

@@ -29,7 +29,7 @@ import {
   type StoreOptions,
 } from "../file-store.ts";
 import { S3Bucket } from "./s3-bucket.ts";
-import { required, s3FailureOf, S3Refusal } from "./s3-failure.ts";
+import { hasMorePages, required, s3FailureOf, S3Refusal } from "./s3-failure.ts";
 import { deleteVersion, firstVersion, type FirstVersion, uploadLock } from "./s3-versions.ts";
 
 const mib = 2 ** 20;
@@ -194,7 +194,7 @@ export class S3Store implements FileStore {
       const request = { Bucket, Prefix, Delimiter: "/", ContinuationToken: token };
       const listing = this.#bucket.ask("list", folder, async () => {
         const page = await this.#client.send(new ListObjectsV2Command(request));
-        return { ...page, next: required(page.IsTruncated) ? required(page.NextContinuationToken) : undefined };
+        return { ...page, next: hasMorePages(page) ? required(page.NextContinuationToken) : undefined };
       });
       const page = await listing.catch((error: unknown) => Promise.reject(isMissing(error) ? this.#noBucket() : error));
       for (const { Key = "", Size } of page.Contents ?? []) add(Key, Size);

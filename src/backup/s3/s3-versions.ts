@@ -21,7 +21,7 @@ import { dayMs } from "../../schedule/time-zone.ts";
 import { recover } from "../../system/expected-errors.ts";
 import type { Removal } from "../file-store.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
-import { required, s3FailureOf } from "./s3-failure.ts";
+import { hasMorePages, required, s3FailureOf } from "./s3-failure.ts";
 
 export interface FirstVersion {
   readonly path: string;
@@ -53,8 +53,8 @@ export async function listVersions(bucket: S3Bucket, prefix: string): Promise<Ve
       const page = await bucket.client.send(
         new ListObjectVersionsCommand({ Bucket, Prefix, Delimiter: "/", ...start }),
       );
-      const { IsTruncated, NextKeyMarker, NextVersionIdMarker } = page;
-      if (!required(IsTruncated)) return { ...page, next: undefined };
+      const { NextKeyMarker, NextVersionIdMarker } = page;
+      if (!hasMorePages(page)) return { ...page, next: undefined };
       return {
         ...page,
         next: { KeyMarker: required(NextKeyMarker), VersionIdMarker: NextVersionIdMarker || undefined },
