@@ -20,8 +20,8 @@ export interface RestoreOrder {
   readonly inPlace: boolean;
   /** With `inPlace`: another VM that has got the name is refused. */
   readonly expectedUuid?: string | undefined;
-  /** The number of the user who has asked for it. The events of the restore name this user. */
-  readonly author?: number | undefined;
+  /** The user who has asked for it. The events of the restore name this user. */
+  readonly author?: { readonly number: number; readonly name: string } | undefined;
   readonly start: boolean;
   /** As the flags of `vm restore`. */
   readonly wishes?: RestoreWishes;

@@ -32,6 +32,11 @@ export const credentialWordings = {
   "user-role": (role: string) => role,
   /** `rights` is empty for a user who is removed. Both are texts of `rightsInWords`. */
   "user-role-changed": (rights: string, former: string) => `${rights === "" ? "" : `${rights}; `}formerly ${former}`,
+  "object-exists": (title: string) => `${title} already exists`,
+  "object-changed": (title: string) => `${title} was changed or replaced after it was read`,
+  "object-removed": (title: string) => `${title} was removed or renamed after it was read`,
+  "name-reused": (title: string) => `${title} is not the one that was read: another one has got its name`,
+  "expectation-unusable": (kind: string) => `the field \`expected\` has a condition that does not apply to ${kind}`,
   "request-made": () => "requested",
   "request-done": () => "done",
   "request-failed": (code: string, message: string) => `failed: ${message} (${code})`,

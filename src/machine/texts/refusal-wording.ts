@@ -136,11 +136,6 @@ export const refusalWordings = {
   // Notifications, from level 6 on.
   "target-missing": (name: string) => `there is no notification target ${name}; see \`blixard notify list\``,
   "target-changed": (name: string) => `the notification target ${name} has changed meanwhile`,
-  "object-exists": (title: string) => `${title} already exists`,
-  "object-changed": (title: string) => `${title} was changed or replaced after it was read`,
-  "object-removed": (title: string) => `${title} was removed or renamed after it was read`,
-  "name-reused": (title: string) => `${title} is not the one that was read: another one has got its name`,
-  "expectation-unusable": (kind: string) => `the field \`expected\` has a condition that does not apply to ${kind}`,
   "too-many-targets": (most: number) => `a cluster has at most ${most} notification targets`,
 } as const satisfies Readonly<Record<string, Wording>>;
 

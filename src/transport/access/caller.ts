@@ -48,8 +48,16 @@ export type Caller =
       readonly role: "admin";
       readonly mayBeNode?: true;
       readonly source?: string;
-      readonly author?: number;
+      readonly author?: Author;
     };
+
+interface Author {
+  readonly number: number;
+  readonly name: string;
+}
+
+const isAuthor = ({ number, name }: Author): boolean =>
+  Number.isSafeInteger(number) && number > 0 && typeof name === "string";
 
 export const stranger: Caller = { kind: "stranger" };
 /** The other side of a TCP connection that is not encrypted. */
@@ -58,11 +66,11 @@ export const local: Caller = { kind: "local", role: "admin", mayBeNode: true };
 export const administrator: Caller = { kind: "local", role: "admin" };
 
 /**
- * The client that a process of a daemon names in `clientField` while it works for the user with this number, as in a
- * restore. The events of its requests name that user. Its rights stay those of an administrator, because the daemon has
- * checked those of the user before. These events have the source `local:NODE` and no credential, unlike the user's own.
+ * The client that a process of a daemon names in `clientField` while it works for a user, as in a restore. The events
+ * of its requests name that user. Its rights stay those of an administrator, because the daemon has checked those of
+ * the user before. These events have the source `local:NODE` and no credential, unlike the user's own.
  */
-export const actingFor = (author: number): Caller => ({ kind: "local", role: "admin", author });
+export const actingFor = (author: Author): Caller => ({ kind: "local", role: "admin", author });
 
 /**
  * Header that passes the caller to grpc-js, which serves some calls. `Relay` removes the header from requests of
@@ -107,7 +115,7 @@ export function readClient(caller: Caller, text: string): Caller | null {
       client.author !== undefined &&
       client.source === undefined
     )
-      return Number.isSafeInteger(client.author) && client.author > 0 ? { ...caller, author: client.author } : null;
+      return isAuthor(client.author) ? { ...caller, author: client.author } : null;
     if (!isNode) return null;
     if (client.kind === "user") return { ...client, isForwarded: true };
     return client.kind === "local" ? client : null;

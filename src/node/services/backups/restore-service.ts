@@ -236,7 +236,7 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, order: Identi
     throw new UserError("FORBIDDEN", "a project of the user was deleted during the restore");
   };
   const by = caller.kind === "user" ? caller.name : "@local";
-  const author = caller.kind === "user" ? caller.number : undefined;
+  const author = caller.kind === "user" ? { number: caller.number, name: caller.name } : undefined;
   const asked = { ...order, team: scope?.projects, by, author, requester };
   const restore = await parts.targetReadings.restore(target, asked, permit, recheck).catch((error: unknown) => {
     throw isHidden(scope, target.schedule) && !isOwn ? missingSchedule(target.schedule) : error;

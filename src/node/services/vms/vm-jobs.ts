@@ -13,7 +13,7 @@ import type { JobsHere } from "../../worker/jobs-here.ts";
 const localUser = "a local administrator";
 
 export function jobClientOf({ caller, signal }: CallContext): { readonly user: string; readonly signal: AbortSignal } {
-  const user = caller.kind === "user" ? caller.name : caller.kind === "local" ? localUser : "";
+  const user = caller.kind === "user" ? caller.name : caller.kind === "local" ? (caller.author?.name ?? localUser) : "";
   return { user, signal };
 }
 
