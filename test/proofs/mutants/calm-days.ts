@@ -35,12 +35,12 @@ function* daemonRestarts(_operator: OutageOperator, owner: SimulatedNode): Steps
   yield 500;
 }
 
-const episodes: readonly Episode[] = [
+const episodes = Object.entries<Episode>({
   outage,
-  function* restartInOutage(operator, owner) {
+  *restartInOutage(operator, owner) {
     yield* outage(operator, owner, daemonRestarts);
   },
-  function* outageInPause(operator, owner) {
+  *outageInPause(operator, owner) {
     operator.give({ kind: "vm-pause", name });
     yield 1_000;
     yield* outage(operator, owner);
@@ -48,11 +48,11 @@ const episodes: readonly Episode[] = [
     operator.give({ kind: "vm-resume", name });
   },
   daemonRestarts,
-  function* liveMigration(operator) {
+  *liveMigration(operator) {
     operator.give({ kind: "vm-carry", name, ...(operator.vm(name)?.disk === undefined ? {} : { disk: true }) });
     yield 3_000;
   },
-];
+});
 
 function runs(process: Process): boolean {
   return process.ready && !process.isSuspended && !process.pause.isStopped && !isFrozen(process);
@@ -68,7 +68,7 @@ function* days(parts: SimulationParts, operator: OutageOperator, seed: number): 
   const survivors = (): readonly Process[] => guests().filter((guest) => guest.memory === memory);
   for (let at = 0; at < episodes.length; at++) {
     const guest = survivors().find(runs)!;
-    const episode = episodes[(seed + at) % episodes.length]!;
+    const [title, episode] = episodes[(seed + at) % episodes.length]!;
     yield* episode(
       operator,
       nodes.find((node) => processOn(node) === guest)!,
@@ -77,7 +77,7 @@ function* days(parts: SimulationParts, operator: OutageOperator, seed: number): 
     yield* operator.until(() => survivors().length === 0 || survivors().some(runs));
     if (survivors().some(runs)) continue;
     const harm = survivors().length === 0 ? killedNeedlessly : staysDown;
-    return recordProblem(parts.world, `in ${episode.name}, with the exit ${guest.exit?.how ?? "none"}, ${harm}`);
+    return recordProblem(parts.world, `in ${title}, with the exit ${guest.exit?.how ?? "none"}, ${harm}`);
   }
 }
 

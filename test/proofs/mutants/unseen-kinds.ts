@@ -33,10 +33,6 @@ export const unseenKinds: readonly UnseenKind[] = [
     covers: (_, finding) => isKill(finding, /in \w*outage\w*,/i),
   },
   {
-    row: "A live migration fails after its hand-over",
-    covers: (_, finding) => isKill(finding, /in liveMigration,/),
-  },
-  {
     row: "A watchdog gets no renewals",
     covers: (_, finding) => isKill(finding, /with the exit lease-expired,/),
   },
