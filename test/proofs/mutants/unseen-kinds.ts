@@ -12,6 +12,9 @@ interface UnseenKind {
 /** In these runs of `cephBySeed`, a second cluster takes the pool over. */
 const hasSecondCluster = (run: string): boolean => run.startsWith("ceph ") && Number(run.split(" ")[1]) % 3 !== 0;
 
+/** A run with real daemons adds this to a harm if one of its commands has failed. */
+export const afterFailedCommand = "and a command has failed";
+
 /** `calm-days.ts` names the episode, and how the guest has ended. */
 const isKill = ({ kind, text }: Finding, when: RegExp): boolean => kind === "needless kill" && when.test(text);
 
@@ -31,6 +34,10 @@ export const unseenKinds: readonly UnseenKind[] = [
   {
     row: "A worker kills a guest that it could have kept frozen",
     covers: (_, finding) => isKill(finding, /in \w*outage\w*,/i),
+  },
+  {
+    row: "A driver fails to start or resume a guest",
+    covers: (_, finding) => isKill(finding, new RegExp(`${afterFailedCommand}$`)),
   },
   {
     row: "A watchdog gets no renewals",

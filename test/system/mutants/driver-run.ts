@@ -7,6 +7,7 @@ import { writeWhole } from "../../../src/system/whole-file.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";
 import type { Mutant } from "../../proofs/mutants/mutation.ts";
 import { type Finding, gravest, lawOf, type Symptom } from "../../proofs/mutants/trial.ts";
+import { afterFailedCommand } from "../../proofs/mutants/unseen-kinds.ts";
 import { blixard } from "../program.ts";
 import { mutantFile, reachedFile } from "./daemon-switch.ts";
 import { GuestJudge, SymptomFound } from "./guest-judge.ts";
@@ -67,7 +68,9 @@ export class DriverRun {
         if (!(error instanceof SymptomFound)) stage.refusals.push(error.message);
         await delay(goesOnMs);
       });
-      return gravest([...judge.symptoms, ...this.#crashes(), ...stage.refusals.map(unknownSymptom)]);
+      const after = stage.refusals.length > 0 ? `, ${afterFailedCommand}` : "";
+      const symptoms = judge.symptoms.map(({ kind, text }) => ({ kind, text: text + after }));
+      return gravest([...symptoms, ...this.#crashes(), ...stage.refusals.map(unknownSymptom)]);
     } finally {
       judge.close();
     }
