@@ -76,6 +76,7 @@ const noAdvice: Readonly<Record<string, string>> = {
   "snapshot delete": "The name of a command, suggested to a user who has typed `delsnapshot`.",
   "stop and delete the VM": "The title of a step in which `blixard demo` deletes its own VM.",
   "delete …": "What a user types on the web page to confirm the deletion of several VMs.",
+  "delete # of @": 'The end of the sentence "A request to …" in the timeline.',
   ...Object.fromEntries(
     [
       'element … …_guest { "…" }',

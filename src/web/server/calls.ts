@@ -92,7 +92,7 @@ async function snapshot({ fields, session }: CallParts): Promise<Notice> {
   const kept =
     former === ""
       ? asSentence(formerContentNote(former))
-      : `What they had before is in the new snapshot ${former}. Restore it to go back, or delete it to free its space.`;
+      : `What they had before is in the new snapshot ${former}. Restore it to go back.`;
   const title = `Snapshot ${text} is restored`;
   return {
     title,
