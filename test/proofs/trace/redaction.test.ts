@@ -27,7 +27,10 @@ test("the schema describes the content of every text", () => {
   const visit = (node: unknown, path: string): void => {
     if (typeof node !== "object" || node === null) return;
     const { type, holds } = node as { readonly type?: unknown; readonly holds?: unknown };
-    if (type === "string" && !["word", "vm-name", "node-name", "address", "free-text"].includes(String(holds)))
+    if (
+      type === "string" &&
+      !["word", "vm-name", "node-name", "address", "firewall-rule", "free-text"].includes(String(holds))
+    )
       silent.push(path);
     for (const [name, inside] of Object.entries(node)) visit(inside, `${path}/${name}`);
   };

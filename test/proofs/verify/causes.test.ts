@@ -300,7 +300,7 @@ describe("a request to a driver", () => {
   test.each([
     ["launch", "ReportVm"],
     ["pause", "PauseVm"],
-    ["resume", "ReportVm"],
+    ["resume", "ObserveGuest"],
   ])("without the request to %s, its result is rejected", async (request, event) => {
     const run = new RecordedRun("requests");
     run.drop(run.first(isAsked(request)));

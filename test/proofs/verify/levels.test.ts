@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { type Files, find, type Line } from "../../conformance/sample-files.ts";
 import { filesOf } from "../../unit/verify/run-files.ts";
 import { play, stories } from "../simulation/stories.ts";
@@ -49,7 +49,7 @@ test.each(["requests", "live-migrations", "copies", "freezes", "ceph-writers", "
   async (name) => {
     const story = stories[name];
     const files = play({ ...story, options: { ...("options" in story && story.options), level: 9 } });
-    expect(JSON.stringify(linesOf(files))).not.toMatch(/Observe|DestroyFile|argumentsSince|"stays"|"asked"|mayRunMs/);
+    expect(JSON.stringify(linesOf(files))).not.toMatch(/"Observe|DestroyFile|argumentsSince|"stays"|"asked"|mayRunMs/);
     const requests = linesOf(files).filter(({ event }) => event === "AskDriver" || event === "DriverDone");
     expect(JSON.stringify(requests)).not.toMatch(/"(force|to|since|linkedSince|epoch|hasRun|addresses)"/);
     expect(await invariantBrokenBy(files)).toBe("accepted");
@@ -80,12 +80,38 @@ test.each<[string, string, (line: Line) => void]>([
   ["names another entry for the raise", "evidenceSince", (line) => (line["evidenceSince"] = 1)],
   ["passes the raise to level 9 and says nothing", "actionsSince", (line) => delete line["actionsSince"]],
   ["names another entry for the raise to level 9", "actionsSince", (line) => (line["actionsSince"] = 1)],
-  ["passes the raise to level 10 and says nothing", "argumentsSince", (line) => delete line["argumentsSince"]],
-  ["names another entry for the raise to level 10", "argumentsSince", (line) => (line["argumentsSince"] = 1)],
-  ["states a lower level than it has", "level", (line) => (line["level"] = 9)],
+  ["states a lower level than it has", "level", (line) => (line["level"] = 8)],
   ["leaves the level out of its state", "level", (line) => delete line["level"]],
 ])("a node that %s is rejected", async (_what, field, change) => {
   const files = structuredClone(raised);
   change(find(files, (line) => field in line).line);
   expect(await invariantBrokenBy(files)).not.toBe("accepted");
+});
+
+describe("a cluster that is raised to level 10 under a running guest", () => {
+  const honest = play({
+    options: { level: 9 },
+    *steps(it) {
+      yield* it.start({ diskMib: 64, replicas: 2 });
+      yield* it.order({ kind: "cluster-level", level: 10 });
+      yield 2_000;
+      yield* it.restart(it.owner);
+      yield 2_000;
+    },
+  });
+
+  test("is accepted", async () => {
+    expect(linesOf(honest).filter(({ event }) => event === "ObserveGuest")).not.toEqual([]);
+    expect(await invariantBrokenBy(structuredClone(honest))).toBe("accepted");
+  });
+
+  test.each<[string, (line: Line) => boolean, (line: Line) => void]>([
+    ["says nothing of the raise", (line) => "argumentsSince" in line, (line) => delete line["argumentsSince"]],
+    ["names another entry for it", (line) => "argumentsSince" in line, (line) => (line["argumentsSince"] = 1)],
+    ["states level 9 afterwards", (line) => line["level"] === 10, (line) => (line["level"] = 9)],
+  ])("is rejected if a node %s", async (_what, isWanted, change) => {
+    const files = structuredClone(honest);
+    change(find(files, isWanted).line);
+    expect(await invariantBrokenBy(files)).not.toBe("accepted");
+  });
 });

@@ -75,7 +75,8 @@ describe("a leader that has committed its own removal", () => {
       "ChangeConfiguration",
       (state, run) => {
         const { voters, learners } = membersOf(run);
-        return { event: "ChangeConfiguration", voters, learners, ...state, lastLogIndex: state.lastLogIndex + 1 };
+        const change = { event: "ChangeConfiguration", voters, learners, asked: { kind: "keep", nodes: [] } };
+        return { ...change, ...state, lastLogIndex: state.lastLogIndex + 1 };
       },
     ],
     ["TransferLeadership", (state, run) => ({ event: "TransferLeadership", to: membersOf(run).voters[0], ...state })],
