@@ -16,7 +16,7 @@ import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { journalDisk, journalOn } from "../boot-disk.ts";
 import { eventually } from "../eventually.ts";
-import { endProcessesIn } from "../own-processes.ts";
+import { endProcessesIn, isAlive } from "../own-processes.ts";
 import { missingForQemu } from "../qemu-here.ts";
 
 const waitMs = 60_000;
@@ -67,6 +67,23 @@ describe.skipIf(missingForQemu() !== null)("the answers of QEMU", () => {
       await eventually(() => !hasMarker(dir, "lease-end"), waitMs, "the pause for the lease has ended");
       expect(await qemu.status(waitMs)).toBe("paused");
     });
+  });
+
+  test("a pause is reported, and a kill waits for no report that a hung QEMU owes", async () => {
+    const { handle } = await startVm();
+    const reports: string[] = [];
+    const observe = () => handle.observe!((one) => reports.push("status" in one ? `${one.cause} ${one.status}` : ""));
+    observe();
+    await eventually(() => reports.length === 1, waitMs, "the run state is reported");
+    await handle.pause(waitMs);
+    await eventually(() => reports.length === 2, waitMs, "the pause is reported");
+    expect(reports).toEqual(["connection running", "STOP paused"]);
+
+    process.kill(handle.identity.pid, "SIGSTOP");
+    observe();
+    await handle.stop({ graceMs: 0, force: true });
+    expect(isAlive(handle.identity.pid)).toBe(false);
+    expect(reports.slice(2).filter((report) => report !== "connection unknown")).toEqual([]);
   });
 
   test("a file that an admin has put in the place of a running disk is not opened, read or enlarged", async () => {
