@@ -92,7 +92,8 @@ async function startOrigin(scheme = "https", instead?: RequestListener) {
     requests.push(request);
     if (instead !== undefined) return instead(request, response);
     const issuer = `${scheme}://${request.headers.host}`;
-    if (request.url?.startsWith("/bucket")) return void response.end("<ListBucketResult><Name>bucket</Name></ListBucketResult>");
+    if (request.url?.startsWith("/bucket"))
+      return void response.end("<ListBucketResult><Name>bucket</Name></ListBucketResult>");
     response.setHeader("content-type", "application/json").end(JSON.stringify({ issuer }));
   };
   const port = await listen(scheme === "https" ? createTlsServer(keys(), answer) : createServer(answer));
