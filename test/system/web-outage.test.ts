@@ -74,6 +74,8 @@ step(
     await tab.press("Start without disk…");
     await tab.fill(/^Type db/, "db");
     await tab.page.keyboard.press("Enter");
+    await tab.sees("VM db starts with an empty disk; its disk on n1 is kept.", "dialog");
+    await tab.press("Close");
     await tab.sees("All 3 VMs run", "h1");
     await n2.ask((client) =>
       client.cluster.reportViolation({ ...newId(), nodeId: n2.id, seq: 40, law: "OneLeaderPerTerm", detail: markup }),
