@@ -55,9 +55,21 @@ export class MemberChanges {
   readonly #ownRemoval = new Promise<Changed>((done) => {
     this.noteOwnRemoval = (index) => done({ index, complete: true });
   });
+  #hasLeft = false;
 
   constructor(options: MemberChangesOptions) {
     this.#options = options;
+  }
+
+  /** True after a call has removed this node. Its daemon is about to end. */
+  get hasLeft(): boolean {
+    return this.#hasLeft;
+  }
+
+  async #leave(change: Promise<Changed>): Promise<Changed> {
+    const changed = await Promise.race([change, this.#ownRemoval]);
+    this.#hasLeft = true;
+    return changed;
   }
 
   /**
@@ -96,7 +108,7 @@ export class MemberChanges {
       begun = true;
       return undefined;
     });
-    const changed = await (change.leaving.includes(self) ? Promise.race([replacement, this.#ownRemoval]) : replacement);
+    const changed = await (change.leaving.includes(self) ? this.#leave(replacement) : replacement);
     if (changed.complete) await archive?.afterRemoval(change.leaving, deadline - this.#options.clock());
     return changed;
   }
@@ -135,7 +147,7 @@ export class MemberChanges {
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }
     const removal = this.#removeMember(id, node, deadline);
-    const changed = await (id === this.#options.self ? Promise.race([removal, this.#ownRemoval]) : removal);
+    const changed = await (id === this.#options.self ? this.#leave(removal) : removal);
     await archive?.afterRemoval([id], deadline - clock());
     return { ...changed, id };
   }

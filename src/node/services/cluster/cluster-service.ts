@@ -154,7 +154,8 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       requireCluster(parts);
       if (keepDisks) requireLevel(parts, formerDiskLevel, "a removed node can bring its disks back");
       const { changes } = parts.membership();
-      const { id, index } = await recorded(parts, context, { what: "cluster-remove", subject: node }, () =>
+      const access = { what: "cluster-remove", subject: node, endsDaemon: () => changes.hasLeft };
+      const { id, index } = await recorded(parts, context, access, () =>
         changes.remove(node, timeoutOf(context), keepDisks, parts.checkDuty.archive),
       );
       return { nodeId: id, configurationIndex: index, credentials: heldCredentials(groupMember.machine) };
@@ -384,7 +385,11 @@ function memberChanges(
       const { index, complete } = await recorded(
         parts,
         context,
-        { what: "cluster-replace", subject: `${leaving.join(", ")} by ${entering.join(", ")}` },
+        {
+          what: "cluster-replace",
+          subject: `${leaving.join(", ")} by ${entering.join(", ")}`,
+          endsDaemon: () => changes.hasLeft,
+        },
         () => changes.replace(leaving, entering, timeoutOf(context), parts.checkDuty.archive),
       );
       return { configurationIndex: index, complete };

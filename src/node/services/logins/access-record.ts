@@ -34,6 +34,8 @@ export interface Access {
   readonly isAlwaysAllowed?: boolean;
   /** The message of an error may have what readers of events must not see, so only its code is recorded. */
   readonly hidesReason?: () => boolean;
+  /** The call has removed this node, which may get no entry committed any more. Its answer must leave at once. */
+  readonly endsDaemon?: () => boolean;
 }
 
 /** Records the outcome: done, or the error that was thrown. It never throws, and only its first call counts. */
@@ -126,7 +128,8 @@ export async function recordRequest(parts: RecordParts, context: RecordedCall, a
     const error = ended && failureOf(ended.error, access);
     const command = { kind: "access-outcome", ...fields, ...(uuid && { uuid }), ...(error && { error }) } as const;
     // A call with an unknown outcome has often used up its time.
-    const waitMs = error?.outcome === "unknown" ? 0 : Math.min(optionalRecordMs, timeoutOf(context) / 10);
+    const isUrgent = error?.outcome === "unknown" || access.endsDaemon?.() === true;
+    const waitMs = isUrgent ? 0 : Math.min(optionalRecordMs, timeoutOf(context) / 10);
     await submitOutcome(parts, { ...envelope, sequence: 2, command }, waitMs);
   };
 }

@@ -114,3 +114,12 @@ test.each([
   for await (const message of recordedStream(parts, context, exec, open, () => isDone)) if (message === count) break;
   expect(texts()).toEqual(["requested", text]);
 });
+
+test("a call that has removed its node is answered although its outcome is never committed", async () => {
+  const { parts } = nodeWith({ level: requestOutcomeLevel });
+  const execute = ({ command: { kind } }: Envelope) =>
+    kind === "access" ? Promise.resolve({ index: 1 }) : new Promise(() => {});
+  const removed = { ...parts, requests: { execute } } as unknown as ServiceParts;
+  const access = { what: "cluster-remove", subject: "a", endsDaemon: () => true };
+  expect(await recorded(removed, { caller: anna, deadlineMs: 60_000 }, access, () => "left")).toBe("left");
+});
