@@ -58,6 +58,7 @@ plantedBug("a leader removes another member than it was asked to", {
     const [n1, n2] = await cluster.form({ hasBug: true }, {});
     await n1.cli(["cluster", "remove", "n2", "--timeout", "10s"]);
     await eventually(async () => (await votersAt(n2)).join() === "n2", waitMs, "n2 is the only voter");
+    await n1.ended;
   },
 });
 

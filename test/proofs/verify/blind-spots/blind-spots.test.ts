@@ -19,19 +19,9 @@ const withoutRun: Readonly<Record<string, string>> = {
     ["event", "vm", "uuid", "asserted"].map((field) => [`EndSurvivor.${field}`, "the line breaks AssertionsWereTrue"]),
   ),
   ...Object.fromEntries(
-    [
-      "event",
-      "index",
-      "call",
-      "workload",
-      "newName",
-      "workers",
-      "workers[]",
-      "start",
-      "cpus",
-      "memoryMib",
-      "namesPool",
-    ].map((field) => [`ServeCall.${field}`, "only a daemon writes it: see test/system/call-lines.test.ts"]),
+    ["event", "index", "call", "workload", "newName", "workers", "start", "cpus", "memoryMib", "namesPool"].map(
+      (field) => [`ServeCall.${field}`, "only a daemon writes it: see test/system/call-lines.test.ts"],
+    ),
   ),
   "CloseTrace.event": "only a daemon writes it: see test/system/closed-traces.test.ts",
   ...Object.fromEntries(
