@@ -52,7 +52,7 @@ export function apiOf(schema: Schema): Api {
         continue;
       }
       const call = present(calls.get(`/${schema.packageName}.${service}/${name}`), `a connection has ${title}`);
-      const verb = isPlainRead(method, role) && mapping.fieldsOf(request).every(fitsQuery) ? "GET" : "POST";
+      const verb = isPlainRead(method, role) && readFieldsOf(mapping, request).every(fitsQuery) ? "GET" : "POST";
       const paging = method.responseStream ? null : pagingOf(mapping, request, response);
       operations.push({ title, call, verb, path, role, request, response, paging });
     }
@@ -64,6 +64,11 @@ const kebab = (name: string): string => name.replace(/(?!^)[A-Z]/g, "-$&").toLow
 
 function isPlainRead({ name }: ServiceMethod, role: Role): boolean {
   return role === "viewer" || /^(Get|List|Read|Watch|Fetch)/.test(name);
+}
+
+/** A read may share its request with changes, but only these expect something. */
+export function readFieldsOf(mapping: JsonMapping, request: string): readonly Field[] {
+  return mapping.fieldsOf(request).filter((field) => !isMessage(field) || field.typeName !== "Expected");
 }
 
 const fitsQuery = (field: Field): boolean => (isMessage(field) ? field.typeName === "Read" : !isBytes(field));

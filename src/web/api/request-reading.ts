@@ -4,7 +4,7 @@ import { withDefaults } from "../../client/session/any-call.ts";
 import type { Field } from "../../transport/generate-schema.ts";
 import { type JsonMapping, type JsonObject, invalid, isMessage, scalarOf, unknownName } from "./json-mapping.ts";
 import { type WantedPage, wantedPage } from "./list-pages.ts";
-import type { Operation } from "./operations.ts";
+import { type Operation, readFieldsOf } from "./operations.ts";
 
 /** A query parameter. The fields of the nested message `read` are parameters at the top level, too. */
 export interface Parameter {
@@ -19,8 +19,7 @@ const pageParameters: readonly string[] = ["after", "limit"];
 
 /** Returns the parameters of a GET, without those of pages. */
 export function parametersOf(mapping: JsonMapping, { request, paging }: Operation): readonly Parameter[] {
-  return mapping
-    .fieldsOf(request)
+  return readFieldsOf(mapping, request)
     .filter(({ name }) => paging === null || !pageParameters.includes(name))
     .flatMap((field): Parameter[] =>
       isMessage(field)

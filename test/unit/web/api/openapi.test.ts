@@ -136,3 +136,18 @@ test("each comment belongs to its declaration", async () => {
   });
   await fc.assert(property, { seed: 4 });
 });
+
+// The method is derived from the proto, so a new field could change it.
+test("each GET of 0.6.0 is still one", () => {
+  const former = `cluster/node-status cluster/node-settings cluster/cluster-status cluster/events cluster/history
+    cluster/list-users cluster/list-notify-targets cluster/list-projects cluster/list-networks
+    cluster/network-status cluster/get-web cluster/contacts cluster/get-failover
+    cluster/plan-maintenance cluster/get-maintenance cluster/get-shutdown cluster/get-validation
+    cluster/list-backup-files cluster/list-restores cluster/list-backups cluster/read-schedule-key
+    kv/get kv/list kv/watch vm/list vm/get vm/logs vm/inspect vm/usage vm/list-volumes
+    vm/list-snapshots vm/plan-migrate service/list service/get service/logs task/list task/get
+    task/logs worker/list worker/plan-drain worker/plan-failover worker/plan-balance worker/list-pools
+    worker/reservations worker/usage image/list image/fetch`;
+  const present = api.operations.filter(({ verb }) => verb === "GET").map(({ path }) => path);
+  expect(former.split(/\s+/).filter((path) => !present.includes(`/api/v1/${path}`))).toEqual([]);
+});
