@@ -124,6 +124,9 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
   step("a member dies, and is removed", async () => {
     await leader.json(["kv", "put", "/a", "2"]);
     written = lastSeq(dying);
+    // A period ends at a logical clock of the living members, so theirs must pass that of this line.
+    await dying.json(["kv", "put", "/a", "3"]);
+    await checker.json(["kv", "get", "/a", "--consistent"]);
     const isRead = async (): Promise<boolean> =>
       (await checkOf(checker))?.nodes.some(({ node, seq }) => node === dying.id && seq >= written) === true;
     await eventually(isRead, checkMs, "the check has read the lines of the member");
