@@ -40,8 +40,8 @@ test("a removed follower, stopped node or leader stops and cannot return", async
   await n1!.json(["notify", "add", "chat", "--webhook", "http://127.0.0.1:1/hook"]);
   const removal = succeeded(await (await cluster.leader()).cli(["cluster", "remove", follower!.name]));
   expect(removal.stderr).toContain("`blixard cluster rotate-ca`, and replace the webhook of target chat");
-  await (await cluster.leader()).json(["notify", "remove", "chat"]);
   await expectStopsRemoved(follower!);
+  await (await cluster.leader()).json(["notify", "remove", "chat"]);
   const three = cluster.live.map(({ name }) => name);
   await expectMembers(cluster, three);
   follower!.launch();
