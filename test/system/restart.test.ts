@@ -124,7 +124,7 @@ test("a VM that ended while its daemon was down is reported with its exit, and n
     "the end of the VM is reported",
   );
   expect(vm).toMatchObject({ observed: "failed", desired: "running", pid: null });
-  expect(vm.failure).toMatch(/has ended, and nothing shows how/);
+  expect(vm.failure).toMatch(/was killed by SIGKILL/);
   expect(launches()).toBe(3);
   await cluster.any.json(["vm", "start", "vm-2", "--wait"]);
   expect(launches()).toBe(4);
