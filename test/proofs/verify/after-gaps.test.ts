@@ -332,7 +332,8 @@ describe("disks and images", () => {
       ceph,
       (run) => {
         run.gap(n2, hasVm("running"));
-        run.all(n2, "WriterEnded").at(-1)!["orderly"] = false;
+        expect(run.all(n2, "WriterEnded").at(-1)).toMatchObject({ orderly: false });
+        run.drop(...run.all(n2, "FenceWriters"), ...run.all(n2, "WritersFenced"));
       },
     ],
   ])("%s is rejected", rejects);
