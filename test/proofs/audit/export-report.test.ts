@@ -425,7 +425,7 @@ test("a replaced machine and its successor have different names", async () => {
   };
   const { text } = await checkText(exportOf({ head: { ...head, members }, events: [removal, ...events] }));
   expect(text).toContain(`${former.name}:${n2.slice(0, 8)}`);
-  expect(text).toMatch(new RegExp(`${former.name}:0ddba11a [^.]*(removed|left)`));
+  expect(text).toContain(`${former.name}:0ddba11a leaves the cluster`);
   expect(nameAmong(members, former.node)).toBe(`${former.name}:0ddba11a`);
 });
 
