@@ -1,4 +1,4 @@
-/** Who may name a user as the author of a request. */
+/** An administrator on the machine may make a request in the name of a user. Other clients may not. */
 
 import { expect, test } from "vitest";
 import {
