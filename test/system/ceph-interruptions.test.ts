@@ -106,6 +106,24 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("interrupted wo
     await disks.holdsAreGone("db");
   });
 
+  test("a deletion that hangs while another worker completes it holds up no later one", async () => {
+    await disks.create("db", "La", onVictim);
+    await disks.atRequest(
+      "rm --no-progress",
+      () => give("vm delete db --yes --wait"),
+      async () => {
+        victim.pause();
+        await until("another worker has deleted it", async () => expect(await disks.images()).toEqual([])).finally(() =>
+          victim.resume(),
+        );
+        await disks.cluster.workersAreHealthy();
+        await disks.create("web", "La", onVictim);
+        await give("vm delete web --yes --wait");
+        await until("the later image is deleted", async () => expect(await disks.images()).toEqual([]));
+      },
+    );
+  });
+
   test("while Ceph is down, snapshots and backups fail, and name the pool", async () => {
     await disks.create("db", "La", onVictim);
     await give("snapshot create db one");

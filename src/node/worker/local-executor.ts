@@ -358,7 +358,7 @@ export class LocalExecutor {
       case "read-notes":
       case "note-claim":
       case "delete-image":
-        return this.#cephRequests.perform(request);
+        return this.#cephRequests.perform(request, signal);
       case "fit-disks":
         await this.#options.cephVolumes.storeOf(request.uuid)?.requireLayout?.(request.spec);
         return this.#vms.perform(request);

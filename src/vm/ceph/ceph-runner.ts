@@ -105,7 +105,9 @@ export class CephRunner {
     const outcome = await runInGroup(withOrdinaryOomScore(command), this.directory, options);
     if (outcome.status === 0) return outcome.stdout;
     signal?.throwIfAborted();
-    throw this.#error(program, args, outcome, seconds);
+    // Without a status, `timeout` has ended the program; otherwise one of its requests may have run out of time.
+    const isWholeLimit = outcome.status === null && timeoutMs !== Infinity;
+    throw this.#error(program, args, outcome, isWholeLimit ? Math.ceil(timeoutMs / 1_000) : seconds);
   }
 
   #writeFiles(): Promise<void> {

@@ -40,6 +40,8 @@ const features = ["layering", "exclusive-lock", "object-map", "fast-diff", "deep
 const prefix = "blixard.";
 /** For work that grows with the image. */
 const unlimited = { timeoutMs: Infinity } as const;
+/** The next attempt continues a deletion. So it has a limit, and one that hangs does not hold up all others. */
+const deletionMs = 600_000;
 
 /** The metadata of blixard, without the prefix of its keys. */
 export type Notes = ReadonlyMap<string, string>;
@@ -197,16 +199,17 @@ export class RbdImage {
    * image is not of this cluster. A namespace in which somebody has put another image stays. It resolves only
    * when the image is gone, also from Ceph's trash.
    */
-  async remove(): Promise<void> {
-    if ((await this.ownNotes()) !== null) await this.ceph.rbd(["snap", "purge", "--no-progress", this.spec], unlimited);
+  async remove(signal?: AbortSignal): Promise<void> {
+    const options = { timeoutMs: deletionMs, signal };
+    if ((await this.ownNotes()) !== null) await this.ceph.rbd(["snap", "purge", "--no-progress", this.spec], options);
     // An interrupted removal leaves an image that cannot be opened any more, and that this request completes.
-    await this.ceph.rbd(["rm", "--no-progress", this.spec], unlimited).catch(ifAbsent);
+    await this.ceph.rbd(["rm", "--no-progress", this.spec], options).catch(ifAbsent);
     this.#key = null;
     await removeVmKey(this.ceph, this.name.namespace);
     // Ceph removes only a namespace without images, which proves the deletion.
     await removeNamespace(this.ceph, this.name.namespace).catch(async (error: unknown) => {
       if (!isRefusal(error, "EBUSY")) throw error;
-      await removeFromTrash(this.ceph, this.name, { key: `${prefix}cluster`, value: this.#clusterId });
+      await removeFromTrash(this.ceph, this.name, { key: `${prefix}cluster`, value: this.#clusterId }, options);
       await removeNamespace(this.ceph, this.name.namespace).catch(ifRefused("EBUSY"));
     });
   }

@@ -6,7 +6,7 @@
 import { UserError } from "../../base/errors.ts";
 import { ifAbsent, isRefusal } from "./ceph-error.ts";
 import type { ImageName } from "./ceph-operations.ts";
-import type { CephRunner } from "./ceph-runner.ts";
+import type { CephRunner, RunOptions } from "./ceph-runner.ts";
 
 /** The entry of the metadata that shows who owns an image. */
 interface OwnerMarker {
@@ -27,13 +27,14 @@ export async function removeFromTrash(
   ceph: CephRunner,
   { namespace, image }: ImageName,
   marker: OwnerMarker,
+  options: RunOptions,
 ): Promise<void> {
   const location = ["--pool", ceph.access.cephPool, "--namespace", namespace];
   const entries = await ceph.rbdJson<readonly { id: string; name: string }[]>(["trash", "ls", "--all", ...location]);
   for (const { id } of entries.filter(({ name }) => name === image)) {
     if (await isForeign(ceph, location, id, marker)) continue;
     const run = (...verb: readonly string[]) =>
-      ceph.rbd([...verb, "--no-progress", ...location, "--image-id", id], { timeoutMs: Infinity });
+      ceph.rbd([...verb, "--no-progress", ...location, "--image-id", id], options);
     // Try the removal before purging snapshots: Ceph checks the expiry first, so a protected image keeps them.
     await run("trash", "rm").catch(async (error: unknown) => {
       if (isRefusal(error, "EPERM")) throw new ProtectedInTrash(`${ceph.access.cephPool}/${namespace}`, image);

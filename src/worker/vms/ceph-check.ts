@@ -75,7 +75,7 @@ function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: CephVolu
     : reachesPool(machine, options.self, volume.pool);
 }
 
-/** Returns the worker that deletes the image. If two briefly disagree, both delete it, which is harmless. */
+/** Returns the worker that deletes the image. If two briefly disagree, both begin to delete it. */
 function deleterOf(machine: MachineState, { node, pool }: CephVolumeRecord): NodeId | undefined {
   return [node, ...machine.workers.keys()].find((one) => !isGone(machine, one) && reachesPool(machine, one, pool));
 }
@@ -84,9 +84,12 @@ function* deleteImage(worker: Worker, image: string): Steps {
   yield* beginFencingEpoch(worker, image);
   const volume = accessibleRow(worker, image);
   traceImage(worker, volume, { event: "DeleteImage" });
+  // `rbd` can wait for ever for an image that another worker deletes under it.
+  const isDeleted = (): boolean => !worker.machine.cephVolumes.has(image);
   try {
-    yield* request(worker, { kind: "delete-image", volume });
+    yield* request(worker, { kind: "delete-image", volume }, isDeleted);
   } catch (error) {
+    if (error instanceof RequestFailed && isDeleted()) return;
     if (!(error instanceof RequestFailed) || error.code !== "WRONG_STATE") throw error;
     log(worker, "info", "the deletion of a volume in Ceph is deferred", { image, reason: error.message });
     return worker.poolPauses.pauseFor(image, worker.nowMs, deferredDeletionMs);

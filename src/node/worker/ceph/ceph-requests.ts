@@ -24,7 +24,7 @@ export class CephRequests {
     this.#vms = vms;
   }
 
-  async perform(request: CephImageRequest): Promise<Result> {
+  async perform(request: CephImageRequest, signal: AbortSignal): Promise<Result> {
     const { cephVolumes } = this.#options;
     switch (request.kind) {
       case "find-writers":
@@ -38,7 +38,7 @@ export class CephRequests {
       case "confirm-end":
         return this.#confirmEnd(request.volume, request.addresses);
       case "delete-image":
-        return void (await cephVolumes.image(request.volume).remove());
+        return void (await cephVolumes.image(request.volume).remove(signal));
       default:
         return promiseOf(performOnImage(cephVolumes.site(request.volume), request));
     }

@@ -350,6 +350,17 @@ describe("an image", () => {
     expect(scenario.log.state.cephVolumes.keys()).toEqual([expect.stringMatching(/^vm-a-/)]);
   });
 
+  test("that another worker has deleted meanwhile does not hold up the others", () => {
+    const scenario = new CephScenario();
+    scenario.deferred.add("delete-image");
+    for (const uuid of ["a", "b"])
+      scenario.log.accept({ kind: "shared-draft", uuid, pool: big, node: "n1", diskMib: 1 });
+    scenario.changed();
+    const [first] = scenario.log.state.cephVolumes.keys();
+    const lines = [...scenario.ask({ kind: "shared-deleted", image: first, node: "n2" }), ...scenario.pass(1)];
+    expect(lines.filter((line) => /delete-image|warn/.test(line))).toEqual(["delete-image"]);
+  });
+
   test.each([
     ["its client has been silent for an hour", "n1", 3_600_000],
     ["its worker has been lost for ten minutes", "n2", 600_000],
