@@ -824,6 +824,8 @@ AskAboutObserved(p, e) ==
       [] e.request \in {"link-copy", "complete-successor"} -> NoteFill(p, e.request)
       [] OTHER                                            -> UNCHANGED observations
 
+NamedIn(e, field) == IF Has(e, field) THEN {e[field][k] : k \in DOMAIN e[field]} ELSE {}
+
 ObservationAction(i, e) ==
     IF role[i] = Unknown \/ e.event = "LoseLines" THEN ForgetObservations(i, FALSE)
     ELSE CASE e.event = "Restart"      -> ForgetObservations(i, TRUE)
@@ -835,7 +837,7 @@ ObservationAction(i, e) ==
            [] e.event = "SuspendVm"    -> Hold(Process(i, e.uuid), "migration")
            [] e.event = "ContinueVm"   -> EndHold(Process(i, e.uuid), "migration")
            [] e.event = "VmEnded"      -> observations' = Without(observations, Process(i, e.uuid))
-           [] e.event = "ObserveGuest" -> ObserveGuest(i, e.uuid, e.cause, e.status)
+           [] e.event = "ObserveGuest" -> ObserveGuest(i, e.uuid, e.cause, e.status, NamedIn(e, "pauses"), NamedIn(e, "ended"))
            [] e.event = "ObserveLink"  -> ObserveLink(i, e.uuid, e.files, e.threshold, IF Has(e, "since") THEN e.since ELSE 0,
                                                       IF Has(e, "unsentBytes") THEN e.unsentBytes ELSE -1)
 

@@ -16,9 +16,12 @@
 (*                      it, or a launch       entry that excludes it       *)
 (*   for its successor  SyncCopy              ObserveLink with it, or the  *)
 (*                                            entry that withdraws it      *)
+(*   by the driver      ObserveGuest with it  ObserveGuest with it in      *)
+(*                      in `pauses`           `ended`                      *)
 (*                                                                         *)
-(* The other pauses protect nothing by themselves.  After a disk error,    *)
-(* QEMU repeats the request.  Before a freeze, the deadline holds anyway.  *)
+(* A driver pauses a guest by itself after a disk error, before a freeze,  *)
+(* and while it changes or compares the copies.  The pause after a failed  *)
+(* flush, and that of a writer which Ceph has blocked, never end.          *)
 (*                                                                         *)
 (* ObserveLink has QEMU's block graph after each change.  At the end of a  *)
 (* resync, it also has the bytes that QEMU's bitmap still marks as unsent. *)
@@ -61,6 +64,18 @@ IsNotSuspended(p) == "migration" \notin Observed(p).holds
 
 IsLetWrite(p) == "admission" \notin Observed(p).holds
 
+PassingPauses == {"disk-error", "link-work", "lease-end"}
+
+HasNoLostWrites(holds) == "lost-writes" \notin holds
+
+IsNotFenced(holds) == "fenced" \notin holds
+
+HasNoDiskError(holds) == "disk-error" \notin holds
+
+IsNotHeldForLink(holds) == "link-work" \notin holds
+
+IsNotHeldForFreeze(holds) == "lease-end" \notin holds
+
 (* A report that the file of copy c is complete may still be accepted.     *)
 MayBeReported(uuid, c) == Has(filled, <<uuid, c.node>>) /\ filled[<<uuid, c.node>>] = c.since
 
@@ -77,16 +92,23 @@ IsNotHeldForSwap(p) ==
 
 (* `status` is QEMU's run state.  The guest does not write a successor, so *)
 (* that copy falls behind as soon as the guest runs.                       *)
-ObserveGuest(i, uuid, cause, status) ==
-    LET p    == Process(i, uuid)
-        runs == status = "running"
+ObserveGuest(i, uuid, cause, status, pauses, ended) ==
+    LET p     == Process(i, uuid)
+        runs  == status = "running"
+        holds == (Observed(p).holds \ (ended \cap PassingPauses)) \cup pauses
     IN  /\ cause = "RESUME" => runs
         /\ runs => IsNotPausedByUser(p)
         /\ runs => IsNotSuspended(p)
         /\ runs => IsLetWrite(p)
         /\ runs => WritesItsReplica(p)
         /\ runs => IsNotHeldForSwap(p)
-        /\ Observe(p, [Observed(p) EXCEPT !.runs = runs, !.isSent = @ /\ ~(runs /\ Observed(p).fill = "complete-successor")])
+        /\ runs => HasNoLostWrites(holds)
+        /\ runs => IsNotFenced(holds)
+        /\ runs => HasNoDiskError(holds)
+        /\ runs => IsNotHeldForLink(holds)
+        /\ runs => IsNotHeldForFreeze(holds)
+        /\ Observe(p, [Observed(p) EXCEPT !.runs = runs, !.holds = holds,
+                                          !.isSent = @ /\ ~(runs /\ Observed(p).fill = "complete-successor")])
 
 -----------------------------------------------------------------------------
 (* A write goes to the `files`, and is answered when `threshold` of them   *)
@@ -108,8 +130,10 @@ HasSentAll(p, request) == Observed(p).fill = request => Observed(p).isSent
 IsLinkedWith(p, request, since) == Observed(p).fill = request /\ request = "link-copy" => Observed(p).link = since
 
 (* QEMU outlives the daemon, but its events are lost meanwhile.  Unless    *)
-(* `isWhole`, lines of i are missing, and nothing is known any more.       *)
+(* `isWhole`, lines of i are missing, and nothing is known any more.  The  *)
+(* next daemon names the passing pauses again that it still finds.         *)
 ForgetObservations(i, isWhole) ==
     observations' = [p \in {q \in DOMAIN observations : q.server # i \/ isWhole} |->
-                        IF p.server = i THEN [observations[p] EXCEPT !.runs = FALSE, !.fill = ""] ELSE observations[p]]
+                        IF p.server = i THEN [observations[p] EXCEPT !.runs = FALSE, !.fill = "", !.holds = @ \ PassingPauses]
+                                        ELSE observations[p]]
 =============================================================================

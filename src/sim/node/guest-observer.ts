@@ -1,13 +1,21 @@
 /** Reports what a simulated QEMU shows, like `vm/qemu/qemu-observer.ts`. A daemon that is down misses it. */
 
-import type { QemuObservation } from "../../machine/model/vms/observation.ts";
+import type { QemuObservation, RunStateObservation } from "../../machine/model/vms/observation.ts";
+import { ShownPauses } from "../../machine/model/vms/shown-pauses.ts";
 import type { Process } from "./host.ts";
 import type { SimulatedNode } from "./node.ts";
 
+/** That of a daemon to a process. */
+interface Connection {
+  readonly incarnation: number;
+  readonly shown: ShownPauses;
+  /** Whether the guest ran at the last report. */
+  runs: boolean;
+}
+
 export class GuestObserver {
   readonly #node: SimulatedNode;
-  /** The processes to which a daemon has connected: its incarnation, and whether the guest has last run. */
-  readonly #connected = new WeakMap<Process, { readonly incarnation: number; runs: boolean }>();
+  readonly #connected = new WeakMap<Process, Connection>();
 
   constructor(node: SimulatedNode) {
     this.#node = node;
@@ -15,18 +23,25 @@ export class GuestObserver {
 
   /** Must be called when the daemon has launched or adopted the process. */
   connect(process: Process): void {
-    const status = runStateOf(process);
-    this.#connected.set(process, { incarnation: this.#node.incarnation, runs: status === "running" });
-    this.#report(process, { event: "ObserveGuest", cause: "connection", status });
+    const connection = { incarnation: this.#node.incarnation, shown: new ShownPauses(process.pause), runs: false };
+    this.#connected.set(process, connection);
+    this.#reportRunState(process, connection, "connection");
   }
 
   /** Must be called when the guest may have stopped or continued. */
   noteRunState(process: Process): void {
     const connection = this.#connected.get(process);
+    if (connection === undefined) return;
+    const runs = runStateOf(process) === "running";
+    this.#reportRunState(process, connection, runs === connection.runs ? "driver" : runs ? "RESUME" : "STOP");
+  }
+
+  #reportRunState(process: Process, connection: Connection, cause: RunStateObservation["cause"]): void {
     const status = runStateOf(process);
-    if (connection === undefined || connection.runs === (status === "running")) return;
-    connection.runs = !connection.runs;
-    this.#report(process, { event: "ObserveGuest", cause: connection.runs ? "RESUME" : "STOP", status });
+    connection.runs = status === "running";
+    const fields = connection.shown.next(status, process.pause.present);
+    if (cause !== "driver" || Object.keys(fields).length > 0)
+      this.#report(process, { event: "ObserveGuest", cause, status, ...fields });
   }
 
   /** `since` is the row of the replica that the guest writes now, if it writes one. */

@@ -1,11 +1,20 @@
 /** Form of what a worker reads back about a running guest (`spec/Observations.tla`). From level 10 on. */
 
-/** `connection`: the daemon has connected to QEMU, and has missed all earlier events. */
+export type TracedPause = "lost-writes" | "fenced" | "disk-error" | "link-work" | "lease-end";
+
+/**
+ * `connection`: the daemon has connected to QEMU, and has missed all earlier events. `driver`: the driver has got a
+ * reason of its own to pause a guest that stood still already.
+ */
 export interface TracedRunState {
   readonly event: "ObserveGuest";
-  readonly cause: "connection" | "STOP" | "RESUME";
+  readonly cause: "connection" | "STOP" | "RESUME" | "driver";
   /** QMP's RunState. `unknown`: QEMU has not answered before its next RESUME, or before its end. */
   readonly status: string;
+  /** The driver's own reasons for which the guest must stand still from now on. */
+  readonly pauses?: readonly TracedPause[];
+  /** Those of earlier lines that hold no more. In a RESUME, they are its reason. */
+  readonly ended?: readonly TracedPause[];
 }
 
 /** QEMU's block graph below the volume. */

@@ -11,6 +11,11 @@ const pauses: Readonly<Record<string, readonly [law: string, why: string]>> = {
   IsLetWrite: ["OneWriter", "its process is not admitted to its image in Ceph"],
   WritesItsReplica: ["InSyncHasFlushed", "it does not write the replica that counts as in sync"],
   IsNotHeldForSwap: ["InSyncHasFlushed", "the successor of its replica may count as in sync"],
+  HasNoLostWrites: ["InSyncHasFlushed", "a flush of its disk has failed, so writes may be lost"],
+  IsNotFenced: ["OneWriter", "Ceph has blocked its process"],
+  HasNoDiskError: ["InSyncHasFlushed", "its driver has not ended the pause after a disk error"],
+  IsNotHeldForLink: ["InSyncHasFlushed", "its driver changes or compares the copies of its disk"],
+  IsNotHeldForFreeze: ["AtMostOneOwnerRunning", "its driver has paused it because the lease is about to end"],
 };
 
 /** `conjunct` is the false conjunct of the branch that got furthest. */

@@ -134,7 +134,7 @@ export class QemuControl implements VmControl {
     this.forwards = new PortForwards(qmp, pid);
     this.links = new NicLinks(qmp, pid);
     this.#userPorts = new UserPorts(qmp, pid);
-    const observer = new QemuObserver(dir, qmp);
+    const observer = new QemuObserver(dir, qmp, pause);
     this.observer = observer;
     this.link = new QemuLink(dir, { pid, qmp, observer, requireConnection: () => this.#requireConnection() }, pause);
     this.memory = new QemuMemory(dir, qmp, this.link, pause);

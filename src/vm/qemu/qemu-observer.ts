@@ -8,6 +8,8 @@
  */
 
 import type { QemuObservation, RunStateObservation } from "../../machine/model/vms/observation.ts";
+import type { Pause, PauseReasons } from "../../machine/model/vms/pause-reasons.ts";
+import { isDriverPause, ShownPauses } from "../../machine/model/vms/shown-pauses.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 import { type Qmp, QmpError } from "./qmp-commands.ts";
@@ -23,10 +25,19 @@ export class QemuObserver {
   #listener: ((observation: QemuObservation) => void) | undefined;
   /** The reports that wait for the run state, oldest first. */
   readonly #waiting = new Set<Pick<RunStateObservation, "cause">>();
+  readonly #reasons: PauseReasons;
+  readonly #shown: ShownPauses;
+  /** Whether a STOP event will come before the guest stands still. */
+  #runs = false;
 
-  constructor(dir: RunDir, qmp: Qmp) {
+  constructor(dir: RunDir, qmp: Qmp, reasons: PauseReasons) {
     this.#dir = dir;
     this.#qmp = qmp;
+    this.#reasons = reasons;
+    this.#shown = new ShownPauses(reasons);
+    reasons.onAdd = (reason) => {
+      if (!this.#runs && isDriverPause(reason)) this.#reportRunState("driver");
+    };
   }
 
   listen(listener: (observation: QemuObservation) => void): void {
@@ -36,16 +47,16 @@ export class QemuObserver {
 
   /** Must be called when events may have been missed. A question that is open is repeated on the new connection. */
   noteConnection(): void {
-    if (this.#waiting.size === 0) this.#reportRunState("connection");
+    if (this.#waiting.values().every(({ cause }) => cause === "driver")) this.#reportRunState("connection");
   }
 
   /** Must be called with every event of QEMU. */
   noteEvent(event: string): void {
     if (event === "STOP") this.#reportRunState("STOP");
     if (event !== "RESUME") return;
-    for (const { cause } of this.#waiting) this.#listener?.({ event: "ObserveGuest", cause, status: unknown });
+    for (const { cause } of this.#waiting) this.#send(cause, unknown);
     this.#waiting.clear();
-    this.#listener?.({ event: "ObserveGuest", cause: "RESUME", status: "running" });
+    this.#send("RESUME", "running");
   }
 
   /** Must be called after each change of the graph, and after the last round of a resync. The guest is paused. */
@@ -57,15 +68,23 @@ export class QemuObserver {
 
   #reportRunState(cause: RunStateObservation["cause"]): void {
     if (this.#listener === undefined) return;
+    this.#runs = false;
     const report = { cause };
+    const asked = this.#reasons.present;
     this.#waiting.add(report);
     const send = (status: string): void => {
-      if (this.#waiting.delete(report))
-        this.#listener?.({ event: "ObserveGuest", cause, status: word.test(status) ? status : unknown });
+      if (this.#waiting.delete(report)) this.#send(cause, word.test(status) ? status : unknown, asked);
     };
     void this.#qmp
       .cleanUp(async (patient) => send(await patient.runState()))
       .catch(ignore(QmpError))
       .then(() => send(unknown));
+  }
+
+  #send(cause: RunStateObservation["cause"], status: string, asked: readonly Pause[] = []): void {
+    this.#runs = status === "running";
+    const fields = this.#shown.next(status, asked);
+    if (cause !== "driver" || Object.keys(fields).length > 0)
+      this.#listener?.({ event: "ObserveGuest", cause, status, ...fields });
   }
 }

@@ -46,6 +46,32 @@ describe.each(["RESUME", "connection"])("a guest that runs by QEMU's %s", (cause
   });
 });
 
+describe("a pause that the driver has made by itself", () => {
+  async function outcomeOf(pause: string, resume: object) {
+    const run = new RecordedRun("requests");
+    const line = run.first(is("VmReady"));
+    const stop = { ...runs(line, "STOP"), status: "paused", pauses: [pause] };
+    run.endWith(line, stop, { ...runs(line), ...resume });
+    return run.outcome();
+  }
+
+  test.each([
+    ["disk-error", unflushed],
+    ["link-work", unflushed],
+    ["lease-end", twice],
+  ])("for %s needs its end as the reason of the RESUME", async (pause, law) => {
+    expect(await outcomeOf(pause, { ended: [pause] })).toEqual({ kind: "accepted" });
+    expect(await outcomeOf(pause, {})).toEqual({ kind: "rejected", event: "ObserveGuest", law });
+  });
+
+  test.each([
+    ["lost-writes", unflushed],
+    ["fenced", "OneWriter"],
+  ])("for %s never ends", async (pause, law) => {
+    expect(await outcomeOf(pause, { ended: [pause] })).toEqual({ kind: "rejected", event: "ObserveGuest", law });
+  });
+});
+
 test("a guest that continues alone after a failed write is rejected until its replica is excluded", async () => {
   const run = new RecordedRun("stamps");
   const stop = run.first((line) => line.event === "ObserveGuest" && line["status"] === "io-error");
@@ -84,7 +110,8 @@ describe("a resync", () => {
   test("is rejected if the guest runs during the last round", async () => {
     const run = new RecordedRun("copies");
     const link = run.first(endsResync);
-    run.last((line) => line["cause"] === "STOP" && line.clock < link.clock)["status"] = "running";
+    const stop = run.last((line) => line["cause"] === "STOP" && line.clock < link.clock);
+    Object.assign(stop, { status: "running", pauses: [] });
     expect(await run.outcome()).toEqual({ kind: "rejected", event: "DriverDone", law: unflushed });
   });
 });

@@ -1,9 +1,11 @@
 /** What the answers of a real QEMU prove, where data depends on them: with the thing there, gone, or changed. */
 
+import { execSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { assert, describe, expect, onTestFinished, test } from "vitest";
 
 import type { VmSpec } from "../../../src/machine/model/records.ts";
@@ -84,6 +86,25 @@ describe.skipIf(missingForQemu() !== null)("the answers of QEMU", () => {
     await handle.stop({ graceMs: 0, force: true });
     expect(isAlive(handle.identity.pid)).toBe(false);
     expect(reports.slice(2).filter((report) => report !== "connection unknown")).toEqual([]);
+  });
+
+  test("a pause waits for no report that QEMU owes", async () => {
+    const { dir, handle } = await startVm();
+    const { pid } = handle.identity;
+    handle.close();
+    const qemu = new QemuControl(dir, () => undefined, handle.identity);
+    onTestFinished(() => qemu.close());
+    expect(await qemu.status(waitMs)).toBe("running");
+    process.kill(pid, "SIGSTOP");
+    qemu.observer.listen(() => undefined);
+    const paused = qemu.pause(waitMs);
+    await eventually(() => hasMarker(dir, "user"), waitMs, "the pause has begun");
+    await delay(500);
+    // This process reads no answer until the guest stands still.
+    const untilStop = `until grep -q '"STOP"' events.out; do sleep 0.05; done`;
+    execSync(`kill -CONT ${pid}; ${untilStop}`, { cwd: dir.path, timeout: waitMs });
+    await paused;
+    expect(await qemu.status(waitMs)).toBe("paused");
   });
 
   test("a file that an admin has put in the place of a running disk is not opened, read or enlarged", async () => {

@@ -142,12 +142,29 @@ plantedBug("a resync leaves out its last round", {
       file: "vm/qemu/replicas/qemu-link.js",
       right: "await jobs.lastRound(rest);",
       // The guest writes for a moment. Then the driver goes on as if all was sent.
-      wrong: `await this.#run("cont"); while ((await this.#unsent(file)) === 0); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, await this.#unsent(file));`,
+      wrong: `this.#pause.end("finish-link-work"); await this.#run("cont"); while ((await this.#unsent(file)) === 0); this.#pause.add("link-work"); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, await this.#unsent(file));`,
     },
   ],
   law: "InSyncHasFlushed",
   rejectedAt: ["DriverDone"],
   says: /n2 ends the resync of `db`, and QEMU has not shown that all data is sent/,
+  needs,
+  async provoke(cluster) {
+    await isInSync(await startVm(cluster, ["--replicas", "2"]));
+  },
+});
+
+plantedBug("a driver lets the guest run during the last round of a resync", {
+  patches: [
+    {
+      file: "vm/qemu/replicas/qemu-link.js",
+      right: "await jobs.lastRound(rest);",
+      wrong: `await jobs.lastRound(rest); await this.#run("cont"); while ((await this.#unsent(file)) === 0); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, 0);`,
+    },
+  ],
+  law: "InSyncHasFlushed",
+  rejectedAt: ["ObserveGuest"],
+  says: /n2 learns from QEMU that `db` runs, although its driver changes or compares the copies of its disk/,
   needs,
   async provoke(cluster) {
     await isInSync(await startVm(cluster, ["--replicas", "2"]));

@@ -1,9 +1,15 @@
 /** What a driver reads back from QEMU. `trace/lines/traced-observation.ts` explains the fields. */
 
+/** The reasons of `pause-reasons.ts` that no request and no entry shows: the driver has them by itself. */
+export const driverPauses = ["lost-writes", "fenced", "disk-error", "link-work", "lease-end"] as const;
+export type DriverPause = (typeof driverPauses)[number];
+
 export interface RunStateObservation {
   readonly event: "ObserveGuest";
-  readonly cause: "connection" | "STOP" | "RESUME";
+  readonly cause: "connection" | "STOP" | "RESUME" | "driver";
   readonly status: string;
+  readonly pauses?: readonly DriverPause[];
+  readonly ended?: readonly DriverPause[];
 }
 
 export interface LinkObservation {

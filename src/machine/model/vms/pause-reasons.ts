@@ -47,8 +47,19 @@ export type PauseStep = (typeof endedBy)[PauseReason][number];
 
 const ofLink: readonly PauseReason[] = ["awaits-link", "link-work", "copy-failed", "lost-writes"];
 
+/** One stretch of time for which a reason holds. If the reason ends and comes again, that is another object. */
+export interface Pause {
+  readonly reason: PauseReason;
+}
+
 export class PauseReasons {
-  readonly #reasons = new Set<PauseReason>();
+  readonly #reasons = new Map<PauseReason, Pause>();
+  /** Called when a reason begins to hold. */
+  onAdd: (reason: PauseReason) => void = () => undefined;
+
+  get present(): readonly Pause[] {
+    return [...this.#reasons.values()];
+  }
 
   get mayResume(): boolean {
     return this.#reasons.size === 0;
@@ -64,12 +75,14 @@ export class PauseReasons {
   }
 
   add(reason: PauseReason): void {
-    this.#reasons.add(reason);
+    if (this.has(reason)) return;
+    this.#reasons.set(reason, { reason });
+    this.onAdd(reason);
   }
 
   /** Returns the present reasons that the step would end. */
   endingWith(step: PauseStep): readonly PauseReason[] {
-    return [...this.#reasons].filter((reason) => endedBy[reason].some((ending) => ending === step));
+    return [...this.#reasons.keys()].filter((reason) => endedBy[reason].some((ending) => ending === step));
   }
 
   end(step: PauseStep): void {

@@ -1,5 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { PauseReasons } from "../../../../src/machine/model/vms/pause-reasons.ts";
 import { QemuObserver } from "../../../../src/vm/qemu/qemu-observer.ts";
 import { Qmp, type QmpAnswer } from "../../../../src/vm/qemu/qmp-commands.ts";
 import { linkGraphOf } from "../../../../src/vm/qemu/replicas/link-graph.ts";
@@ -7,14 +8,20 @@ import { linkGraphOf } from "../../../../src/vm/qemu/replicas/link-graph.ts";
 /** The test decides when QEMU answers, which a real one does not allow. */
 function observed() {
   const open: ((answer: QmpAnswer) => void)[] = [];
-  const observer = new QemuObserver({ path: "/nowhere" }, new Qmp(() => new Promise((answer) => open.push(answer))));
+  const reasons = new PauseReasons();
+  const qmp = new Qmp(() => new Promise((answer) => open.push(answer)));
+  const observer = new QemuObserver({ path: "/nowhere" }, qmp, reasons);
   const reports: string[] = [];
-  observer.listen((one) => reports.push(one.event === "ObserveGuest" ? `${one.cause} ${one.status}` : one.event));
+  observer.listen((one) => {
+    if (one.event !== "ObserveGuest") return void reports.push(one.event);
+    const changes = [...(one.ended ?? []).map((name) => `-${name}`), ...(one.pauses ?? []).map((name) => `+${name}`)];
+    reports.push([one.cause, one.status, ...changes].join(" "));
+  });
   const answer = async (given: string | QmpAnswer): Promise<void> => {
     open.shift()!(typeof given === "string" ? { kind: "ok", value: { status: given } } : given);
     await turn();
   };
-  return { observer, reports, answer, open };
+  return { observer, reasons, reports, answer, open };
 }
 
 test("a connection and a STOP get QEMU's run state, and other events cost nothing", async () => {
@@ -45,6 +52,36 @@ test.each<string | QmpAnswer>([{ kind: "ended", text: "gone" }, { kind: "refused
     expect(reports).toEqual(["connection unknown"]);
   },
 );
+
+test("a STOP names the driver's own pause, and the RESUME its end", async () => {
+  const { observer, reasons, reports, answer, open } = observed();
+  await answer("running");
+  reasons.add("user");
+  reasons.add("link-work");
+  expect(open).toEqual([]);
+  observer.noteEvent("STOP");
+  await answer("paused");
+  reasons.add("lease-end");
+  await answer("paused");
+  reasons.end("finish-link-work");
+  observer.noteEvent("RESUME");
+  expect(reports.slice(1)).toEqual(["STOP paused +link-work", "driver paused +lease-end", "RESUME running -link-work"]);
+});
+
+test("a pause is not named while a `cont` may be under way, or while QEMU may resume the guest itself", async () => {
+  const { observer, reasons, reports, answer } = observed();
+  await answer("running");
+  reasons.add("link-work");
+  observer.noteEvent("STOP");
+  reasons.end("finish-link-work");
+  reasons.add("link-work");
+  await answer("paused");
+  observer.noteEvent("RESUME");
+  await answer("running");
+  observer.noteEvent("STOP");
+  await answer("finish-migrate");
+  expect(reports.slice(1)).toEqual(["STOP paused", "RESUME running", "STOP finish-migrate"]);
+});
 
 const own = { driver: "file", filename: "disk.raw" };
 const replica = { driver: "nbd", export: "12-abc" };

@@ -357,7 +357,7 @@ describe("an image", () => {
       scenario.log.accept({ kind: "shared-draft", uuid, pool: big, node: "n1", diskMib: 1 });
     scenario.changed();
     const [first] = scenario.log.state.cephVolumes.keys();
-    const lines = [...scenario.ask({ kind: "shared-deleted", image: first, node: "n2" }), ...scenario.pass(1)];
+    const lines = [...scenario.ask({ kind: "shared-deleted", image: first!, node: "n2" }), ...scenario.pass(1)];
     expect(lines.filter((line) => /delete-image|warn/.test(line))).toEqual(["delete-image"]);
   });
 
