@@ -3,19 +3,13 @@
  * address.
  */
 
-import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { logUnexpectedErrors } from "../system/expected-errors.ts";
 import { surviveLostFiles } from "../system/lost-files.ts";
-import { notify, sendJson, sendToLog } from "./program-output.ts";
+import { sendJson, sendToLog } from "./program-output.ts";
+import { programSession } from "./program-session.ts";
 import { runJobOfDaemon } from "./scheduled-backup.ts";
 
 logUnexpectedErrors(sendToLog);
 surviveLostFiles();
-const daemon = new DaemonSession({
-  address: process.argv[2] ?? "",
-  timeoutMs: null,
-  requestMs: unattendedRequestMs,
-  notify,
-});
-await sendJson(await runJobOfDaemon(daemon));
+await sendJson(await runJobOfDaemon(({ author }) => programSession(author)));
 process.exit(0);

@@ -47,11 +47,12 @@ const confirmMs = 60_000;
  * Runs the job that the daemon sends on stdin. Exits when stdin closes, which happens however the daemon ends. The
  * daemon uses the progress output as a heartbeat.
  */
-export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutcome> {
+export async function runJobOfDaemon(connect: (job: BackupJob) => DaemonSession): Promise<BackupOutcome> {
   const exit = (): never => process.exit(exitStatus.failed);
   const input = createInterface(process.stdin).once("close", exit);
   const [line] = (await once(input, "line")) as [string];
   const job = JSON.parse(line) as BackupJob;
+  const daemon = connect(job);
   const startMs = performance.now();
   const meter = { diskReadBytes: 0, targetReadBytes: 0 };
   const findings: Findings = {};

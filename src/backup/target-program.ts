@@ -5,7 +5,6 @@
 
 import { createInterface } from "node:readline";
 import { exitStatus, UserError } from "../base/errors.ts";
-import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { logUnexpectedErrors } from "../system/expected-errors.ts";
 import { surviveLostFiles } from "../system/lost-files.ts";
@@ -13,8 +12,7 @@ import { notify, sendJson, sendToLog } from "./program-output.ts";
 import type { TargetLine, TargetTask } from "../schedule/target-task.ts";
 import { listTarget, restoreFromTarget } from "./target-reading.ts";
 import { ProgressLines } from "../client/session/progress.ts";
-import { actingFor } from "../transport/access/caller.ts";
-import { connectCommand } from "../transport/admin-socket.ts";
+import { programSession } from "./program-session.ts";
 
 const send: (line: TargetLine) => Promise<void> = sendJson;
 
@@ -36,14 +34,7 @@ const lines = input[Symbol.asyncIterator]();
 async function carryOut({ restore, presentTags, ordered, ...target }: TargetTask): Promise<TargetLine> {
   if (restore === undefined) return { kind: "files", files: await listTarget(target, presentTags, ordered) };
   const result = await restoreFromTarget(target, restore, {
-    daemon: new DaemonSession({
-      address: process.argv[2] ?? "",
-      timeoutMs: null,
-      requestMs: unattendedRequestMs,
-      notify,
-      connect: (address, options) =>
-        connectCommand(address, { ...options, ...(restore.author && { client: actingFor(restore.author) }) }),
-    }),
+    daemon: programSession(restore.author),
     progress: new SentProgress(notify),
     async permit({ uuid, spec, schedule, owner, takenMs }, wanted) {
       const origin = { clusterId: schedule?.clusterId, projectId: owner?.projectId, takenMs };

@@ -5,6 +5,7 @@ import type { Catalogue, CatalogueChange } from "../machine/model/disks/backup-c
 import type {
   BackupEffort,
   BackupFile,
+  RunAuthor,
   ScheduleEncryption,
   ScheduleSettings,
 } from "../machine/model/disks/schedule-record.ts";
@@ -27,6 +28,8 @@ export interface BackupJob {
   readonly vm: { readonly name: string; readonly uuid: string } | null;
   readonly runMs: number;
   readonly turn: number;
+  /** The events of the job name this user. */
+  readonly author?: RunAuthor;
   /** Level of the cluster. A daemon of 0.2.0 does not say it. */
   readonly level?: number;
 }

@@ -139,9 +139,12 @@ export class BackupLoop {
     return reports;
   }
 
-  #begin(key: string, { schedule, vm, uuid, runMs, good, catalogue }: BackupRecord, slot: number): RunningBackup {
+  #begin(key: string, backup: BackupRecord, slot: number): RunningBackup {
+    const { schedule, vm, uuid, runMs, good, catalogue } = backup;
     const { begin, groupMember, identity, log } = this.#ports;
-    const { id, settings, isUsed = false, encryption } = groupMember.machine.schedules.get(schedule) as ScheduleRecord;
+    const record = groupMember.machine.schedules.get(schedule) as ScheduleRecord;
+    const { id, settings, isUsed = false, encryption } = record;
+    const { author } = backup.isAlone === true || runMs !== record.runMs ? backup : record;
     // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
     const scheduleId = `${id}/${identity.epoch}`;
     const name = getVmByUuid(groupMember.machine, uuid)?.spec.name ?? vm;
@@ -159,6 +162,7 @@ export class BackupLoop {
       ...(encryption !== undefined && { encryption }),
       ...(good !== undefined && { lastGood: good }),
       ...(catalogue !== undefined && { catalogue }),
+      ...(author !== undefined && { author }),
     });
   }
 

@@ -148,10 +148,16 @@ export interface Invitation {
 
 export interface RoundData {
   readonly isRunning: boolean;
+  readonly version: string;
   /** Null: there has been no round. */
   readonly state: State | null;
   readonly what: string;
-  readonly machines: readonly { readonly name: string; readonly state: State; readonly isLeftDrained: boolean }[];
+  readonly machines: readonly {
+    readonly name: string;
+    readonly nodeId: string;
+    readonly state: State;
+    readonly isLeftDrained: boolean;
+  }[];
 }
 
 export interface RoundPlan {

@@ -368,7 +368,8 @@ export interface ImagesData {
     readonly name: string;
     readonly source: string;
     readonly needs: string;
-    readonly isThere: boolean;
+    /** That of its image in the cluster, if there is one. */
+    readonly version: string | undefined;
   }[];
   /** Why there is no catalogue. */
   readonly catalogueProblem: string;

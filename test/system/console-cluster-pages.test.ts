@@ -153,8 +153,11 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.sees("rebooting", rowOf("Machines", "n3"));
     await eventually(() => existsSync(file("rebooted")), patienceMs, "the reboot command has run");
     expect((await site.cluster.vm("job")).ownerName).not.toBe("n3");
+    const { version } = await node.ask((client) => client.cluster.getMaintenance({}));
     await tab.press("Stop round");
+    const stop = tab.page.waitForRequest("**/call/Maintenance.Stop");
     await submit(tab, "Stop");
+    expect((await stop).postDataJSON()).toMatchObject({ version });
     await tab.sees("It stays drained", rowOf("Machines", "n3"));
     await tab.press("Undrain n3");
     await submit(tab, "Undrain");
@@ -164,6 +167,7 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     expect(await site.call("Maintenance.Start", { only: "n3", run: `touch ${file("ran")}` })).toMatchObject({
       value: { run: "" },
     });
+    expect(await site.call("Maintenance.Stop", { version })).toMatchObject({ error: { code: "OBJECT_CHANGED" } });
     await node.json(["cluster", "maintain", "--stop"]);
     await node.json(["worker", "undrain", "n3"]);
     expect([(await status()).run, existsSync(file("ran"))]).toEqual(["", false]);

@@ -3,10 +3,12 @@
  * nodes that lose a machine and then their quorum. With BLIXARD_SCREENSHOTS=DIR, some pages are saved there.
  */
 
+import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
+import { bootDisk } from "./boot-disk.ts";
 import { patienceMs, type Tab } from "./browser.ts";
 import { type ConsoleSite, useConsole } from "./console-cluster.ts";
 import { commandIn, rowOf, submit, tick } from "./console-steps.ts";
@@ -135,12 +137,24 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       succeeded(await n1.cli(["vm", "exec", "db", "--", "sh", "-c", "head -c 900000 /dev/urandom 1<>disk.raw"]));
       await cli("vm stop db --wait");
       const folder = join(await schedule("nightly", "--vms db"), "nightly");
-      await cli("backup run nightly --wait");
-      const tab = await openAt("/backups/nightly");
+      const tab = await openAt("/backups");
+      await tab.press("Run nightly");
+      await submit(tab, "Run");
+      const isWritten = async () => (await eventsOf("--kind", "backup")).includes("written");
+      await eventually(isWritten, patienceMs, "the backup is written");
+      expect(await eventsOf("--by", "root-admin")).toContain("db vm-read-disk");
+      await tab.press("Backups of nightly", "link");
       await tab.press(/^Restore db of/);
       await submit(tab, "Restore");
       await tab.sees("restored", `${rowOf("Restores", "db-restored")} .state`);
       expect(await eventsOf("--by", "root-admin")).toContain("vm db-restored created");
+
+      await tab.press("Backups of nightly", "link");
+      await tab.press(/^Restore db of/);
+      await tab.fill("Name of the new VM", "db-restored");
+      await refused(tab, "Restore", "exists already");
+      expect(await eventsOf("--by", "root-admin")).toMatch(/db-restored backup-restore.*refused: .*exists already/);
+      await tab.go("Backups");
 
       const file = join(folder, readdirSync(folder)[0]!);
       const middle = Math.floor(statSync(file).size / 2);
@@ -216,6 +230,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
         () => hook,
         [
           ["Replace", () => [`${hook} --every 5m`], (tab) => tab.fill("URL", "http://127.0.0.1:2/hook")],
+          ["Test", () => [`${hook} --every 6m`], () => Promise.resolve()],
           ["Remove", () => ["notify remove x", hook], typeName],
         ],
       ],
@@ -246,7 +261,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
         await tab.press(`${verb} x`);
         for (const line of meanwhile()) await cli(line);
         await fill(tab);
-        const button = { "Change role": "Change", "New link": "Make link" }[verb] ?? verb;
+        const button = { "Change role": "Change", "New link": "Make link", Test: "Send" }[verb] ?? verb;
         await refused(tab, button, /x was changed or replaced after it was read.*Nothing was changed/);
       }
       // The last dialog removes it, and works with the present version.
@@ -266,6 +281,14 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
         ["Delete", (tab) => tab.choose("More", "Delete…").then(() => confirm(tab, "app"))],
         ["Rename", (tab) => tab.choose("More", "Rename…").then(() => tab.fill("New name", "other"))],
         ["Change", (tab) => tab.press("Change").then(() => tab.fill("Labels", "a=b"))],
+        [
+          "Add disk",
+          async (tab) => {
+            await tab.press("Add disk");
+            await tab.fill("Name", "data");
+            await tab.fill("Size", "1");
+          },
+        ],
         ["Move", (tab) => tab.press("Move").then(() => tab.sees("--to n", "dialog"))],
         ["Back up", (tab) => tab.choose("More", "Back up…").then(() => tab.sees("run apps", "dialog"))],
         ["Restore", (tab) => tab.press("Restore…").then(() => confirm(tab, "old"))],
@@ -322,6 +345,49 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       );
       await tab.press("Dismiss: Clone of app");
       expect(await stateOfTwin()).toEqual(before);
+    });
+
+    test("powers off no other VM, and starts no other service, that has got the name", async () => {
+      await createVm("job", "--wait");
+      const tab = await openAt("/vms/job");
+      await tab.choose("More", "Power off…");
+      await cli("vm delete job --yes --wait");
+      await createVm("job", "--wait");
+      await refused(tab, "Power off", "VM job is not the one that was read");
+      await cli("vm delete job --yes --wait");
+
+      succeeded(await n1.cli(["service", "start", "cron", "--", "sleep", "600"]));
+      expect(await site.call("Service.Start", { name: "cron", uuid: randomUUID() })).toMatchObject({
+        error: { code: "OBJECT_CHANGED" },
+      });
+      await cli("service remove cron --yes");
+    });
+
+    test("about an image does not remove or replace another version", async () => {
+      const file = join(run.directory, "base.raw");
+      const importBase = (text: string) => {
+        writeFileSync(file, bootDisk(text));
+        return cli("image import --name base --new-version", file);
+      };
+      await importBase("one");
+      const tab = await openAt("/images");
+      await tab.press("Remove base…");
+      await importBase("two");
+      await confirm(tab, "base");
+      await refused(tab, "Remove", "Image base was changed or replaced after it was read");
+
+      await tab.page.reload();
+      await tab.sees("base", ".images");
+      await tab.press("Upload…");
+      const upload = { name: "base.raw", buffer: bootDisk("mine"), mimeType: "" };
+      await tab.page.getByLabel("File", { exact: true }).setInputFiles(upload);
+      await tick(tab, /^Replace the image base/);
+      const before = await importBase("three").then(() => cli("image list"));
+      await submit(tab, "Upload");
+      await tab.sees("base was changed or replaced after it was read", "body");
+      await tab.press("Dismiss: Upload of base");
+      const digestsOf = ({ images }: Json) => images.map(({ digest }: Json) => digest);
+      expect(digestsOf(await cli("image list"))).toEqual(digestsOf(before));
     });
 
     test("about a snapshot does not act on a later one with its name", async () => {

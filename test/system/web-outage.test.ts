@@ -73,7 +73,9 @@ step(
     const isCreateDisabled = () => tab.page.getByRole("button", { name: "Create VM" }).isDisabled();
     await tab.press("Start without disk…");
     await tab.fill(/^Type db/, "db");
+    const start = tab.page.waitForRequest("**/call/Vm.Start");
     await tab.page.keyboard.press("Enter");
+    expect((await start).postDataJSON()).toMatchObject({ uuid: (await n2.json(["vm", "status", "db"])).uuid });
     await tab.sees("VM db starts with an empty disk; its disk on n1 is kept.", "dialog");
     await tab.press("Close");
     await tab.sees("All 3 VMs run", "h1");

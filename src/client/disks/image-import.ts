@@ -8,7 +8,7 @@ import type { FileHandle } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
 import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/vms/image-record.ts";
 import { withFile } from "../../system/open-file.ts";
-import type { ImageResponse } from "../../transport/messages.generated.ts";
+import type { Expected, ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../session/progress.ts";
 import { formatBytes } from "../values/size.ts";
@@ -25,6 +25,8 @@ export interface ImportOptions {
   readonly ready?: string | undefined;
   /** Whether to import a new version if an image of this name exists with different content. */
   readonly newVersion?: boolean;
+  /** The version of the image that the new one replaces. */
+  readonly expected?: Expected;
   readonly origin?: ImageOrigin | undefined;
 }
 
@@ -44,7 +46,18 @@ export async function importImage(
   options: ImportOptions,
   progress = daemon.newProgress(),
 ): Promise<ImageResponse> {
-  const { name, files, cmdline, memoryMib, ready, boot, original, origin, newVersion = false } = options;
+  const {
+    name,
+    files,
+    cmdline,
+    memoryMib,
+    ready,
+    boot,
+    original,
+    origin,
+    newVersion = false,
+    expected = null,
+  } = options;
   const blobs: Partial<Record<ImagePart, ImageBlob>> = {};
   for (const part of imageParts) {
     const path = files[part];
@@ -55,7 +68,7 @@ export async function importImage(
   const bytes = Object.values(blobs).reduce((sum, blob) => sum + blob.bytes, 0);
   return daemon.write(
     (client, request, options) =>
-      client.image.add({ request, name, manifest: JSON.stringify(manifest), newVersion, origin }, options),
+      client.image.add({ request, name, manifest: JSON.stringify(manifest), newVersion, origin, expected }, options),
     { defaultMs: checkMs(bytes) },
   );
 }

@@ -5,7 +5,6 @@ import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { emptyRunWarning, runEnded } from "../../cli/views/disks/schedule-view.ts";
 import { waitForRun } from "../../backup/backup-wait.ts";
-import { runJobOfDaemon } from "../../backup/scheduled-backup.ts";
 import { exitStatus } from "../../base/errors.ts";
 
 export default class BackupRun extends DaemonCommand {
@@ -29,18 +28,12 @@ export default class BackupRun extends DaemonCommand {
       exclusive: ["vm"],
     }),
     wait: Flags.boolean({ description: "Wait until the run has ended, however long that takes." }),
-    // A daemon of 0.2.0 starts its backups with this flag, also between an upgrade of its files and its restart.
-    "of-daemon": Flags.boolean({ description: "Write the backup that stdin describes.", hidden: true }),
   };
 
   override async run(): Promise<number> {
     const { args, flags } = await this.parse(BackupRun);
     const { name } = args;
     const daemon = this.daemon(flags);
-    if (flags["of-daemon"]) {
-      await this.print(flags, { json: await runJobOfDaemon(daemon), text: () => null });
-      return exitStatus.ok;
-    }
     const { index, runMs } = await daemon.write((client, request, options) =>
       client.cluster.runSchedule({ request, name, vm: flags.vm ?? "", resumes: flags.resume }, options),
     );

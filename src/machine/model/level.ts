@@ -390,6 +390,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-create.spec.restoredFrom",
       "vm-create.spec.nicSlots",
       "backup-run.resumes",
+      "backup-run.author",
       "backup-report.catalogue",
       "backup-report.failedTest",
       "envelope.expected",

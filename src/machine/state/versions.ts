@@ -8,6 +8,7 @@
 
 import { userSubject } from "../model/access/credential-record.ts";
 import { isObject } from "../model/check-value.ts";
+import { runningRound } from "../model/cluster/round-record.ts";
 import { withNextSettings } from "../model/vms/vm-size.ts";
 import { hashRow, tableSeed } from "../tables/hash.ts";
 import type { MachineState } from "./state.ts";
@@ -30,6 +31,8 @@ const contents = {
   project: (state: MachineState, name: string) => state.projects.peek(name),
   network: (state: MachineState, name: string) => state.networks.peek(name)?.number,
   image: (state: MachineState, name: string) => state.images.peek(name)?.digest,
+  /** There is only one at a time, so it has no name. */
+  "maintenance round": (state: MachineState, _name: string) => runningRound(state)?.sinceIndex,
   user(state: MachineState, name: string) {
     const user = state.credentials.peek(userSubject(name))?.user;
     return user && [user.number, user.role, user.projects];

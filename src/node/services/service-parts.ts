@@ -8,6 +8,7 @@ import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf, levelTooLow } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
 import type { GroupMember } from "../../member/group-member.ts";
+import type { ObjectKind } from "../../machine/state/versions.ts";
 import type { Freshness, Read, RequestId, Expected } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -21,7 +22,11 @@ import { freshness, needsLeader } from "../requests/freshness.ts";
 import type { Shards } from "../shards/shards.ts";
 import { type Expectation, expectationLevel } from "../../machine/model/expectation.ts";
 import type { Refused } from "../../machine/model/decision.ts";
-import { expectationRefusal, otherWorkloadRefusal } from "../../machine/decisions/access/expectation.ts";
+import {
+  expectationRefusal,
+  otherVersionRefusal,
+  otherWorkloadRefusal,
+} from "../../machine/decisions/access/expectation.ts";
 import { findReply } from "../../machine/state/session.ts";
 import { phrasedError } from "../../machine/texts/wording.ts";
 import { readAgainAdvice } from "../../machine/model/expectation.ts";
@@ -88,6 +93,11 @@ function expectationOf({ expected }: Asked): Expectation | undefined {
 /** For work outside the log: throws if the workload with this name has another uuid. An empty one allows each. */
 export function requireUuid({ groupMember }: Pick<ServiceParts, "groupMember">, name: string, uuid = ""): void {
   throwRefusal(otherWorkloadRefusal(groupMember.machine, name, uuid || undefined));
+}
+
+/** The same for the version of an object. */
+export function requireVersion({ groupMember }: ServiceParts, kind: ObjectKind, name: string, asked: Asked): void {
+  throwRefusal(otherVersionRefusal(groupMember.machine, kind, name, expectationOf(asked)?.version));
 }
 
 function throwRefusal(refusal: Refused | null): void {

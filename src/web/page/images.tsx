@@ -11,10 +11,13 @@ import { CreateDialog } from "./plan-dialogs.tsx";
 import { useRead } from "./read.ts";
 import { sendFile } from "./upload.ts";
 
+/** Those of the images, by their names. */
+type Versions = ReadonlyMap<string, string>;
+
 export function Images() {
   const { open } = useShell();
   const { value, error } = useRead<ImagesData>("Image.List", {}, 1_000);
-  const taken = value?.images.map(({ name }) => name) ?? [];
+  const taken: Versions = new Map(value?.images.map(({ name, version }) => [name, version]));
   const problem = error?.message ?? value?.catalogueProblem;
   return (
     <>
@@ -139,18 +142,19 @@ function Catalogue({ rows }: { rows: ImagesData["catalogue"] }) {
 }
 
 type CatalogueRow = ImagesData["catalogue"][number];
-const verbOf = ({ isThere }: CatalogueRow): string => (isThere ? "Update" : "Fetch");
+const verbOf = ({ version }: CatalogueRow): string => (version === undefined ? "Fetch" : "Update");
 const keptByVms = "VMs that exist keep the former version.";
 
 function FetchDialog({ row }: { row: CatalogueRow }) {
-  const { name, source, isThere } = row;
+  const { name, source, version } = row;
+  const isThere = version !== undefined;
   return (
     <CallDialog
       title={`${verbOf(row)} ${name}`}
       button={verbOf(row)}
       call="Image.Fetch"
       onDone={watchJobs}
-      fields={{ name, newVersion: isThere }}
+      fields={{ name, newVersion: isThere, version }}
       command={["image", "import", name, ...(isThere ? ["--new-version"] : [])]}
     >
       <p>
@@ -170,13 +174,13 @@ function nameFor(file: string): string {
 }
 
 /** The name and the checksum of a new image. */
-function useNewImage(file: string, taken: readonly string[], noChecksum: string) {
+function useNewImage(file: string, taken: Versions, noChecksum: string) {
   const [{ name: typed = "", sha256 = "" }, field] = useForm({});
   const [replaces, setReplaces] = useState(false);
   const name = typed || nameFor(file);
-  const newVersion = replaces && taken.includes(name);
+  const newVersion = replaces && taken.has(name);
   return {
-    fields: { name, sha256, newVersion },
+    fields: { name, sha256, newVersion, version: taken.get(name) },
     words: [
       "--name",
       name || "NAME",
@@ -189,7 +193,7 @@ function useNewImage(file: string, taken: readonly string[], noChecksum: string)
           <Field label="Name" placeholder={name} {...field("name")} />
           <Field label="SHA-256" placeholder={noChecksum} {...field("sha256")} />
         </div>
-        {taken.includes(name) && (
+        {taken.has(name) && (
           <Check label={`Replace the image ${name}`} hint={keptByVms} isChecked={replaces} onChange={setReplaces} />
         )}
       </>
@@ -197,7 +201,7 @@ function useNewImage(file: string, taken: readonly string[], noChecksum: string)
   };
 }
 
-function UploadDialog({ taken }: { taken: readonly string[] }) {
+function UploadDialog({ taken }: { taken: Versions }) {
   const [file, setFile] = useState<File | undefined>();
   const { fields, words, inputs } = useNewImage(file?.name ?? "", taken, "optional");
   return (
@@ -220,7 +224,7 @@ function UploadDialog({ taken }: { taken: readonly string[] }) {
   );
 }
 
-function UrlDialog({ taken }: { taken: readonly string[] }) {
+function UrlDialog({ taken }: { taken: Versions }) {
   const [url, setUrl] = useState("");
   const [skips, setSkips] = useState(false);
   const file = url.split(/[?#]/)[0]?.split("/").slice(3).at(-1) ?? "";

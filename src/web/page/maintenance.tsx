@@ -24,8 +24,10 @@ const columns = [
   { title: "Step", cell: ({ state }: { state: State }) => <StateWord state={state} /> },
 ];
 
-const actions = ({ name, isLeftDrained }: Machine) =>
-  isLeftDrained && <Opener text="Undrain" of={name} needs="change" dialog={<ReturnDialog node={name} />} />;
+const actions = ({ name, nodeId, isLeftDrained }: Machine) =>
+  isLeftDrained && (
+    <Opener text="Undrain" of={name} needs="change" dialog={<ReturnDialog node={name} nodeId={nodeId} />} />
+  );
 
 export function Maintenance() {
   const read = useRead<RoundData>("Maintenance.Get", {}, 1_000);
@@ -33,7 +35,7 @@ export function Maintenance() {
     <>
       <ClusterHead section="maintenance" lead="A round reboots one machine at a time, while its VMs run elsewhere.">
         {read.value?.isRunning ? (
-          <Opener text="Stop round" dialog={<StopDialog />} />
+          <Opener text="Stop round" dialog={<StopDialog version={read.value.version} />} />
         ) : (
           <Opener text="Start round" dialog={<StartDialog />} />
         )}
@@ -144,13 +146,13 @@ function Plan({ order, moves, notes, problems }: RoundPlan) {
   );
 }
 
-function StopDialog() {
+function StopDialog({ version }: { version: string }) {
   return (
     <CallDialog
       title="Stop the round"
       button="Stop"
       call="Maintenance.Stop"
-      fields={{}}
+      fields={{ version }}
       needs="admin"
       command={["cluster", "maintain", "--stop"]}
     >
@@ -161,13 +163,13 @@ function StopDialog() {
   );
 }
 
-function ReturnDialog({ node }: { node: string }) {
+function ReturnDialog({ node, nodeId }: { node: string; nodeId: string }) {
   return (
     <CallDialog
       title={`Undrain ${node}`}
       button="Undrain"
       call="Maintenance.Return"
-      fields={{ node }}
+      fields={{ node, nodeId }}
       command={["worker", "undrain", node, "--return"]}
     >
       <p>Do this when the machine is well. It takes VMs again, and those that have left it move back live.</p>

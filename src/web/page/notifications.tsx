@@ -20,7 +20,7 @@ const columns = [
 
 const actions = (target: TargetRow) => (
   <>
-    <Opener text="Test" of={target.name} dialog={<TestDialog name={target.name} />} />
+    <Opener text="Test" of={target.name} dialog={<TestDialog name={target.name} version={target.version} />} />
     <Opener text="Replace" of={target.name} dialog={<TargetDialog before={target} />} />
     <Removal verb="Remove" noun="target" topic="notify" of={target} call="Notify.Remove">
       {target.name} gets no further notifications.
@@ -114,7 +114,7 @@ function TargetDialog({ before }: { before?: TargetRow }) {
   );
 }
 
-function TestDialog({ name }: { name: string }) {
+function TestDialog({ name, version }: { name: string; version: string }) {
   const { open } = useShell();
   return (
     <CallDialog<{ readonly nodeName: string }>
@@ -122,7 +122,7 @@ function TestDialog({ name }: { name: string }) {
       button="Send"
       call="Notify.Test"
       needs="admin"
-      fields={{ name }}
+      fields={{ name, version }}
       command={["notify", "test", name]}
       onDone={({ nodeName }) => open(<SentDialog name={name} node={nodeName} />)}
     >

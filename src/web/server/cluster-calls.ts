@@ -141,13 +141,15 @@ export const clusterCalls: Readonly<Record<string, Call>> = {
       defaultMs: planMs,
     }),
   ),
-  "Maintenance.Stop": forAdmins(({ write }) =>
-    write((daemon, request, options) => daemon.cluster.stopMaintenance({ request }, options)),
+  "Maintenance.Stop": forAdmins(({ fields, write }) =>
+    write((daemon, request, options) =>
+      daemon.cluster.stopMaintenance({ request, expected: fields.expected }, options),
+    ),
   ),
   "Maintenance.Return": {
     is: "write",
     run: ({ fields, write }) => {
-      const asked = { node: fields.text("node"), admin: "active", returnVms: true };
+      const asked = { node: fields.firstText(["nodeId", "node"]), admin: "active", returnVms: true };
       return write((daemon, request, options) => daemon.worker.setAdmin({ ...asked, request }, options));
     },
   },

@@ -36,9 +36,8 @@ async function list({ session }: CallParts): Promise<ImagesData> {
 
 /** Refuses a name that is taken before the long work begins. */
 async function settingsFor({ session, fields }: CallParts, name: string): Promise<ImageSettings> {
-  const newVersion = fields.flag("newVersion");
-  if (newVersion || !(await session.read(importedImages)).some((image) => image.name === name))
-    return { name, newVersion };
+  if (fields.flag("newVersion")) return { name, newVersion: true, expected: fields.expected };
+  if (!(await session.read(importedImages)).some((image) => image.name === name)) return { name };
   const next = "Choose another name, or replace the image.";
   throw new UserError("ALREADY_EXISTS", `there is an image ${name} already`, { next });
 }

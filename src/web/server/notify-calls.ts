@@ -53,8 +53,8 @@ export const notifyCalls: Readonly<Record<string, Call>> = {
     is: "once",
     may: "admin",
     run: ({ fields, session }) => {
-      const name = nameIn(fields);
-      return session.once((daemon, options) => daemon.cluster.testNotifyTarget({ name }, options), defaultWaitMs);
+      const asked = { name: nameIn(fields), expected: fields.expected };
+      return session.once((daemon, options) => daemon.cluster.testNotifyTarget(asked, options), defaultWaitMs);
     },
   },
   "Notify.Remove": {

@@ -32,7 +32,7 @@ export function imagesData(
     catalogue: rows.map(({ name, image, url, memoryMib, diskMib }) => ({
       name,
       source: new URL(url).host,
-      isThere: images.some((one) => one.name === image),
+      version: images.find((one) => one.name === image)?.version,
       needs: `${formatMebibytes(memoryMib)} memory, ${formatMebibytes(diskMib)} disk`,
     })),
   };

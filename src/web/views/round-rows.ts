@@ -33,11 +33,13 @@ export function roundData(status: MaintenanceStatus): RoundData {
   const steps = [...(run === "" ? [] : [`runs the command ${run}`]), ...(reboot ? ["reboots"] : [])];
   return {
     isRunning,
+    version: status.version,
     state: state === "none" ? null : roundState(status),
     what: state === "none" ? "" : `Each machine ${steps.join(" and then ")}`,
     machines: machines.map((machine) => {
       return {
         name: machine.name,
+        nodeId: machine.node,
         state: machineState(machine, status),
         isLeftDrained: !isRunning && machine.isDrained,
       };

@@ -50,9 +50,9 @@ test("a network works in spite of a note, but not of a problem", () => {
 
 test("a failed round says why, and which machine stays drained", () => {
   const machines = [
-    { name: "n1", step: "done", isDrained: false },
-    { name: "n2", step: "rebooting", isDrained: true },
-    { name: "n3", step: "pending", isDrained: false },
+    { name: "n1", node: "n1", step: "done", isDrained: false },
+    { name: "n2", node: "n2", step: "rebooting", isDrained: true },
+    { name: "n3", node: "n3", step: "pending", isDrained: false },
   ];
   const round = roundData(message(readMaintenanceStatus, { state: "failed", reason: "n2 is not back", machines }));
   expect(round.state).toEqual({

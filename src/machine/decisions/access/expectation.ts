@@ -36,7 +36,9 @@ const objectKinds: Readonly<Partial<Record<Command["kind"], ObjectKind>>> = {
   "project-set": "project",
   "project-delete": "project",
   "network-delete": "network",
+  "image-add": "image",
   "image-remove": "image",
+  "maintenance-stop": "maintenance round",
   "user-role": "user",
   "user-token": "user",
   "user-remove": "user",
@@ -55,11 +57,26 @@ export function expectationRefusal(state: MachineState, command: Command, expect
   if (kind === undefined || !isUsable) return refuse("INVALID_ARGUMENT", "expectation-unusable", command.kind);
   const replaced = workload === undefined ? null : otherWorkloadRefusal(state, workload, uuid);
   if (replaced !== null) return replaced;
-  const title = kind === "workload" ? titleOf(name) : `${kind} ${name}`;
+  if (isAbsent && versionOf(state, kind, name) !== undefined)
+    return refuse("ALREADY_EXISTS", "object-exists", objectTitle(kind, name));
+  return otherVersionRefusal(state, kind, name, version);
+}
+
+function objectTitle(kind: ObjectKind, name: string): string {
+  if (kind === "workload") return titleOf(name);
+  return name === "" ? `the ${kind}` : `${kind} ${name}`;
+}
+
+/** Also for work that a daemon does outside the log. */
+export function otherVersionRefusal(
+  state: MachineState,
+  kind: ObjectKind,
+  name: string,
+  version: string | undefined,
+): Refused | null {
   const present = versionOf(state, kind, name);
-  if (isAbsent && present !== undefined) return refuse("ALREADY_EXISTS", "object-exists", title);
   if (version === undefined || version === present) return null;
-  return refuse("OBJECT_CHANGED", present === undefined ? "object-removed" : "object-changed", title);
+  return refuse("OBJECT_CHANGED", present === undefined ? "object-removed" : "object-changed", objectTitle(kind, name));
 }
 
 /** Also for work that a daemon does outside the log. A name that no workload has is left to the caller. */

@@ -37,7 +37,7 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
   if (command.kind === "backup-run" && command.resumes === true)
     return decideResumption(state, command, schedule, moment);
   if (command.kind === "backup-run" && command.vm !== undefined)
-    return decideAlone(state, name, command.vm, schedule, moment);
+    return decideAlone(state, command, command.vm, schedule, moment);
   if (command.kind === "backup-run") return decideRun(state, command, schedule, moment);
   const removed = scheduleEvent(name, "removed", "");
   return accept({}, { table: "schedule", key: name, record: null }, removed, ...rowsExcept(state, name, new Map()));
@@ -69,6 +69,7 @@ function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { d
     id: before?.id ?? command.id,
     settings,
     runMs: before?.runMs ?? 0,
+    ...(before?.author !== undefined && { author: before.author }),
     sinceMs: hasTimes ? before.sinceMs : dateMs,
     ...(hasTarget && before.isUsed === true && { isUsed: true }),
     ...(encryption !== undefined && { encryption }),
@@ -128,7 +129,9 @@ function decideResumption(
   return { ...run, writes: [scheduleEvent(command.name, "changed", phrase("schedule-resumed")), ...run.writes] };
 }
 
-function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before: ScheduleRecord, at: Moment): Decision {
+function decideRun(state: MachineState, command: Of<"backup-run">, schedule: ScheduleRecord, at: Moment): Decision {
+  const { name, due, author } = command;
+  const { author: _, ...before } = schedule;
   if (due !== undefined && due.sinceMs !== before.sinceMs) return refuse("CONFLICT", "run-outdated", name);
   // Backup files identify their run by this time, so it must differ from the time of the previous run.
   const wantedMs = due?.dueMs ?? at.dateMs;
@@ -137,7 +140,11 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
   const rests = before.isResting === true && due !== undefined;
   const restText = phrase("schedule-rests", name);
   const writes: Write[] = [
-    { table: "schedule", key: name, record: { ...before, sinceMs: due?.dueMs ?? before.sinceMs, runMs } },
+    {
+      table: "schedule",
+      key: name,
+      record: { ...before, sinceMs: due?.dueMs ?? before.sinceMs, runMs, ...(author && { author }) },
+    },
     ...(due?.hasMissed === true ? [scheduleEvent(name, "missing", phrase("run-missed"))] : []),
     rests ? scheduleEvent(name, "missing", restText) : scheduleEvent(name, "run-begun", ""),
     ...rowsExcept(state, name, subjects),
@@ -170,12 +177,18 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
 }
 
 function withoutAlone(record: BackupRecord): BackupRecord {
-  const { isAlone: _, ...rest } = record;
+  const { isAlone: _, author: __, ...rest } = record;
   return rest;
 }
 
 /** The other VMs of the schedule, and the time of its next run, stay as they are. */
-function decideAlone(state: MachineState, name: string, vm: string, schedule: ScheduleRecord, at: Moment): Decision {
+function decideAlone(
+  state: MachineState,
+  { name, author }: Of<"backup-run">,
+  vm: string,
+  schedule: ScheduleRecord,
+  at: Moment,
+): Decision {
   const subjects = [...subjectsOf(state, name, schedule)];
   const [key, subject] = subjects.find(([, one]) => one.vm === vm && one.uuid !== "") ?? [];
   if (key === undefined || subject === undefined) return refuse("NOT_FOUND", "backup-not-covered", name, vm);
@@ -183,7 +196,7 @@ function decideAlone(state: MachineState, name: string, vm: string, schedule: Sc
   if (was?.state === "running") return refuse("WRONG_STATE", "backup-in-progress", name, vm);
   // Backup files identify their run by this time, so it must differ from the time of the previous run.
   const runMs = at.dateMs === was?.runMs ? at.dateMs + 1 : at.dateMs;
-  const { retryMs: _, ...kept } = was ?? ({} as Partial<BackupRecord>);
+  const { retryMs: _, author: __, ...kept } = was ?? ({} as Partial<BackupRecord>);
   const record: BackupRecord = {
     ...kept,
     schedule: name,
@@ -192,6 +205,7 @@ function decideAlone(state: MachineState, name: string, vm: string, schedule: Sc
     state: "waiting",
     failures: 0,
     isAlone: true,
+    ...(author && { author }),
   };
   const begun = backupEvent(state, record, "run-begun", phrase("backup-alone"));
   return { accepted: true, value: { runMs }, writes: [{ table: "backup", key, record }, begun] };

@@ -81,6 +81,12 @@ export interface NameHolder {
   readonly projectId: string;
 }
 
+/** The user who has asked for a run. */
+export interface RunAuthor {
+  readonly number: number;
+  readonly name: string;
+}
+
 export interface ScheduleRecord {
   /** Written into each backup file of the schedule. The schedule deletes only files with this id. */
   readonly id: string;
@@ -89,6 +95,8 @@ export interface ScheduleRecord {
   readonly sinceMs: number;
   /** Time of the latest run, also of one that a user has asked for; 0 before the first. */
   readonly runMs: number;
+  /** Of the latest run, from level 10 on. */
+  readonly author?: RunAuthor;
   /** Set when a backup has been written to this target. From then on its folder must exist. */
   readonly isUsed?: true;
   readonly encryption?: ScheduleEncryption;
@@ -132,6 +140,8 @@ export interface BackupRecord {
   readonly runMs: number;
   /** That run is for this VM alone. */
   readonly isAlone?: true;
+  /** Of that run for this VM alone, from level 10 on. */
+  readonly author?: RunAuthor;
   readonly state: "waiting" | "running" | "done" | "failed";
   /** Number of failures in this run. */
   readonly failures: number;
@@ -173,6 +183,7 @@ export type BackupCommand =
       readonly vm?: Name;
       /** Ends the rest of the schedule. */
       readonly resumes?: true;
+      readonly author?: RunAuthor;
       readonly due?: { readonly sinceMs: number; readonly dueMs: number; readonly hasMissed: boolean };
     }
   /** Revokes and assigns backup slots; see `backup-slots.ts`. */
@@ -229,6 +240,7 @@ const isSettings = isShape(
 );
 const isTime = isCount(0);
 const isDue = isShape(shape({ sinceMs: isTime, dueMs: isTime, hasMissed: isBoolean }));
+const isAuthor = isShape(shape({ number: isCount(1), name: isMessage }));
 const isFile = isShape(
   shape(
     { file: isMessage, takenMs: isTime, bytes: isCount(0) },
@@ -247,7 +259,10 @@ export const backupShapes: ReadonlyMap<string, Shape> = new Map([
     ),
   ],
   ["backup-remove", shape({ kind: isMessage, name: isName })],
-  ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName, resumes: isTrue })],
+  [
+    "backup-run",
+    shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName, resumes: isTrue, author: isAuthor }),
+  ],
   ["backup-forget", shape({ kind: isMessage, name: isName, files: isListOf(isMessage, mostForgotten) })],
   ["backup-advance", shape({ kind: isMessage })],
   [

@@ -6,7 +6,7 @@ import { parseName } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { SavedVmHead, TargetFile, TargetOfSchedule } from "../../../schedule/target-task.ts";
-import { recover } from "../../../system/expected-errors.ts";
+import { ignore, recover } from "../../../system/expected-errors.ts";
 import type {
   BackupFileView,
   ListBackupFilesRequest,
@@ -59,8 +59,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
           next: "Name the worker that has listed the file.",
         });
       const order = orderOf(parts, asked, context);
-      const target = await targetOf(parts, asked.schedule, context);
-      if (node === parts.self.id) return restoreHere(parts, target, order, context);
+      if (node === parts.self.id) return restoreHere(parts, asked.schedule, order, context);
       return forwardCall(parts, node, context, (worker) => worker.cluster.restoreBackup(asked));
     },
     async listRestores({ onlyHere }, context) {
@@ -207,10 +206,41 @@ function isHidden(scope: ProjectScope | null, schedule: string): boolean {
   return scope !== null && !maySeeSchedule(scope, schedule);
 }
 
+/** A restore is recorded when it begins, or else when it is refused. A retry of one that has begun is neither. */
+async function restoreHere(parts: Parts, schedule: string, order: IdentifiedOrder, context: CallContext) {
+  const { name, file } = order;
+  const scope = ProjectScope.of(parts.groupMember, context.caller);
+  // The reason may name the target, and the users of a project read the events of its VMs.
+  const hidesReason = (): boolean => parts.groupMember.machine.vms.peek(name)?.spec.project !== undefined;
+  let recording: Promise<RecordOutcome> | undefined;
+  const record = (): Promise<RecordOutcome> =>
+    (recording ??= recordRequest(parts, context, {
+      what: "backup-restore",
+      subject: name,
+      part: ["file", file],
+      hidesReason,
+    }));
+  try {
+    return await beginRestore(parts, await targetOf(parts, schedule, context), order, context, record);
+  } catch (error) {
+    // A user of other projects must not write into the history of a VM.
+    if (scope?.isForeign(name) !== true)
+      await record()
+        .then((recordOutcome) => recordOutcome({ error }))
+        .catch(ignore("UserError"));
+    throw error;
+  }
+}
+
 /** The process has the rights of the daemon. So those of the caller are checked here, before it changes anything. */
-async function restoreHere(parts: Parts, target: TargetOfSchedule, order: IdentifiedOrder, context: CallContext) {
-  const { caller } = context;
-  const { name, inPlace, file } = order;
+async function beginRestore(
+  parts: Parts,
+  target: TargetOfSchedule,
+  order: IdentifiedOrder,
+  { caller }: CallContext,
+  record: () => Promise<RecordOutcome>,
+) {
+  const { name, inPlace } = order;
   const scope = ProjectScope.of(parts.groupMember, caller);
   let isOwn = false;
   const permit = async (saved: SavedVmHead): Promise<RecordOutcome> => {
@@ -225,9 +255,7 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, order: Identi
       throw new UserError("ALREADY_EXISTS", `VM ${name} exists already`, { next: "Give the new VM another name." });
     if (parts.targetReadings.restores.some((other) => other.name === name && other.state === "running"))
       throw new UserError("CONFLICT", `VM ${name} is being restored already`, { next: "Wait for that restore." });
-    // The reason may name the target, and the users of a project read the events of its VMs.
-    const hidesReason = (): boolean => parts.groupMember.machine.vms.peek(name)?.spec.project !== undefined;
-    return recordRequest(parts, context, { what: "backup-restore", subject: name, part: ["file", file], hidesReason });
+    return record();
   };
   const requester = scope === null ? undefined : { number: scope.user.number, projectIds: scope.projectIds };
   const recheck = (): void => {

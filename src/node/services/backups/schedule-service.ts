@@ -16,6 +16,7 @@ import {
   scheduleGuardLevel,
   singleBackupLevel,
 } from "../../../machine/model/level.ts";
+import { requestOutcomeLevel } from "../../../machine/model/access/request-outcome.ts";
 import { omitted } from "../../../machine/model/access/outside-credential.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type {
@@ -92,7 +93,10 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const alone = asked.vm === "" ? {} : { vm: parseName(asked.vm, "VM name") };
       if (asked.resumes) requireResumption(parts, context);
       const resumes = asked.resumes ? { resumes: true as const } : {};
-      return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone, ...resumes }, context);
+      const { caller } = context;
+      const hasAuthor = caller.kind === "user" && levelOf(groupMember.machine) >= requestOutcomeLevel;
+      const author = hasAuthor ? { author: { number: caller.number, name: caller.name } } : {};
+      return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone, ...resumes, ...author }, context);
     },
     async forgetBackups(asked, context) {
       requireLevel(parts, catalogueLevel, "the cluster knows the files of schedules");

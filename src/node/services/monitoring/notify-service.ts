@@ -18,7 +18,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { DaemonConfig } from "../../host/config.ts";
 import { deliverBy } from "../../host/notify-process.ts";
 import { recorded } from "../logins/access-record.ts";
-import { type Asked, executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireLevel, requireVersion, type ServiceParts } from "../service-parts.ts";
 import { versionOf } from "../../../machine/state/versions.ts";
 
 export type NotifyHandlers = Pick<
@@ -64,6 +64,7 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
     async testNotifyTarget(asked, context) {
       await readAs(parts, { consistent: true }, context);
       const name = nameOf(asked);
+      requireVersion(parts, "notification target", name, asked);
       const settings = groupMember.machine.targets.get(name)?.settings;
       if (settings === undefined)
         throw new UserError("NOT_FOUND", `there is no notification target ${name}`, {

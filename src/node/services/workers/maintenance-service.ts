@@ -3,6 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { stopRefusal } from "../../../machine/model/cluster/stop-refusal.ts";
+import { versionOf } from "../../../machine/state/versions.ts";
 import { planDrain, type WorkloadPlan } from "../../../machine/decisions/migrations/drain-plan.ts";
 import { isUp } from "../../../machine/decisions/migrations/planned-move.ts";
 import { drainOf, isEmptied } from "../../../machine/model/placement/drain-record.ts";
@@ -147,6 +148,7 @@ async function statusOf(parts: Parts, withWait: boolean, context: CallContext): 
   const pending = pendingMachines(state, round, raft.leader).filter(({ node }) => node !== turn?.node);
   const order = [...done, ...(turn === undefined ? [] : [turn.node]), ...pending.map(({ node }) => node)];
   const machines = order.map((node) => ({
+    node,
     name: machineName(round, node),
     step: done.includes(node) ? "done" : node === turn?.node ? turn.step : "pending",
     isDrained: drainOf(state.workers.get(node))?.by === "maintenance",
@@ -154,5 +156,6 @@ async function statusOf(parts: Parts, withWait: boolean, context: CallContext): 
   const waits = withWait && round === running ? roundWait({ state, round, leader: raft.leader, survey }) : null;
   const { run = "", reboot, fallback: ifNotLive } = settings;
   const outcome = { state: end?.outcome ?? "running", reason: end?.reason ?? "" };
-  return { round: sinceIndex, ...outcome, run, reboot, ifNotLive, machines, waits: waits ?? "" };
+  const version = versionOf(state, "maintenance round", "") ?? "";
+  return { round: sinceIndex, version, ...outcome, run, reboot, ifNotLive, machines, waits: waits ?? "" };
 }
