@@ -281,14 +281,6 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
         ["Delete", (tab) => tab.choose("More", "Delete…").then(() => confirm(tab, "app"))],
         ["Rename", (tab) => tab.choose("More", "Rename…").then(() => tab.fill("New name", "other"))],
         ["Change", (tab) => tab.press("Change").then(() => tab.fill("Labels", "a=b"))],
-        [
-          "Add disk",
-          async (tab) => {
-            await tab.press("Add disk");
-            await tab.fill("Name", "data");
-            await tab.fill("Size", "1");
-          },
-        ],
         ["Move", (tab) => tab.press("Move").then(() => tab.sees("--to n", "dialog"))],
         ["Back up", (tab) => tab.choose("More", "Back up…").then(() => tab.sees("run apps", "dialog"))],
         ["Restore", (tab) => tab.press("Restore…").then(() => confirm(tab, "old"))],
@@ -347,9 +339,16 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       expect(await stateOfTwin()).toEqual(before);
     });
 
-    test("powers off no other VM, and starts no other service, that has got the name", async () => {
-      await createVm("job", "--wait");
+    test("adds no disk to, powers off or starts no other workload that has got the name", async () => {
+      await cli("vm create job --disk 2 --no-start");
       const tab = await openAt("/vms/job");
+      await tab.press("Add disk");
+      await tab.fill("Name", "data");
+      await tab.fill("Size", "1");
+      await cli("vm delete job --yes --wait");
+      await createVm("job", "--wait");
+      await refused(tab, "Add disk", "VM job is not the one that was read");
+      await visit(tab, "/vms/job");
       await tab.choose("More", "Power off…");
       await cli("vm delete job --yes --wait");
       await createVm("job", "--wait");
