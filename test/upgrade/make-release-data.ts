@@ -1,5 +1,5 @@
 /**
- * Writes the archive that `release-data.ts` describes: `tsx test/upgrade/make-release-data.ts COMMIT`, in about two
+ * Writes the archive that `release-data.ts` describes: `tsx test/upgrade/make-release-data.ts COMMIT [NAME]`, in about two
  * minutes. It needs OpenTofu and `qemu-img`. The daemons and commands are those of the release, and its level decides
  * which features the data has. All keys in it are made for this purpose. An archive that exists is never replaced.
  */
@@ -45,6 +45,7 @@ type States = StoredCluster["states"];
 
 /** The first release with a provider for OpenTofu has this level. */
 const providerLevel = 6;
+const exportLevel = 4;
 
 const resources = `resource "blixard_image" "golden" {
   name   = "golden"
@@ -99,8 +100,8 @@ class DataWriter {
     const lists = ["vm list", "service list", "task list", "image list --filter origin=imported"];
     if (this.level >= level.credentialLevel) lists.push("user list");
     if (this.level >= level.projectLevel) lists.push("project list", "network list");
-    const settings = this.level >= providerLevel ? "export --all" : "export";
-    return [keyQuestion, ...[...lists, settings].map((line) => `${line} --consistent`)];
+    if (this.level >= exportLevel) lists.push(this.level >= providerLevel ? "export --all" : "export");
+    return [keyQuestion, ...lists.map((line) => `${line} --consistent`)];
   }
 
   async single(scratch: string): Promise<States> {
@@ -288,7 +289,7 @@ function copyBuild(build: string, target: string): void {
   symlinkSync(realpathSync(join(build, "node_modules")), join(target, "node_modules"));
 }
 
-const [commit] = process.argv.slice(2);
+const [commit, name] = process.argv.slice(2);
 assert(commit !== undefined, "name the commit of a release");
 const { directory: build, missing } = await formerBuild(commit);
 assert(build !== undefined, missing);
@@ -310,7 +311,7 @@ try {
   const contents: Contents = { commit, ...(await readContents(new DataReader(copy, program), writer, written)) };
   writeFileSync(join(data, "contents.json"), `${JSON.stringify(contents, null, 2)}\n`);
   const { version } = JSON.parse(readFileSync(join(program, "package.json"), "utf8"));
-  console.log(packRelease(version, data));
+  console.log(packRelease(name ?? version, data));
 } finally {
   await endProcessesIn(scratch);
 }
