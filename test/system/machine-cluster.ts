@@ -138,14 +138,17 @@ export interface Partition {
   readonly cutOff: Name;
 }
 
-/** Returns the only member that checks, and the other one that does not lead. */
+/**
+ * Returns the only member that checks, and the other one that does not lead. The checker must be the preferred one:
+ * a member that stands in for a restarted one hands the check back later.
+ */
 export function followers(): Partition | false {
   const states = names.map(checkOn);
   if (states.filter(Boolean).join() !== "following") return false;
   const checker = names[states.indexOf("following")]!;
   const { leaderId, members } = json(checker, "node", "status").groups[0];
-  const others = names.filter((name) => members.some((one: Json) => one.name === name && one.id !== leaderId));
-  return (
-    others.length === 2 && others.includes(checker) && { checker, cutOff: others.find((name) => name !== checker)! }
-  );
+  const others = members
+    .filter(({ id }: Json) => id !== leaderId)
+    .toSorted((a: Json, b: Json) => (a.id < b.id ? -1 : 1));
+  return others.length === 2 && others[0].name === checker && { checker, cutOff: others[1].name };
 }
