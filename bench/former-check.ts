@@ -6,7 +6,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { formerBuild, level6Commit } from "../test/upgrade/former-build.ts";
+import { formerBuild, level9Commit } from "../test/upgrade/former-build.ts";
 import { median } from "./medians.ts";
 
 /** The same simulated run at two levels. The last release cannot read the lines of the newest one. */
@@ -30,8 +30,8 @@ export async function compareWithFormer(
   rounds: number,
   log: (text: string) => void,
 ): Promise<void> {
-  const { directory, missing } = await formerBuild(level6Commit);
-  if (directory === undefined) return log(`no comparison with ${level6Commit}: ${missing}`);
+  const { directory, missing } = await formerBuild(level9Commit);
+  if (directory === undefined) return log(`no comparison with ${level9Commit}: ${missing}`);
   const ofSameLines: number[] = [];
   const ofNewestLines: number[] = [];
   for (let round = 0; round < rounds; round++) {
@@ -45,7 +45,7 @@ export async function compareWithFormer(
   }
   const show = (ratios: readonly number[], what: string): void => {
     const each = ratios.map((ratio) => ratio.toFixed(2)).join(", ");
-    log(`× ${median(ratios).toFixed(2)}  (the speed of ${level6Commit}, ${what}; each round: ${each})`);
+    log(`× ${median(ratios).toFixed(2)}  (the speed of ${level9Commit}, ${what}; each round: ${each})`);
   };
   show(ofSameLines, "on the same lines");
   show(ofNewestLines, "on the same run at the newest level");

@@ -6,7 +6,7 @@
 
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { formerBuild } from "../test/upgrade/former-build.ts";
+import { formerBuild, level1Commit } from "../test/upgrade/former-build.ts";
 import { temporaryDirectory } from "./children.ts";
 import { type Cluster, blixard, logIn, startBlixard } from "./clusters.ts";
 import { LoadGenerator } from "./measure.ts";
@@ -23,7 +23,7 @@ const { values } = parseArgs({
 });
 const directory = temporaryDirectory();
 process.env["XDG_CONFIG_HOME"] = directory;
-const release = await formerBuild();
+const release = await formerBuild(level1Commit);
 if (release.directory === undefined) throw new Error(release.missing);
 const root = release.directory;
 

@@ -77,8 +77,8 @@ function vms(): void {
 }
 
 async function former(): Promise<void> {
-  const traces = { ofFormerLevel: join(scratch, "level-6"), ofNewestLevel: join(scratch, "newest") };
-  work(["make-trace", traces.ofFormerLevel, values.lines, "6"]);
+  const traces = { ofFormerLevel: join(scratch, "level-9"), ofNewestLevel: join(scratch, "newest") };
+  work(["make-trace", traces.ofFormerLevel, values.lines, "9"]);
   work(["make-trace", traces.ofNewestLevel, values.lines]);
   await compareWithFormer(root, traces, Number(values.rounds), log);
 }

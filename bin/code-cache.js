@@ -24,12 +24,15 @@ async function run(...words) {
   if (exit !== 0 && exit !== 3) throw new Error(`the bundle does not work: ${words.join(" ")} exits ${exit}`);
 }
 
+/** A gRPC frame with a NodeStatusResponse whose `program.most` is 9. A command changes nothing on an older daemon. */
+const newEnough = Buffer.from([0, 0, 0, 0, 5, 0x92, 0x01, 2, 0x10, 9]);
+
 async function beCommands() {
   const server = http2.createServer();
-  server.on("stream", (stream) => {
+  server.on("stream", (stream, headers) => {
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
-    stream.end(Buffer.alloc(5));
+    stream.end(headers[":path"].endsWith("/NodeStatus") ? newEnough : Buffer.alloc(5));
   });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
   const at = ["--addr", `127.0.0.1:${server.address().port}`];

@@ -156,7 +156,7 @@ function writeControl(tree, { version, depends, place }) {
     SIZE: size,
     ARCHITECTURE: output("dpkg", ["--print-architecture"]),
   };
-  for (const name of ["control", "conffiles", "postinst", "prerm", "postrm"]) {
+  for (const name of ["control", "conffiles", "preinst", "postinst", "prerm", "postrm"]) {
     const text = readFileSync(join(from, name), "utf8").replaceAll(/@([A-Z]+)@/g, (_, key) => values[key]);
     writeFileSync(join(control, name), text);
     chmodSync(join(control, name), /inst|rm/.test(name) ? 0o755 : 0o644);

@@ -17,8 +17,6 @@ interface Example {
   readonly line: string;
   /** What its output with `--json` must contain. */
   readonly json: object;
-  /** Daemons of 0.1.0 cannot answer it, so it must fail there with `NOT_IMPLEMENTED`. */
-  readonly isNew?: true;
 }
 
 export const played = "played";
@@ -190,7 +188,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "vm:export": { badDay: harmless },
   "vm:history": {
     badDay: harmless,
-    example: { line: "vm history web", json: { vm: { names: ["web"] }, gaps: [] }, isNew: true },
+    example: { line: "vm history web", json: { vm: { names: ["web"] }, gaps: [] } },
   },
   "vm:import": { badDay: creates },
   "vm:inspect": { badDay: harmless, example: { line: "vm inspect web", json: { vm: { name: "web" } } } },
@@ -218,7 +216,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "vm:stop": { badDay: harmless },
   "vm:top": {
     badDay: harmless,
-    example: { line: "vm top web", json: { name: "web", range: "hour", missing: [] }, isNew: true },
+    example: { line: "vm top web", json: { name: "web", range: "hour", missing: [] } },
   },
   "vm:vnc": { badDay: harmless },
   "vm:wait": { badDay: harmless },
@@ -241,7 +239,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "worker:status": { badDay: harmless },
   "worker:top": {
     badDay: harmless,
-    example: { line: "worker top n1 --range week", json: { name: "n1", range: "week", missing: [] }, isNew: true },
+    example: { line: "worker top n1 --range week", json: { name: "n1", range: "week", missing: [] } },
   },
   "worker:undrain": { badDay: played },
 };

@@ -12,7 +12,7 @@ import { nothingChanged, type WantedItem } from "./cluster-file.ts";
 import { installerWarnings } from "../client/vms/installer-disks.ts";
 import { type CatalogueVm, catalogueVms, prepareVm } from "../importers/catalogue-vm.ts";
 import { refusal, type ResourceChange } from "./resource.ts";
-import { clusterFacts, resourceKinds, type ResourceName } from "./resource-kinds.ts";
+import { mayChangeAll, resourceKinds, type ResourceName } from "./resource-kinds.ts";
 import { type RequestOf, wantedWorkloads } from "./workloads.ts";
 import { titled } from "../machine/texts/former-texts.ts";
 
@@ -67,14 +67,10 @@ async function planResources(
   for (const kind of kinds) {
     const own = items.filter((item) => item.kind === kind);
     if (own[0] === undefined) continue;
-    const { level, needsAdmin, plan } = resourceKinds[kind];
-    const cluster = await clusterFacts(daemon);
-    if (cluster.level < level) {
-      const why = `the cluster is at level ${cluster.level}; from level ${level} on, a file can have ${kind}s`;
-      throw refusal(own[0], "WRONG_STATE", why, "Upgrade all nodes; see `blixard cluster upgrade`.");
-    }
-    const planned = await plan(daemon, own, cluster.isAdmin);
-    for (const change of planned) changes.push({ ...change, isForbidden: needsAdmin && !cluster.isAdmin });
+    const { needsAdmin, plan } = resourceKinds[kind];
+    const isAdmin = await mayChangeAll(daemon);
+    const planned = await plan(daemon, own, isAdmin);
+    for (const change of planned) changes.push({ ...change, isForbidden: needsAdmin && !isAdmin });
   }
   return changes;
 }

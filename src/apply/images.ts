@@ -31,7 +31,6 @@ export function isFormerVersion({ name, digest }: ImageView): boolean {
 
 export const images: ResourceKind = {
   flags,
-  level: 6,
   needsAdmin: false,
   async exported(daemon, consistent) {
     const views = await listImages(daemon, consistent);

@@ -16,7 +16,6 @@ const wordsOf = ({ settings }: NetworkView) => networkWords(settings ?? {});
 
 export const networks: ResourceKind = {
   flags: networkFlags,
-  level: 5,
   needsAdmin: true,
   exported: async (daemon, consistent) => byNames(await listed(daemon, consistent), wordsOf),
   async plan(daemon, items) {

@@ -15,7 +15,6 @@ const wordsOf = (view: ProjectView) => projectWords({ ...view, limits: view.reso
 
 export const projects: ResourceKind = {
   flags: projectFlags,
-  level: 5,
   needsAdmin: true,
   exported: async (daemon, consistent) => byNames(await listed(daemon, consistent), wordsOf),
   async plan(daemon, items) {

@@ -10,8 +10,8 @@ export const resourceKinds = { project: projects, network: networks, image: imag
 
 export type ResourceName = keyof typeof resourceKinds;
 
-/** Returns the level of the cluster, and whether the user may change all that it has. */
-export async function clusterFacts(daemon: DaemonSession): Promise<{ level: number; isAdmin: boolean }> {
-  const { program, caller } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
-  return { level: program?.level || 1, isAdmin: caller === null || caller.role === "admin" };
+/** Returns whether the user may change all that the cluster has. */
+export async function mayChangeAll(daemon: DaemonSession): Promise<boolean> {
+  const { caller } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
+  return caller === null || caller.role === "admin";
 }

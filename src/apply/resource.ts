@@ -11,8 +11,6 @@ import { nothingChanged, type WantedItem } from "./cluster-file.ts";
 export interface ResourceKind {
   /** The settings of an object in a file. */
   readonly flags: Interfaces.FlagInput;
-  /** The level from which a cluster has such objects. */
-  readonly level: number;
   /** Whether only admins can change them. */
   readonly needsAdmin: boolean;
   /** Returns the objects as a file has them, by their names. */

@@ -4,7 +4,6 @@
  */
 
 import { Flags } from "@oclif/core";
-import { requireScheduleLevel } from "../backup/schedule-level.ts";
 import { lockWarning, recoveryKeyNotes } from "../client/backups/schedule-notes.ts";
 import { UserError } from "../base/errors.ts";
 import { hidden } from "../machine/model/access/hidden-secret.ts";
@@ -51,7 +50,6 @@ async function listed(daemon: DaemonSession, consistent: boolean): Promise<reado
 
 export const schedules: ResourceKind = {
   flags: { ...sharedFlags, to: Flags.custom<string>({ parse: parseWholeTarget })({ required: true }) },
-  level: 5,
   needsAdmin: true,
   exported: async (daemon, consistent) =>
     byNames(await listed(daemon, consistent), (view) => {
@@ -76,7 +74,6 @@ async function planned(
   const given = givenSchedule(item, view);
   const chosen = chosenKey(item, view);
   const schedule = { ...given, encrypt: given.encrypt || chosen !== undefined || view?.encrypt === true };
-  await requireScheduleLevel(daemon, schedule);
   const { key, differences } = await accessOf(daemon, item, schedule, view, isAdmin);
   const makesKey = schedule.encrypt && chosen === undefined && view?.encrypt !== true;
   const change = changeOf(item, view && wordsOf(view), wordsOf(schedule), async (notify, newKey) => {

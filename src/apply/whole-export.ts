@@ -9,7 +9,7 @@ import type { VmSpec } from "../machine/model/records.ts";
 import type { VmView } from "../transport/messages.generated.ts";
 import { isFormerVersion, listImages } from "./images.ts";
 import { byNames } from "./resource.ts";
-import { clusterFacts, resourceKinds, type ResourceName } from "./resource-kinds.ts";
+import { resourceKinds, type ResourceName } from "./resource-kinds.ts";
 import { authorizedKeys } from "./workloads.ts";
 
 export interface WholeExport {
@@ -23,9 +23,7 @@ export async function exportWhole(
   workloads: { readonly vms: readonly VmView[]; readonly services: readonly VmView[] },
   consistent: boolean,
 ): Promise<WholeExport> {
-  const { level } = await clusterFacts(daemon);
-  const all = async (kind: ResourceName) =>
-    level < resourceKinds[kind].level ? {} : resourceKinds[kind].exported(daemon, consistent);
+  const all = (kind: ResourceName) => resourceKinds[kind].exported(daemon, consistent);
   const cluster = {
     projects: await all("project"),
     networks: await all("network"),

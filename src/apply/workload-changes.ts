@@ -1,7 +1,6 @@
 /** Compares a cluster with a file of `apply`, and makes the differences disappear. */
 
 import { type ErrorCode, UserError } from "../base/errors.ts";
-import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
 import { closedPortNotes } from "../machine/model/networks/firewall.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";
@@ -14,7 +13,7 @@ import { rootDisk } from "../machine/model/disks/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type ShownChange, type ShownDifference } from "./planned-change.ts";
-import { ownFieldsOf, sendSettings, tooOld, waitingIn } from "../client/vms/vm-set.ts";
+import { ownFieldsOf, sendSettings, waitingIn } from "../client/vms/vm-set.ts";
 import { hidden, secretsIn } from "../machine/model/access/hidden-secret.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 import { nothingChanged } from "./cluster-file.ts";
@@ -101,16 +100,13 @@ function refuseAmbiguous(wanted: readonly Wanted[]): void {
 
 async function planFor(daemon: DaemonSession, item: Wanted, name: string): Promise<PlannedCreate> {
   const request = { ...item.request, name };
-  await requireSettingLevels(daemon, [request]);
   const response = await daemon
     .read((client, options) => client[item.kind].plan(request, options))
     .catch((error: unknown) => {
       const isOfItem = error instanceof UserError && error.code === "INVALID_ARGUMENT";
       throw isOfItem ? refused(item, { code: error.code, message: error.message, next: error.place.next }) : error;
     });
-  const plan = JSON.parse(response.plan) as Partial<PlannedCreate>;
-  if (plan.differences === undefined) throw tooOld("`apply`");
-  return plan as PlannedCreate;
+  return JSON.parse(response.plan) as PlannedCreate;
 }
 
 function changeOf(item: Wanted, plan: PlannedCreate): Change {
@@ -119,15 +115,12 @@ function changeOf(item: Wanted, plan: PlannedCreate): Change {
     // An absent `failover` setting means `lease`, so this is no difference.
     ({ setting, is, wanted }) => !(setting === "failover" && is === null && wanted === "lease"),
   );
-  const fixed = differences.find(({ changeable }) => !changeable);
-  if (change === undefined && fixed !== undefined) throw tooOld(`a change of ${fixed.setting} of ${titleIn(item)}`);
   if (change?.refusal && lasts(item, change.refusal.code))
     throw refused(item, { ...change.refusal, next: sizeAdvice(differences) ?? change.refusal.next });
   if (change !== undefined && differsInStart(item, change))
     differences.push({ setting: "start", is: !item.start, wanted: item.start });
   const action = differences.length === 0 ? "none" : "change";
-  const unknown = item.start === undefined ? [] : [`this daemon is too old to compare \`start\` of ${titleIn(item)}`];
-  const { nextStart = [], notInForce = [], notes = unknown } = change ?? {};
+  const { nextStart = [], notInForce = [], notes = [] } = change ?? {};
   return { ...item, action, differences, nextStart, notInForce, notes };
 }
 
@@ -151,8 +144,7 @@ function differsInStart({ start }: Wanted, change: PlannedChange): boolean {
 
 function renaming(item: Wanted, plan: PlannedCreate): Change {
   const { formerName, name } = item;
-  if (plan.change === undefined) throw tooOld("`former-name`");
-  if (plan.change.start !== false) {
+  if (plan.change?.start !== false) {
     const next = `Stop it first: \`blixard vm stop ${formerName} --wait\`.`;
     throw refused(item, {
       code: "WRONG_STATE",
@@ -205,7 +197,7 @@ function ifNotInForce(error: unknown): UserError {
   throw error;
 }
 
-/** Returns the `vm set` request for the differences, or null. It uses fields that older daemons know if possible. */
+/** Returns the `vm set` request for the differences, or null. */
 function setFieldsOf({ kind, request, differences }: Change): Init<VmSetRequest> | null {
   const changed = differences.filter(({ setting }) => isSettingName(setting));
   const settings = changed.map(({ setting }) => setting as SettingName);

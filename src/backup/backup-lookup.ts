@@ -7,7 +7,6 @@ import { flag, withFlags } from "../base/flagged-text.ts";
 import { groupBy } from "../base/lists.ts";
 import { type BackupTime, timeIn } from "../client/backups/schedule-values.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../client/session/user-error.ts";
 import { notify } from "./program-output.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { type DatedFile, newestFirst } from "../schedule/backup-order.ts";
@@ -296,11 +295,7 @@ function limitOf(files: readonly ListedBackup[], at: BackupTime): (file: ListedB
 async function readClusterIdentity(daemon: DaemonSession): Promise<Known> {
   const { clusterId, epoch } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const { vms } = await listWorkloads(daemon, "vm", true);
-  // With --from, the daemon may be of a release without schedules.
-  const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } }).catch((error: unknown) => {
-    if (userErrorOf(error)?.code !== "NOT_IMPLEMENTED") throw error;
-    return { schedules: [], backups: [] };
-  });
+  const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } });
   const names = new Map(vms.map(({ uuid, name }) => [tagOf(uuid), name]));
   return { cluster: { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) }, backups };
 }

@@ -5,7 +5,6 @@
 
 import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
-import { either, flag, withFlags } from "../base/flagged-text.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { detailsIn } from "../client/vms/vm-details.ts";
@@ -141,10 +140,6 @@ async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneO
   const { schedules, backups } = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
   const schedule = schedules.find((one) => one.name === name);
   if (schedule === undefined) throw noSchedule(name);
-  if (schedule.id === "")
-    throw new UserError("NOT_IMPLEMENTED", `the daemon at ${daemon.address} has a version without \`backup prune\``, {
-      next: either("Update it", withFlags`name another one with ${flag("addr")}`),
-    });
   const { clusterId, epoch, program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
   const store = await storeOf(daemon, schedule, key);
   const path = `${schedule.to}/${name}`;

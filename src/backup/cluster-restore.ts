@@ -8,7 +8,6 @@ import { copyAccessLevel, copyAccessText } from "../machine/model/level.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { requireUserError, userErrorOf } from "../client/session/user-error.ts";
-import { projectIdLevel } from "../machine/model/level.ts";
 import type { DatedFile } from "../schedule/backup-order.ts";
 import type {
   ListBackupFilesRequest,
@@ -41,8 +40,8 @@ const missingMs = 60_000;
  */
 export async function usesCluster(daemon: DaemonSession, flags: SearchFlags): Promise<boolean> {
   if ((flags.from ?? flags.endpoint ?? flags["key-file"]) !== undefined) return false;
-  const { caller, program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
-  return caller !== null && caller.projects.length > 0 && (program?.level ?? 1) >= projectIdLevel;
+  const { caller } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
+  return caller !== null && caller.projects.length > 0;
 }
 
 /** Continues with the other targets if one cannot be read. `vm` is the VM whose files are wanted. */

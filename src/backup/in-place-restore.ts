@@ -5,8 +5,6 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone } from "../client/session/progress.ts";
 import { type SendPiece, withSentVolume } from "../client/disks/volume-sending.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
-import { tooOld } from "../client/vms/vm-set.ts";
-import { disksOnlyIn } from "../machine/model/disks/snapshot-layout.ts";
 import { disksOf, nvramMib, type Volume } from "../machine/model/disks/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
@@ -45,10 +43,8 @@ export async function restoreInPlace(
       next: "Use another backup.",
     });
   const asked = { name, spec: JSON.stringify(spec), savedUuid, expectedUuid };
-  const { nodeId, layout, keptDisks } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
+  const { nodeId, layout } = await daemon.read((worker, options) => worker.vm.replaceDisk(asked, options));
   const wanted = JSON.parse(layout) as Volume;
-  const emptied = disksOnlyIn(wanted, spec).find((disk) => !keptDisks.includes(disk.name));
-  if (emptied !== undefined) throw tooOld(`a restore that keeps the disk ${emptied.name}, which the backup lacks`);
   await confirm();
   const chunkIndexOf = chunkMapping(spec, savedBytes / pieceBytes, wanted);
   const chunkIndexes = [...archive.dataChunks("disk")].filter((chunkIndex) => chunkIndexOf(chunkIndex) !== null);

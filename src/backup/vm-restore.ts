@@ -1,6 +1,5 @@
 /** `vm restore` and `vm import`: create a VM from its archive. If that fails, nothing of the VM remains. */
 
-import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
 import { builtInImage, type ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
@@ -75,7 +74,6 @@ export async function restoreVm(
   const { spec: savedSpec, bytes } = savedVolume(archive);
   const head = { ...archive.head, spec: savedSpec };
   const { name, node, storage, publish, address, adapt = (spec) => spec } = options;
-  await requireSettingLevels(daemon, [{ name, allow: adapt(head.spec).allow }]);
   const guest = bytes > 0 ? await guestOf(daemon, head.spec, head.image?.manifest) : "stateless";
   const isBeside = await hasOriginal(daemon, head);
   const same = guest === "seeded" ? withIdentity(head.spec, head.uuid) : head.spec;

@@ -15,7 +15,7 @@ import { ProtectionTimeline } from "../audit/protection-timeline.ts";
 import { RoleTimeline } from "../audit/role-timeline.ts";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { freezeEventLevel, replicaEventLevel } from "../machine/model/level.ts";
+import { freezeEventLevel } from "../machine/model/level.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
 import { runToExport } from "../trace/reading/cluster-runs.ts";
 import { openRun } from "../trace/reading/merge.ts";
@@ -196,7 +196,7 @@ async function fetchProtections(
   toMs: number,
   { levelSinceMs }: FetchedRoles,
 ): Promise<readonly ExportProtection[]> {
-  const replicaEventsFromMs = job.level < replicaEventLevel ? Infinity : levelSinceMs;
+  const replicaEventsFromMs = levelSinceMs;
   const freezeEventsFromMs = job.level < freezeEventLevel ? Infinity : levelSinceMs;
   const timeline = new ProtectionTimeline({ fromMs: job.fromMs ?? 0, replicaEventsFromMs, freezeEventsFromMs }, toMs);
   const request = { kinds: ["vm", "backup", "worker", "member"], toMs: job.toMs ?? 0 };

@@ -45,11 +45,7 @@ export async function exportTrace(options: ExportOptions): Promise<Answer> {
     const code = userErrorOf(thrown)?.code;
     if (code === "NOT_INITIALIZED" && period === undefined)
       return exportLines(options, audit, "the daemon is not in a cluster");
-    if (code !== "NOT_IMPLEMENTED") throw thrown;
-    if (period === undefined) return exportLines(options, audit, "the daemon has a former release, which cannot sign");
-    throw new UserError("NOT_IMPLEMENTED", "the daemon has a former release, which cannot export a period", {
-      next: "Upgrade it. Without --from and --to, you get all of its lines, without events and signature.",
-    });
+    throw thrown;
   }
 }
 

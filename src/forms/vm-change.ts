@@ -12,7 +12,7 @@ import type { TextSource } from "./cloud-init-flags.ts";
 import { settingFlags, type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { flagsOf, settingText, type Words, wordsOf } from "./setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "../client/vms/viewed-settings.ts";
-import { ownFieldsOf, sendSettings, tooOld, type Requests } from "../client/vms/vm-set.ts";
+import { ownFieldsOf, sendSettings, type Requests } from "../client/vms/vm-set.ts";
 
 export interface VmChange {
   /** The flags that were given, with their parsed values. */
@@ -25,7 +25,7 @@ export interface VmChange {
   readonly texts?: TextSource;
 }
 
-/** The settings that have fields of their own in the request, which daemons of level 4 know. */
+/** The settings that have fields of their own in the request. */
 const withOwnFields: readonly SettingName[] = ["cpus", "memory", "label", "restart"];
 
 /** Returns the response, and in `texts` the new values of the settings for which the response has no fields. */
@@ -43,7 +43,6 @@ export async function setVm(daemon: Requests, name: string, change: VmChange) {
   const kept = settings.flatMap(flagsOf).filter((flag) => !isGiven(flag) && !dropped.includes(flag));
   const others = settings.filter((setting) => !withOwnFields.includes(setting));
   const present = others.length + kept.length === 0 ? null : await settingsOfVm(daemon, name);
-  if (others.length > 0 && present?.start === undefined) throw tooOld(`a change of ${others.join(", ")}`);
   const words = settings.map((setting) => wordsOf(setting, present && settingValue(setting, present.wanted)));
   const flags = { ...(await flagsFor(Object.assign({}, ...words) as Words, kept)), ...given };
   if (flags.restart === "never" && !isGiven("restart") && flagsOf("restart").some(isGiven))

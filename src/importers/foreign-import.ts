@@ -34,7 +34,7 @@ export interface ForeignOptions extends Pick<DescribedVm, "unpacked"> {
   /** Keep the MAC addresses. */
   readonly address: boolean;
   /** Asks what the cluster can do. Default: everything. */
-  readonly askCluster?: (() => Promise<Pick<Mapping, "level" | "machineTypes">>) | undefined;
+  readonly askCluster?: (() => Promise<Pick<Mapping, "machineTypes">>) | undefined;
   /** Is called before any disk is converted, with the least sizes. Throws if the cluster would refuse the VM. */
   readonly admit?: ((spec: VmSpec) => Promise<void>) | undefined;
   /** Ends the conversion of the disks. */

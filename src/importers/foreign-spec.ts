@@ -3,10 +3,8 @@
 import { UserError } from "../base/errors.ts";
 import { flag, withFlags } from "../base/flagged-text.ts";
 import type { DiskBoot } from "../machine/model/vms/image-record.ts";
-import { needsNvram, pcLevel } from "../machine/model/vms/pc-settings.ts";
-import { newestLevel } from "../machine/model/level.ts";
+import { needsNvram } from "../machine/model/vms/pc-settings.ts";
 import { type Allow, allowNone, copyOfAllow, isFiltered } from "../machine/model/networks/firewall.ts";
-import { plainSettings } from "../machine/model/vms/vm-settings.ts";
 import { withNvramFirst } from "../machine/model/disks/volume-layout.ts";
 import type { Nic, VmDisk, VmSpec } from "../machine/model/records.ts";
 import { type ForeignDisk, type ForeignNic, type ForeignVm, nameFrom, type Omitted } from "./foreign-vm.ts";
@@ -17,8 +15,6 @@ export interface Mapping {
   readonly networks: ReadonlyMap<string, string>;
   /** The firewall rules. Default: none, or all ports closed if the original may have rules. */
   readonly allow?: Allow | undefined;
-  /** The level of the cluster. Default: the newest one. */
-  readonly level?: number | undefined;
   /** For each worker with QEMU, the machine types that it has. */
   readonly machineTypes?: readonly (readonly string[])[] | undefined;
 }
@@ -61,15 +57,13 @@ export function specFrom(vm: ForeignVm, { sizesMib, boot }: FoundDisks, mapping:
     ...(vm.restartsOnFailure ? { restart: { when: "on-failure", limit: 0, backoffMs: 1_000 } } : {}),
     ...(vm.description === "" ? {} : { description: shortened(vm.description) }),
   };
-  const { level = newestLevel } = mapping;
-  const firmware = level >= pcLevel && boot.firmware === "uefi" ? { firmware: "uefi" as const } : {};
+  const firmware = boot.firmware === "uefi" ? { firmware: "uefi" as const } : {};
   const access = accessOf(vm, nics, mapping);
   const { pc, omitted: ofMachine } = pcFor(vm, boot, mapping);
-  const { settings, omitted: tooNew } = settingsAt(level, { ...pc, ...vm.operation });
-  const whole = { ...spec, ...firmware, ...settings, ...access.settings };
+  const whole = { ...spec, ...firmware, ...pc, ...vm.operation, ...access.settings };
   const ofNetworks = [...networks, ...access.omitted, ...renamedInterfaces(nics)];
   const all = [...omitted, ...ofNetworks, ...lostSerials(vm.disks, spec), ...ofMachine, ...vm.omitted];
-  return { spec: needsNvram(whole) ? withNvramFirst(whole) : whole, omitted: [...all, ...tooNew] };
+  return { spec: needsNvram(whole) ? withNvramFirst(whole) : whole, omitted: [...all] };
 }
 
 /** The VM keeps its machine type only if it can then run on every worker. */
@@ -81,7 +75,7 @@ function pcFor({ pc }: ForeignVm, boot: DiskBoot, { machineTypes = [] }: Mapping
   return { pc: others, omitted: [{ line: 0, what: `machine type ${machineType}`, why }] };
 }
 
-/** The VM gets no more access than the original. A cluster whose level is too low for that refuses it. */
+/** The VM gets no more access than the original. */
 function accessOf(vm: ForeignVm, nics: readonly Nic[], { allow }: Mapping) {
   const isClosed = allow === undefined && vm.isFiltered === true;
   const rules = isClosed ? [allowNone] : allow && copyOfAllow(allow);
@@ -90,18 +84,6 @@ function accessOf(vm: ForeignVm, nics: readonly Nic[], { allow }: Mapping) {
     settings: { ...(nics.length === 0 && { offline: true }), ...(isFiltered(rules) && { allow: rules }) },
     omitted: isClosed ? [{ line: 0, what: "firewall rules", why }] : [],
   };
-}
-
-/** Returns the settings that a cluster at this level can have, and lists the others. */
-function settingsAt(level: number, wanted: Partial<VmSpec>) {
-  const tooNew = plainSettings.filter(({ field, level: needed = 1 }) => needed > level && field in wanted);
-  const omitted = tooNew.map(({ name, field, level: needed }): Omitted => {
-    const value: unknown = Reflect.get(wanted, field);
-    const what = value === true ? name : `${name} ${String(value)}`;
-    return { line: 0, what, why: `this setting needs level ${needed} of the cluster` };
-  });
-  const kept = Object.entries(wanted).filter(([key]) => !tooNew.some(({ field }) => field === key));
-  return { settings: Object.fromEntries(kept) as Partial<VmSpec>, omitted };
 }
 
 /** Linux names an interface by its PCI address, and no address of another program can be kept. */

@@ -16,6 +16,7 @@ import type { StoredAddresses } from "./membership/addresses.ts";
 import type { Certificates } from "./membership/certificates.ts";
 import type { CheckDuty } from "./membership/check-duty.ts";
 import type { WebDuty } from "./membership/web-duty.ts";
+import type { LevelWait } from "./membership/level-wait.ts";
 import type { Levels } from "./membership/levels.ts";
 import type { TraceKeeping } from "./membership/trace-keeping.ts";
 import type { Maintenance } from "./maintenance.ts";
@@ -48,6 +49,7 @@ export interface RunningParts {
   readonly loop: Loop;
   readonly shards: Shards;
   readonly levels: Levels;
+  readonly levelWait: LevelWait;
   readonly keys: NodeKeys;
   readonly certificates: Certificates;
   readonly traceKeeping: TraceKeeping;
@@ -90,6 +92,15 @@ const openCallsMs = 300;
  * stops accepting requests, waits for launches and writes, and closes its files.
  */
 export function orderedParts(parts: RunningParts, runner: Runner): readonly Part[] {
+  return allParts(parts, runner).map((part) => ("isAtAnyLevel" in part ? part : parts.levelWait.after(part)));
+}
+
+/** Marks what Raft and the raise of the level need. All other parts wait for `workingLevel`. */
+function atAnyLevel(part: Part): Part & { readonly isAtAnyLevel: true } {
+  return { ...part, isAtAnyLevel: true };
+}
+
+function allParts(parts: RunningParts, runner: Runner): readonly Part[] {
   const { storage, trace, identity, loop, shards, leases, network, monitoring } = parts;
   const { executor, images, networks, usage, brought, eventLogKeeper, backupDuty } = parts;
   const clients = clientParts(parts);
@@ -108,12 +119,12 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     { ...polled("the networks of VMs", networks), close: unlessFailed(() => networks.stop()) },
     // Starts early, to protect the adopted image files before the image cleanup begins.
     { ...polled("the adopted disks", brought), start: () => brought.maintain() },
-    {
+    atAnyLevel({
       name: "the last writes",
       start: () => loop.start(),
       halt: unlessOrderly(() => loop.stop()),
       close: unlessFailed(() => Promise.all([lastWrites(), executor.completeLaunches()])),
-    },
+    }),
     { name: "the connections to peers", close: () => network.transport.close() },
     { name: "the links of replicas", close: unlessFailed(() => executor.shutdown.breakCopyLinks()) },
     clients.beforeTrace,
@@ -124,17 +135,19 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
       maintain: () => leases.duties.passTime(),
       ...lastsThroughHandOver(() => leases.stop()),
     },
-    timerPart(parts, runner),
-    { name: "the open requests", maintain: () => shards.groups.expire() },
-    {
+    atAnyLevel(timerPart(parts, runner)),
+    atAnyLevel({ name: "the open requests", maintain: () => shards.groups.expire() }),
+    atAnyLevel({
       ...polled("its leadership", shards),
       halt: unlessOrderly(() => shards.stop()),
       close: ifOrderly(() => shards.handOver()),
-    },
+    }),
     { ...polled("the record of refused requests", network.refusals), close: ifOrderly(() => network.refusals.stop()) },
     polled("the membership", network.membership),
-    ...Object.values(network.checks).map((check) => polled("a check of its identity", check)),
-    polled("the level", parts.levels),
+    atAnyLevel({ name: "its place in the cluster", maintain: () => network.membership.maintainOwnPlace() }),
+    ...Object.values(network.checks).map((check) => atAnyLevel(polled("a check of its identity", check))),
+    atAnyLevel(polled("the level", parts.levels)),
+    atAnyLevel({ ...polled("the wait for the level", parts.levelWait), halt: () => parts.levelWait.halt() }),
     polled("the certificates", parts.certificates),
     polled("the retention of traces", parts.traceKeeping),
     polled("the maintenance", parts.maintenance),

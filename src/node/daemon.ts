@@ -1,6 +1,6 @@
 /** Creates the parts of the daemon, connects them, and starts it. */
 
-import { confinementLevel, levelOf } from "../machine/model/level.ts";
+import { damageLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { Registry } from "../metrics/registry.ts";
 import type { GroupId } from "../raft/message.ts";
@@ -27,7 +27,7 @@ import { lastingIndex } from "../raft/forgotten.ts";
 import { Loop } from "../shell/loop.ts";
 import { stallLeaseMs } from "../worker/lease/lease-terms.ts";
 import { type IntroducedKeys, nodeSecurity } from "./host/node-security.ts";
-import { openStorage } from "./host/node-storage.ts";
+import { formatOf, openStorage } from "./host/node-storage.ts";
 import { openCheckpointStore, openPieceReader, openTraceWithUpkeep } from "./host/node-traces.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
@@ -38,6 +38,7 @@ import { Leases } from "./leases/leases.ts";
 import { StoredAddresses } from "./membership/addresses.ts";
 import { Certificates } from "./membership/certificates.ts";
 import { CheckDuty } from "./membership/check-duty.ts";
+import { LevelWait } from "./membership/level-wait.ts";
 import { Levels } from "./membership/levels.ts";
 import { checkedListen } from "./membership/own-address.ts";
 import { WebDuty } from "./membership/web-duty.ts";
@@ -157,15 +158,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   });
   const { attempts, requests } = groups.meta;
   const shards = shardsOf(node, groups, loop, log.for("shards"), () => network.transport);
-  const cluster = clusterPartsOf(node, requests, log, () => network.transport);
+  const cluster = clusterPartsOf(node, requests, log, () => network.transport, fail);
   const levels: Levels = cluster.levels;
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), firewallObstacle, log: log.for("qemu") });
-  const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
   const wall = new GuestWall({ ...node, requests, takenPorts: () => networking.networks.takenPorts() });
-  const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools, wall }, confines, log.for("qemu"));
+  const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools, wall }, log.for("qemu"));
   const pools = await openPools(config, (): RunDirectories => runs, log.for("disks"));
   const cephVolumes: CephVolumes = new CephVolumes({
     ...node,
@@ -183,7 +183,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     cephVolume: (uuid) => cephVolumes.storeOf(uuid),
     records: (uuid) => executor.diskRecordsOf(uuid),
   });
-  const networking = networksOf(node, requests, confines, log.for("networks"));
+  const networking = networksOf(node, requests, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
     ...node,
     drivers,
@@ -195,7 +195,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     images,
     networks: networking.networks,
     requests,
-    ...executorSettings(config, confines),
+    ...executorSettings(config),
+    mayFollowSizelessRelease: storage.format < formatOf(damageLevel),
     pacer: pacerOf(node, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun() && !node.groupMember.isRemoved,
     restoredIndex: node.groupMember.raft.log.lastIndex,
@@ -311,9 +312,17 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
 
 type LoadedNode = Awaited<ReturnType<typeof loadNode>>;
 
-function clusterPartsOf(node: LoadedNode, requests: Requests, log: Log, transport: () => PeerTransport) {
+function clusterPartsOf(
+  node: LoadedNode,
+  requests: Requests,
+  log: Log,
+  transport: () => PeerTransport,
+  fail: (error: unknown) => void,
+) {
+  const levelWait = new LevelWait({ ...node, requests, transport, log: log.for("level", group) });
   const levels = new Levels({
     ...node,
+    fail,
     requests,
     transport,
     ask: (member, task, timeoutMs) => askLevelTask(transport(), node.trace, member, task, timeoutMs),
@@ -323,7 +332,14 @@ function clusterPartsOf(node: LoadedNode, requests: Requests, log: Log, transpor
   const certificates = new Certificates({ ...node, requests, transport, log: log.for("keys", group) });
   const traceKeeping = new TraceKeeping({ ...node, name: node.config.name, requests });
   const webDuty = new WebDuty({ ...node, requests, log: log.for("web") });
-  return { levels, certificates, traceKeeping, webDuty, checkDuty: new CheckDuty({ ...node, log: log.for("trace") }) };
+  return {
+    levels,
+    levelWait,
+    certificates,
+    traceKeeping,
+    webDuty,
+    checkDuty: new CheckDuty({ ...node, log: log.for("trace") }),
+  };
 }
 
 function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transport: () => PeerTransport): Shards {
@@ -338,11 +354,8 @@ function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transp
   });
 }
 
-function executorSettings(
-  { listen, diskPorts, bootDeadlineMs, stopGraceMs, scrubEveryMs }: DaemonConfig,
-  confines: () => boolean,
-) {
-  const copyEndpoint = { host: parseAddress(listen, 0).host, ports: diskPorts, confines };
+function executorSettings({ listen, diskPorts, bootDeadlineMs, stopGraceMs, scrubEveryMs }: DaemonConfig) {
+  const copyEndpoint = { host: parseAddress(listen, 0).host, ports: diskPorts, confines: true };
   return { copyEndpoint, bootDeadlineMs, stopGraceMs, scrubEveryMs };
 }
 
@@ -355,7 +368,7 @@ function pacerOf(node: LoadedNode, inForce: InForce, transport: () => PeerTransp
   });
 }
 
-function networksOf(node: LoadedNode, requests: Requests, confines: () => boolean, log: Log) {
+function networksOf(node: LoadedNode, requests: Requests, log: Log) {
   const encryption = new Encryption({ ...node, log });
   return {
     encryption,
@@ -364,7 +377,7 @@ function networksOf(node: LoadedNode, requests: Requests, confines: () => boolea
       requests,
       log,
       keys: encryption.keys,
-      networks: openNetworks(node.config, confines),
+      networks: openNetworks(node.config),
     }),
     overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle, bridgeAddresses }),
   };
@@ -373,7 +386,6 @@ function networksOf(node: LoadedNode, requests: Requests, confines: () => boolea
 async function probedDrivers(
   config: DaemonConfig,
   { images, qemu, cephPools, wall }: { images: LocalImages; qemu: LocalQemu; cephPools: CephPools; wall: GuestWall },
-  confines: () => boolean,
   log: Log,
 ) {
   const drivers = await openDrivers(config, {
@@ -383,9 +395,7 @@ async function probedDrivers(
     extras: qemu.extrasFor.bind(qemu),
     isServedHere: (uuid) => cephPools.servesHere(uuid),
     wallPlan: () => wall.plan(),
-    admitsCeph: () => cephPools.passesFilter,
     warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
-    confines,
   });
   // If the trial fails, the next start of a VM repeats it.
   const obstacle = await confinementObstacle().catch(fallBack(null));

@@ -31,7 +31,7 @@ export interface MaintenanceParts extends SurveyParts, Ports<"self" | "machine" 
 }
 
 /** Time for the guests that stay to shut down, unless they have a stop timeout. */
-const graceMs = 120_000;
+export const shutdownGraceMs = 120_000;
 
 export class Maintenance {
   readonly #parts: MaintenanceParts;
@@ -128,7 +128,7 @@ export class Maintenance {
     );
     this.#phase = "ending";
     log.info("the drain has ended, and the remaining VMs shut down", { reason });
-    await executor.shutdown.endVms(graceMs, {
+    await executor.shutdown.endVms(shutdownGraceMs, {
       mostMs: endMs - clock(),
       onEnd: (uuid, killedAfterMs) => {
         if (killedAfterMs !== null)

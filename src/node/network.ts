@@ -36,6 +36,8 @@ import { DuplicateCheck } from "./membership/duplicate-check.ts";
 import { EpochCheck } from "./membership/epoch-check.ts";
 import { RollbackCheck } from "./membership/rollback-check.ts";
 import type { WebDuty } from "./membership/web-duty.ts";
+import type { LevelWait } from "./membership/level-wait.ts";
+import { afterLevelWait } from "./services/waiting-calls.ts";
 import type { Levels } from "./membership/levels.ts";
 import { Membership } from "./membership/membership.ts";
 import type { Monitoring } from "./monitoring.ts";
@@ -78,6 +80,7 @@ export interface NetworkParts extends Ports<"groupMember" | "requests" | "dialNo
   readonly attempts: Attempts;
   readonly shards: Shards;
   readonly levels: Levels;
+  readonly levelWait: LevelWait;
   readonly keys: NodeKeys;
   readonly security: TlsSecurity;
   readonly introduced: IntroducedKeys;
@@ -157,7 +160,10 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     security,
     pages: monitoring.pages,
     observer: monitoring.observer,
-    handlers: limitWeb(paceTransfers(serviceHandlers(servicePartsOf(parts, network)), executor)),
+    handlers: afterLevelWait(
+      parts.levelWait,
+      limitWeb(paceTransfers(serviceHandlers(servicePartsOf(parts, network)), executor)),
+    ),
     identifySecret: (secret) => webCallerOf(groupMember.machine, secret),
     readerTimeoutMs: config.readerTimeoutMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),

@@ -8,7 +8,8 @@ import type { GroupId } from "../raft/message.ts";
 import type { Output } from "../member/group-member.ts";
 import type { Retirement } from "../storage/storage.ts";
 import { endNetworks } from "../vm/network/machine-networks.ts";
-import { endPinnedVms, endOutdatedVms } from "./host/end-vms.ts";
+import { shutdownGraceMs } from "./maintenance.ts";
+import { endLocalVms, endPinnedVms, endOutdatedVms } from "./host/end-vms.ts";
 import { stackOf } from "./host/stack.ts";
 import { memberName } from "./membership/past-parts.ts";
 import { fetchSnapshot } from "./peers.ts";
@@ -87,7 +88,8 @@ export class RunningDaemon implements Daemon {
       case "applied":
         requests?.notifyWaiters();
         if (!isMeta) return;
-        if (output.vmsChanged) for (const part of [this.#parts.networks, executor]) part.wake();
+        if (output.vmsChanged && this.#parts.levelWait.isOver)
+          for (const part of [this.#parts.networks, executor]) part.wake();
         if (output.usersChanged) network.server.closeRevoked();
         return;
       case "configuration":
@@ -149,12 +151,25 @@ export class RunningDaemon implements Daemon {
   }
 
   async stop(isMachineStopping = false, isRestarting = false): Promise<void> {
-    const { maintenance, leases, log } = this.#parts;
+    const { maintenance, leases, levelWait, log } = this.#parts;
+    if (!levelWait.isOver) return this.#stopWaiting(maintenance.mustLeave(isMachineStopping));
     if (!this.isEnding && isRestarting && !maintenance.mustLeave(isMachineStopping)) await leases.prepareRestart();
     if (!this.isEnding && (isMachineStopping || maintenance.mustLeave(false)))
       await maintenance
         .prepareShutdown()
         .catch((error: unknown) => log.error("the machine could not wait for other guests", { error: stackOf(error) }));
+    return this.#end({ reason: "stopped", exit: exitStatus.ok });
+  }
+
+  /** A worker that waits has adopted no guest, so it shuts them down as `node end-vms` does. */
+  async #stopWaiting(endsGuests: boolean): Promise<void> {
+    const { config, executor, levelWait, log } = this.#parts;
+    levelWait.halt();
+    executor.stop();
+    if (endsGuests && !this.isEnding)
+      await endLocalVms(config.dataDir, { graceMs: shutdownGraceMs, force: false }).catch((error: unknown) =>
+        log.error("the VMs did not end in order", { error: stackOf(error) }),
+      );
     return this.#end({ reason: "stopped", exit: exitStatus.ok });
   }
 

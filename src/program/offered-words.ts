@@ -8,8 +8,6 @@ import { exitStatus } from "../base/errors.ts";
 import { fallBack } from "../system/expected-errors.ts";
 import { registry } from "./registry.ts";
 
-/** Words that every shell reads as they are. */
-const plainWord = /^[\w./:@%+,=-]+$/;
 // oxlint-disable-next-line no-control-regex
 const controlCharacter = /[\u0000-\u001f\u007f]/;
 
@@ -26,12 +24,6 @@ const requests: Readonly<Record<string, (args: readonly string[]) => Promise<rea
     const kept = bashWords(line.slice(0, line.length - text.length)).at(-1) ?? "";
     return (await offered(bashWords(line).slice(1))).map((word) => word.slice(kept.length));
   },
-
-  /**
-   * From scripts of version 0.1.0, which insert words without quotes. A word that needs quotes could run a command, so
-   * it is not offered.
-   */
-  __complete: async (words) => (await offered(words)).filter((word) => plainWord.test(word)),
 };
 
 /**

@@ -3,7 +3,6 @@
  * key, and the lock and the S3 access key unless the configuration has other ones.
  */
 
-import { requireScheduleLevel } from "../backup/schedule-level.ts";
 import { UserError } from "../base/errors.ts";
 import { lockWarning } from "../client/backups/schedule-notes.ts";
 import { parseLockDays } from "../client/backups/schedule-values.ts";
@@ -172,7 +171,6 @@ async function requestOf(values: Values, access: typeof noAccess) {
 async function send(operation: Operation, planned: Values, prior: Values | null): Promise<Values> {
   const name = textIn(planned, "name");
   const fields = await requestOf(planned, accessOf(planned, prior));
-  await requireScheduleLevel(operation.daemon, fields.schedule);
   const { recoveryKey, schedule, notes } = await operation.write((client, request, options) =>
     client.cluster.setSchedule({ request, name, ...fields }, options),
   );

@@ -1,8 +1,6 @@
 /** Finds the VM of a state, and compares it with values. */
 
 import { UserError } from "../base/errors.ts";
-import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
-import { tooOld } from "../client/vms/vm-set.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import type { SettingName } from "../machine/model/vms/vm-settings.ts";
 import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";
@@ -37,7 +35,6 @@ export async function requireVm(operation: Operation, state: Values): Promise<Vm
 }
 
 export async function askPlan(operation: Operation, request: Init<VmCreateRequest>): Promise<PlannedCreate> {
-  await requireSettingLevels(operation.daemon, [request]);
   const { plan } = await operation.read((client, options) => client.vm.plan(request, options));
   return JSON.parse(plan) as PlannedCreate;
 }
@@ -49,8 +46,7 @@ export interface Comparison extends PlannedChange {
 /** The cluster compares, because it knows the defaults, the addresses that it has assigned, and the secrets. */
 export async function compare(operation: Operation, view: VmView, request: Init<VmCreateRequest>): Promise<Comparison> {
   const { differences, change } = await askPlan(operation, { ...request, name: view.name, node: "" });
-  if (differences === null)
+  if (differences === null || change === undefined)
     throw new UserError("CONFLICT", `VM ${view.name} was deleted or renamed meanwhile`, { next: "Plan again." });
-  if (change === undefined) throw tooOld("the provider");
   return { ...change, differing: [...differences, ...change.further].map(({ setting }) => setting) };
 }

@@ -5,7 +5,6 @@ import { randomUUID } from "node:crypto";
 import { exitStatus, UserError } from "../base/errors.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
-import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
 import { verdictOn } from "../machine/model/vms/not-in-force.ts";
 import { sendSettings } from "../client/vms/vm-set.ts";
 import { startWaitMs, waitForNewVm, waitForVm } from "../client/vms/vm-wait.ts";
@@ -52,7 +51,6 @@ const computedOf = (view: VmView): Values => ({ ...statusOf(view), if_destroyed:
 async function create(operation: Operation, planned: Values): Promise<Values> {
   const wanted = await wantedIn(planned);
   const name = textIn(planned, "name");
-  await requireSettingLevels(operation.daemon, [wanted.request]);
   const spec = await withImage(operation, wanted);
   // The request id becomes the VM's uuid, so the state can identify the VM even if the response is lost.
   const client = randomUUID();
@@ -156,11 +154,8 @@ async function remove(operation: Operation, state: Values): Promise<void> {
   const view = await findVm(operation, state);
   if (view === null) return;
   const { name } = view;
-  const send = (uuid: string): Promise<VmResponse> =>
-    operation.write((client, request, options) => client.vm.delete({ request, name, uuid }, options));
-  const deleted = await send(view.uuid)
-    // A cluster below level 6 refuses a uuid. Retry by name alone, which was looked up a moment ago.
-    .catch((error: unknown) => (userErrorOf(error)?.code === "WRONG_STATE" ? send("") : Promise.reject(error)))
+  const deleted = await operation
+    .write((client, request, options) => client.vm.delete({ request, name, uuid: view.uuid }, options))
     .catch(nullIfAbsent);
   if (deleted === null) {
     if ((await findVm(operation, state)) === null) return;

@@ -1,6 +1,6 @@
 /** What a daemon and the process that writes a backup for it tell each other. */
 
-import { backupWriterLevel, catalogueLevel, largeBackupLevel } from "../machine/model/level.ts";
+import { catalogueLevel } from "../machine/model/level.ts";
 import type { Catalogue, CatalogueChange } from "../machine/model/disks/backup-catalogue.ts";
 import type {
   BackupEffort,
@@ -30,8 +30,8 @@ export interface BackupJob {
   readonly turn: number;
   /** The events of the job name this user. */
   readonly author?: RunAuthor;
-  /** Level of the cluster. A daemon of 0.2.0 does not say it. */
-  readonly level?: number;
+  /** Level of the cluster. */
+  readonly level: number;
 }
 
 export interface BackupOutcome {
@@ -47,19 +47,8 @@ export interface BackupOutcome {
   readonly failedTest?: string;
 }
 
-/** Omits fields that the cluster's level does not support. Without `verifiedMs`, each backup reads the whole chain. */
-export function reportable(whole: BackupOutcome, { level = 0 }: Pick<BackupJob, "level">): BackupOutcome {
-  if (level >= catalogueLevel) return whole;
+/** Omits the fields that need level 10 if the cluster lacks it. */
+export function reportable(whole: BackupOutcome, { level }: Pick<BackupJob, "level">): BackupOutcome {
   const { catalogue: _catalogue, failedTest: _failedTest, ...outcome } = whole;
-  if (level >= backupWriterLevel) return outcome;
-  if (level >= largeBackupLevel) {
-    if (outcome.good === undefined) return outcome;
-    const { node: _, ...good } = outcome.good;
-    return { ...outcome, good };
-  }
-  const { good, effort: _, ...rest } = outcome;
-  return {
-    ...rest,
-    ...(good !== undefined && { good: { file: good.file, takenMs: good.takenMs, bytes: good.bytes } }),
-  };
+  return level >= catalogueLevel ? whole : outcome;
 }

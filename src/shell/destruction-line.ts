@@ -1,7 +1,7 @@
 /** The trace lines of the gate for disks (`machine/model/disks/destruction.ts`). */
 
 import type { Destruction, FileKind, FoundStamps, Ground } from "../machine/model/disks/destruction.ts";
-import { argumentTraceLevel, gateTraceLevel, levelOf } from "../machine/model/level.ts";
+import { argumentTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { tracedNameOf } from "../machine/state/disk-standing.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -17,7 +17,7 @@ export function destructionLine(
   stamps: FoundStamps = {},
 ): TracedDiskStep | undefined {
   const vm = tracedNameOf(machine, uuid, node);
-  if (vm === undefined || ground === "empty" || levelOf(machine) < gateTraceLevel) return undefined;
+  if (vm === undefined || ground === "empty") return undefined;
   return { event: "DestroyData", vm, uuid, step, ground, ...(levelOf(machine) >= argumentTraceLevel && stamps) };
 }
 

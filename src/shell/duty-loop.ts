@@ -16,7 +16,6 @@
 import { unreachable } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { FailoverPolicy } from "../worker/duties/lease-book.ts";
-import { actionTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { GroupMember } from "../member/group-member.ts";
@@ -145,11 +144,10 @@ export class DutyLoop {
   }
 
   #trace(step: TracedClusterStep): void {
-    const { trace, count, clock, groupMember } = this.#options;
+    const { trace, count, clock } = this.#options;
     if (step.event !== "ExpireLease") return trace(step);
     count.noteExpiry(step.worker, step.silentMs, clock());
-    const hasReadings = levelOf(groupMember.machine) >= actionTraceLevel;
-    trace(hasReadings ? { ...step, ...this.#readings.atExpiry(step.worker, clock()) } : step);
+    trace({ ...step, ...this.#readings.atExpiry(step.worker, clock()) });
   }
 
   /**

@@ -8,7 +8,6 @@ import { UserError } from "../base/errors.ts";
 import type { Reply } from "../machine/model/commands.ts";
 import type { LeaseTerms } from "../machine/decisions/failover/lease-terms.ts";
 import { restartLeaseMs } from "../worker/lease/lease-terms.ts";
-import { levelOf, termsLevel } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
@@ -128,9 +127,8 @@ export class LeaseLoop {
    * cluster has not granted it in time. Without VMs, none is needed.
    */
   *prepareRestart(timeoutMs: number): Task<boolean> {
-    const { clock, requests, vms, machine } = this.#options;
+    const { clock, requests, vms } = this.#options;
     if (vms.running() === 0) return true;
-    if (levelOf(machine()) < termsLevel) return false;
     const beganMs = clock();
     const deadline = { isAsked: false, isWritten: false };
     this.#step({ kind: "restarting" });

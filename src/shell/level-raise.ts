@@ -7,7 +7,9 @@
  * 3. It checks the rules again, and proposes one `cluster-level` entry for each level up to the goal.
  *
  * Members cannot change meanwhile, so no new member can miss the fence. The leader begins by itself some time after the
- * last member was upgraded, unless an operator holds the level.
+ * last member was upgraded, unless an operator holds the level. Below `workingLevel` nothing else works, so it begins
+ * at once, and goes to that level. This is how the data of older releases is migrated: through the log, because the
+ * members have different tails, and a raise derives ids from its entry.
  *
  * A crash before an entry is committed leaves the former level. Members that have written their fence keep it, and the
  * next attempt begins with the first step.
@@ -15,7 +17,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { Command, Envelope } from "../machine/model/commands.ts";
-import { levelOf } from "../machine/model/level.ts";
+import { levelOf, workingLevel } from "../machine/model/level.ts";
 import { members } from "../raft/configuration.ts";
 import type { Refusal } from "../raft/event.ts";
 import type { NodeId } from "../raft/message.ts";
@@ -90,18 +92,25 @@ export class LevelRaise {
 
   /** Runs periodically. The leader raises the level automatically, some time after the last member was upgraded. */
   maintain(): void {
-    const { config, groupMember, program, wallClock } = this.#options;
+    const { config, groupMember, wallClock } = this.#options;
     const { machine, raft } = groupMember;
-    const level = levelOf(machine) + 1;
+    const level = Math.max(levelOf(machine) + 1, workingLevel);
     const nowMs = wallClock();
     if (raft.role !== "Leader" || level > config.newestLevel || this.#raising || nowMs - this.#triedMs < retryPauseMs)
       return;
     if (machine.cluster.size === 0 || obstacleNow(raft, level, [], (id) => this.#contact(id)) !== null) return;
-    const programs = [program(), ...this.#others().flatMap(({ id }) => this.#contact(id).program ?? [])];
-    const isHeld = programs.some(({ held }) => held >= level);
-    if (isHeld || nowMs - Math.max(...programs.map(({ sinceMs }) => sinceMs)) < config.raiseLevelAfterMs) return;
+    // Until the leader has applied an entry of its own term, its log may have a higher level than its state.
+    if (raft.log.termAt(groupMember.appliedIndex) !== raft.currentTerm) return;
+    if (level > workingLevel && !this.#isDue(level, nowMs)) return;
     this.#triedMs = nowMs;
     spawn(this.#raiseUnasked(level));
+  }
+
+  #isDue(level: number, nowMs: number): boolean {
+    const { config, program } = this.#options;
+    const programs = [program(), ...this.#others().flatMap(({ id }) => this.#contact(id).program ?? [])];
+    const isHeld = programs.some(({ held }) => held >= level);
+    return !isHeld && nowMs - Math.max(...programs.map(({ sinceMs }) => sinceMs)) >= config.raiseLevelAfterMs;
   }
 
   *#raiseUnasked(level: number): Task<void> {

@@ -21,7 +21,6 @@
 
 import { UserError } from "../base/errors.ts";
 import type { Damage } from "../machine/model/disks/damage-record.ts";
-import { levelOf, stampLevel } from "../machine/model/level.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import {
   isAheadOfLog,
@@ -294,7 +293,7 @@ export class OwnStamps {
   *advance(uuid: string, occasion: StampOccasion, isOver = (): boolean => false): Task<StampReport | undefined> {
     const ports = this.#ports;
     const vm = getVmByUuid(ports.machine(), uuid);
-    if (vm === undefined || !hasVolume(vm.spec) || levelOf(ports.machine()) < stampLevel) return undefined;
+    if (vm === undefined || !hasVolume(vm.spec)) return undefined;
     if (occasion === "rest" && (yield* this.check(uuid)) !== null) return undefined;
     const advance: Advance = advances[occasion];
     const writing = this.#locks.run(uuid, this.#writeNext(uuid, occasion, isOver));
@@ -385,7 +384,7 @@ export class OwnStamps {
   *offer(uuid: string, isRound: boolean): Task<GivenStamp | undefined> {
     const ports = this.#ports;
     const copy = replicaOf(ports.machine(), uuid);
-    if (copy === undefined || levelOf(ports.machine()) < stampLevel) return undefined;
+    if (copy === undefined) return undefined;
     // A replica that has missed a stamp may have become the volume. Its stamp would make the copy look older.
     if (!hasLatestRun(getVmByUuid(ports.machine(), uuid), ports.self)) yield* this.renew(uuid, "exclusion");
     const ticked = isRound ? yield* this.#locks.run(uuid, this.#writeTick(copy, true)) : undefined;

@@ -9,7 +9,7 @@
  */
 
 import { noDeadlineMs } from "../base/time-limits.ts";
-import { actionTraceLevel, argumentTraceLevel, levelOf } from "../machine/model/level.ts";
+import { argumentTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -108,7 +108,7 @@ export class RequestLines {
 
   /** Returns the lines that must be written before the request is sent. */
   linesFor(request: MachineRequest, machine: MachineState, nowMs: number): readonly TracedClusterStep[] {
-    if (!isChanging(request) || levelOf(machine) < actionTraceLevel) return [];
+    if (!isChanging(request)) return [];
     // Watchdog and guard freeze without a request, so the line follows the report of the driver.
     if (request.kind === "freeze") return [];
     if (request.kind === "thaw") return this.#thawLines(request, machine, nowMs);
@@ -120,8 +120,8 @@ export class RequestLines {
     return [{ ...line, generation }, ...this.#deadlineLines(uuid, leaseUntilMs ?? noDeadlineMs, machine)];
   }
 
-  jobLineFor(uuid: string, request: TracedJobRequest, machine: MachineState): TracedClusterStep | undefined {
-    return levelOf(machine) < actionTraceLevel ? undefined : lineOf(request, uuid, machine);
+  jobLineFor(uuid: string, request: TracedJobRequest, machine: MachineState): TracedClusterStep {
+    return lineOf(request, uuid, machine);
   }
 
   /** Returns the line that must be written before the worker gets this result, if a later line will rely on it. */
@@ -130,7 +130,6 @@ export class RequestLines {
       const found = result as ResultOf<"adopt">;
       return found.kind === "running" && found.freezer?.isFrozen ? freezeLine(request.uuid, machine) : undefined;
     }
-    if (levelOf(machine) < actionTraceLevel) return undefined;
     if (request.kind === "probe") return result === null ? undefined : this.#failedProbeLine(request.uuid, machine);
     if (!isChanging(request) || hasOwnLines(request)) return undefined;
     if (request.kind === "copy-volume" && (result as ResultOf<"copy-volume">).kind !== "complete") return undefined;

@@ -3,7 +3,6 @@
 import { arrivalsAt, isMigratingLive } from "../machine/decisions/migrations/live-migration.ts";
 import type { Command } from "../machine/model/commands.ts";
 import { drainOf } from "../machine/model/placement/drain-record.ts";
-import { levelOf, maintenanceLevel } from "../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { DepartureLoop } from "./departure-loop.ts";
@@ -68,7 +67,6 @@ export class ShutdownDrain {
   *drain(withinMs: number): Task<string> {
     const { self, machine, isServing, departures, clock, sleep } = this.#options;
     if (!machine().workers.has(self)) return "this node is not a worker";
-    if (levelOf(machine()) < maintenanceLevel) return `VMs move away only from level ${maintenanceLevel} on`;
     const endMs = clock() + withinMs;
     let servedMs = clock();
     let drainedIndex = Infinity;

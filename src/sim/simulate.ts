@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import { newestLevel } from "../machine/model/level.ts";
+import { newestLevel, workingLevel } from "../machine/model/level.ts";
 import { defaultRaftOptions, type RaftOptions } from "../raft/state.ts";
 import { Ceph } from "./world/ceph.ts";
 import { Chance } from "./world/chance.ts";
@@ -137,7 +137,7 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
     planted,
     leases: options.leases === true ? (options.leaseTimes ?? simulatedLeases) : null,
     nodes: new Map(),
-    level: options.level ?? newestLevel,
+    level: levelOfRun(options),
     freezes: options.freezes === true,
     upgrade: null,
     waiting,
@@ -212,4 +212,9 @@ function resultOf(world: World, history: History): Omit<SimulationResult, "seed"
     problems: world.problems,
     traceHash: traceHash(nodes.map(({ trace }) => trace.hash)),
   };
+}
+
+function levelOfRun({ level = newestLevel }: SimulationOptions): number {
+  assert(level >= workingLevel, "simulated workers do not wait for a level, so none may run below the working one");
+  return level;
 }

@@ -43,7 +43,7 @@ export interface SimulationOptions {
   readonly planted?: PlantedBug | null;
   /** Whether workers hold leases and lose their VMs when these expire. Without it, they keep their VMs forever. */
   readonly leases?: boolean;
-  /** Guests are frozen at the end of their lease. Needs level 9. Default: they are killed. */
+  /** Guests are frozen at the end of their lease. Default: they are killed. */
   readonly freezes?: boolean;
   /** The durations of the leases. By default they are short. */
   readonly leaseTimes?: LeaseWorld;
@@ -55,11 +55,11 @@ export interface SimulationOptions {
   readonly slowVmsMs?: number;
   /** Whether the nodes carry out schedules of backups. Only with `leases`. */
   readonly backups?: boolean;
-  /** The level at which the cluster starts. Tests may choose an incomplete one. */
+  /** The level at which the cluster starts: at least `workingLevel`. Tests may choose an incomplete one. */
   readonly level?: number;
   /**
-   * Whether the cluster starts with the first release, is upgraded, and is raised to the newest level. By default, the
-   * seed decides if it also selects the faults.
+   * Whether the cluster starts with the program of the level before, is upgraded, and is raised to the newest level. By
+   * default, the seed decides if it also selects the faults.
    */
   readonly upgrade?: boolean;
   /** Runs a scenario instead of random faults. */

@@ -3,8 +3,7 @@
  * with the hashes of its own chunks, and the sender answers with the chunks that differ.
  *
  * A sparse request leaves out the holes, so its section may be of any length. The sender ends it after
- * `sectionChunks` chunks that either side has. A sender of release 0.4.0 or earlier knows only dense requests, which
- * have a hash for each chunk. It takes a sparse one for a request for the size.
+ * `sectionChunks` chunks that either side has. A sender also answers dense requests, which have a hash for each chunk.
  */
 
 import { createHash } from "node:crypto";
@@ -157,7 +156,6 @@ export function pieceOf(message: Omit<Chunk, "kind"> & { readonly kind: string; 
 export class SectionClient {
   readonly #ask: AskSection;
   readonly #failures: SectionFailures;
-  #isSparse = true;
 
   constructor(ask: AskSection, failures: SectionFailures) {
     this.#ask = ask;
@@ -170,15 +168,13 @@ export class SectionClient {
    */
   async fetch(known: Section, take: (piece: VolumePiece) => Promise<void>): Promise<Section> {
     const { first } = known;
+    const asked = partOf(known, first, known.until);
     const { damaged, brokenOff } = this.#failures;
-    const asked = partOf(known, first, this.#isSparse ? known.until : Math.min(known.until, first + sectionChunks));
-    const request = this.#isSparse ? sparseRequest(asked) : denseRequest(asked);
+    const request = sparseRequest(asked);
     const hashes = new Map(asked.hashes);
-    const kinds = new Set<string>();
     let found: Section | undefined;
     let behindChunks = first + 1;
     for await (const piece of this.#ask(request)) {
-      kinds.add(piece.kind);
       if (piece.kind === "chunk") {
         if (piece.place < first || piece.place >= asked.until) throw damaged(piece.place);
         setHash(hashes, piece.place, piece.sha256);
@@ -186,14 +182,12 @@ export class SectionClient {
       }
       if (piece.kind !== "end") await take(piece);
       else {
-        found = partOf({ ...asked, hashes }, first, this.#isSparse ? piece.place : asked.until);
+        found = partOf({ ...asked, hashes }, first, piece.place);
         const fits = behindChunks <= found.until && found.until <= asked.until;
         if (!fits || Buffer.compare(piece.sha256, endOf(request, found).sha256) !== 0) throw damaged(first);
       }
     }
-    if (found !== undefined) return found;
-    if (!this.#isSparse || kinds.size !== 1 || !kinds.has("size")) throw brokenOff();
-    this.#isSparse = false;
-    return this.fetch(known, take);
+    if (found === undefined) throw brokenOff();
+    return found;
   }
 }

@@ -52,8 +52,6 @@ export interface DiskRecords {
   standing(): Standing;
   /** Returns the disks of the VM; undefined if the log has no such VM, or does not record its volume. */
   layout(): Volume | undefined;
-  /** Returns whether the cluster can still go back to a release that ignores layout notes. */
-  mayRollBack(): boolean;
   /** Asks the owner of the VM about its own file. Returns undefined if there is no answer. */
   askOwner(): Promise<OwnFileFinding | undefined>;
   /** Makes the file a snapshot if it may have data that the source of a fill lacks. */
@@ -258,8 +256,8 @@ export interface VmLink {
    * guest writes both from `VmHandle.resume` on. If that fails, the guest waits for `detach`.
    */
   join(target: CopyTarget): Promise<void>;
-  /** Set while the copy is in sync. It enlarges the file of the copy and calls `relink`, or returns false. */
-  onGrowth: ((growth: VolumeGrowth) => Promise<boolean>) | null;
+  /** Set while the copy is in sync. It enlarges the file of the copy and calls `relink`. */
+  onGrowth: ((growth: VolumeGrowth) => Promise<void>) | null;
   /** Returns a number that changes when the copy has accepted writes. */
   progress(): Promise<number>;
   /** Reads from the copy. It does not resolve while the copy hangs. */

@@ -223,10 +223,7 @@ export async function writeUnconfined(dir: RunDir, reason: string): Promise<void
 export function readUnconfined(dir: RunDir): string | null {
   if (confinedUser(dir) !== null) return null;
   if (existsSync(join(dir.path, "booted"))) return "it is a runner, whose programs may need root";
-  return (
-    readReason(dir, unconfinedFile) ??
-    "it was started below level 7; from that level on, a restart or a live move confines it"
-  );
+  return readReason(dir, unconfinedFile) ?? "an earlier release has started it; a restart or a live move confines it";
 }
 
 function readReason(dir: RunDir, file: string): string | null {

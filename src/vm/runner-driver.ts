@@ -27,7 +27,7 @@ import { inScope } from "./vm-scope.ts";
 
 export interface RunnerDriverOptions {
   /** Whether a VM that starts now gets a scope under systemd. Default: no. */
-  readonly hasScopes?: (() => boolean) | undefined;
+  readonly hasScopes?: boolean;
   /** Contains a directory, or a link to one, with the name of each image. */
   readonly runnersDirectory: string;
 }
@@ -42,7 +42,7 @@ export function runnerDriver({ runnersDirectory, hasScopes }: RunnerDriverOption
     },
     async prepare(spec, uuid, dir) {
       const command = await prepare(runnersDirectory, spec, uuid, dir);
-      return hasScopes?.() === true ? inScope(command, spec, uuid) : command;
+      return hasScopes === true ? inScope(command, spec, uuid) : command;
     },
     control: (identity, dir) => runnerControl(identity, dir),
     // A VM that ended after a request to stop has obeyed it, unless its exit code shows an error.

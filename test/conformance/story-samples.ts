@@ -12,7 +12,7 @@ import { recordedStories } from "../proofs/verify/blind-spots/honest-runs.ts";
 
 const chosen = process.argv.slice(2);
 for (const [name, story] of Object.entries(stories)) {
-  if (chosen.length > 0 && !chosen.includes(name)) continue;
+  if ("recorded" in story || (chosen.length > 0 && !chosen.includes(name))) continue;
   rmSync(join(recordedStories, name), { recursive: true, force: true });
   for (const [node, lines] of play(story)) {
     const directory = join(recordedStories, name, node);

@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { machineObstacle } from "../../src/vm/confinement/confinement-support.ts";
 import { formerBuild, level6Commit } from "../upgrade/former-build.ts";
 import { countingDisk, countsOn } from "./boot-disk.ts";
-import { readyLeader } from "./cluster-level.ts";
+import { readyLeader, replaceAll } from "./cluster-level.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { asQemu, asUserOf, expectConfined, userOf } from "./confined-process.ts";
 import { eventually } from "./eventually.ts";
@@ -47,9 +47,9 @@ async function expectCounting(name: string, ...nodes: readonly TestNode[]): Prom
   }
 }
 
-const step = story("VMs are confined from level 7 on", { skip: reason !== undefined });
+const step = story("VMs are confined", { skip: reason !== undefined });
 
-step("below level 7, VMs and copies keep root, and the status says so", async () => {
+step("the VMs of 0.3.0 keep root through an upgrade, and the status says so", async () => {
   const options = withTestMonitor(run.directory);
   cluster = await run.cluster(2, { ...steadyVms, program: former });
   [n1, n2] = cluster.nodes as [TestNode, TestNode];
@@ -57,18 +57,16 @@ step("below level 7, VMs and copies keep root, and the status says so", async ()
   writeFileSync(join(run.directory, "counting.raw"), countingDisk());
   await n1.json(["image", "import", join(run.directory, "counting.raw"), "--name", "counting", "--memory", "32"]);
   await create("old");
-  for (const node of cluster.nodes) {
-    node.launchOptions = options;
-    await node.restart();
-  }
+  await replaceAll(cluster, options);
+  expect(userOf(await pidOf("old"))).toBe(0);
   await create("db", "--replicas", "2", "--failover", "lease");
   await inSync("db");
-  const pids = [await pidOf("old"), await pidOf("db"), ...serversOn(n2).map(({ pid }) => pid)];
-  expect(pids.map(userOf)).toEqual([0, 0, 0]);
-  expect(succeeded(await n2.cli(["vm", "status", "old"])).stdout).toMatch(/unconfined +it was started below level 7/);
+  expect(succeeded(await n2.cli(["vm", "status", "old"])).stdout).toMatch(
+    /unconfined +an earlier release has started it/,
+  );
 });
 
-step("a live move confines a VM of the former release, and a restart another one", async () => {
+step("a live move confines a VM of the former release, and a restart keeps another one confined", async () => {
   await (await readyLeader(cluster)).json(["cluster", "upgrade", "--finish"]);
   await n1.json(["vm", "migrate", "old", "--live", "--to", "n2", ...waits]);
   await n1.json(["vm", "migrate", "old", "--live", "--to", "n1", ...waits]);

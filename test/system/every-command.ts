@@ -3,8 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { level1Commit } from "../upgrade/former-build.ts";
-import { newestLevel } from "../../src/machine/model/level.ts";
+import { newestLevel, workingLevel } from "../../src/machine/model/level.ts";
 import { registry } from "../../src/program/registry.ts";
 import { readCompressed } from "../upgrade/golden-log.ts";
 import { type Fields, fieldsOf, missingFields } from "../upgrade/json-fields.ts";
@@ -17,11 +16,7 @@ import type { TestNode } from "./test-node.ts";
 import { examples } from "../command-rows.ts";
 
 /** Returns the commands in an order in which each can succeed, with the expected properties of their JSON. */
-async function successes(
-  cluster: Cluster,
-  directory: string,
-  without: readonly string[],
-): Promise<readonly (readonly [string, Json])[]> {
+async function successes(cluster: Cluster, directory: string): Promise<readonly (readonly [string, Json])[]> {
   const [n1, n2] = cluster.nodes;
   const { token } = await n1!.json(["cluster", "token", "n3"]);
   const { token: another } = await n1!.json(["cluster", "token", "n4"]);
@@ -29,10 +24,8 @@ async function successes(
   const n4 = await cluster.make("n4");
   for (const node of [n3, n4]) node.launchOptions = n1!.launchOptions;
   await Promise.all([n3.start(), n4.start()]);
-  const isNew = !isOfFirstRelease(cluster);
-  const userToken = isNew ? (await n1!.json(["user", "add", "ci", "--role", "viewer"])).token : "";
-  const hasApi = isNew && !without.includes("user:revoke");
-  const apiTokenId = hasApi ? (await n1!.json(["user", "token", "ci", "--api"])).id : "";
+  const userToken = (await n1!.json(["user", "add", "ci", "--role", "viewer"])).token;
+  const apiTokenId = (await n1!.json(["user", "token", "ci", "--api"])).id;
   const backup = join(directory, "backup");
   const batch = join(directory, "batch.jsonl");
   writeFileSync(batch, '{"op":"put","key":"/c","value":"1"}\n{"op":"delete","key":"/c"}\n');
@@ -58,13 +51,20 @@ async function successes(
     ["cluster wait --formed 3 --leader --caught-up", { peers: expect.any(Array) }],
     ["cluster members", { members: expect.any(Array) }],
     ["cluster health", { health: "healthy", peers: expect.any(Array) }],
-    ["cluster upgrade", { level: isNew ? newestLevel : 1, complete: true, members: expect.any(Array) }],
-    ["cluster verify", { on: isNew }],
-    ["cluster voters", { wanted: isNew ? 5 : null, voters: ["n1", "n2", "n3"], learners: [] }],
-    ...(isNew ? voterCommands : []),
+    [
+      "cluster upgrade",
+      {
+        level: n1!.launchOptions.program === undefined ? newestLevel : workingLevel,
+        complete: true,
+        members: expect.any(Array),
+      },
+    ],
+    ["cluster verify", { on: true }],
+    ["cluster voters", { wanted: 5, voters: ["n1", "n2", "n3"], learners: [] }],
+    ...voterCommands,
     ["cluster shards", { count: 0, shards: [] }],
     ["top", { machines: expect.any(Array), vms: [] }],
-    ...(isNew ? maintenanceCommands : []),
+    ...maintenanceCommands,
     ["cluster prefer n1", { nodeId: n1!.id }],
     ["cluster prefer --none", { nodeId: null }],
     [`cluster backup ${backup}`, { file: backup, group: "meta" }],
@@ -86,7 +86,7 @@ async function successes(
     ["kv cas /a 2 --if-version 1", { version: 2 }],
     ["kv put-if-absent /b 1", { version: 1 }],
     ["kv ls /", { items: [{ key: "/a" }, { key: "/b" }] }],
-    ...(isNew ? ([["kv limit 1GiB", { keys: 2, limitBytes: 2 ** 30 }]] as const) : []),
+    ["kv limit 1GiB", { keys: 2, limitBytes: 2 ** 30 }],
     ["kv delete /b", { key: "/b" }],
     [`kv batch ${batch}`, { written: true }],
     ["kv watch / --since 1", [{ changes: [{ key: "/a" }] }, {}, {}, {}, { progress: true }]],
@@ -99,16 +99,11 @@ async function successes(
     ["vm create web --driver process --wait", { vm: { observed: "running" } }],
     ["worker status n1 --consistent", { vms: 1, reservations: [{ vm: "web", state: "confirmed" }] }],
     ["vm logs web --tail 1", expect.anything()],
-    ...examples.filter((one) => isNew || !one.isNew).map(({ line, json }) => [line, json] as const),
+    ...examples.map(({ line, json }) => [line, json] as const),
     ["export", { vms: { web: { driver: "process", memory: "128MiB" } }, services: {} }],
-    // Programs without `inventory` lack this flag, too.
-    ...(without.includes("inventory")
-      ? []
-      : ([
-          ["export --all", { projects: {}, networks: {}, vms: { web: { driver: "process" } }, schedules: {} }],
-        ] as const)),
+    ["export --all", { projects: {}, networks: {}, vms: { web: { driver: "process" } }, schedules: {} }],
     ["vm exec web -- echo said", { code: 0, stdout: "said\n", stderr: "" }],
-    ...(isNew ? diskCommands(directory) : []),
+    ...diskCommands(directory),
     ["vm pause web --wait", { vm: { observed: "paused" } }],
     ["vm resume web --wait", { vm: { observed: "running" } }],
     ["vm restart web --wait", { vm: { observed: "running" } }],
@@ -138,7 +133,7 @@ async function successes(
     ["task remove long --wait", { name: "long", task: null }],
     ["vm migrate web --to n2 --wait", { vm: { ownerId: n2!.id } }],
     ["worker drain n2 --monitor", { worker: { admin: "drained" } }],
-    ...(isNew ? ([["cluster balance", { moves: [], moved: 0 }]] as const) : []),
+    ["cluster balance", { moves: [], moved: 0 }],
     ["worker undrain n2", { worker: { admin: "active" } }],
     ["worker remove n2", { worker: null }],
     ["vm kill web --wait", { vm: { observed: "stopped" } }],
@@ -149,39 +144,34 @@ async function successes(
     [`cluster transfer ${n2!.name}`, { leaderId: n2!.id }],
     [`cluster join ${n1!.address} --learner --token ${another} --addr ${n4.address}`, { nodeId: n4.id }],
     ["cluster replace n3 --with n4", { leaving: ["n3"], entering: ["n4"] }],
-    // Clusters of the first release have no keys.
-    ...(isNew
-      ? ([
-          ["cluster secure", { without: [] }],
-          ["user add anna --role viewer", { name: "anna", token: expect.any(String), expiresAt: expect.any(String) }],
-          ["user token anna", { name: "anna", token: expect.any(String) }],
-          ["cluster web", { isOn: false, port: 8443, servers: [] }],
-          ["user tokens", { tokens: [{ name: "ci", id: apiTokenId, role: "viewer" }] }],
-          [`user revoke ci ${apiTokenId}`, { name: "ci", id: apiTokenId }],
-          ["user set anna --role operator", { name: "anna", role: "operator", changed: true }],
-          ["user list --filter name=anna", { users: [{ name: "anna", role: "operator", keys: [], invited: true }] }],
-          ["notify add ops --webhook http://127.0.0.1:1/", { name: "ops", changed: true }],
-          ["notify list", { targets: [{ name: "ops", kind: "webhook" }], incidents: [] }],
-          ["notify remove ops", { name: "ops" }],
-          ["project create shop --cpus 4", { name: "shop", limits: { cpus: 4, vms: null } }],
-          ["project set shop --cpus none --memory 1GiB", { changed: true, limits: { cpus: null, memoryMib: 1024 } }],
-          ["project list", { projects: [{ name: "shop", used: { vms: 0 } }] }],
-          ["project delete shop", { name: "shop", changed: true }],
-          [`pool add fast ${directory} --size 1GiB`, { name: "fast", worker: "n1", sizeMib: 1024 }],
-          ["pool list", { pools: [{ name: "default" }, { name: "fast", state: "available" }] }],
-          ["pool remove fast", { name: "fast", worker: "n1" }],
-          ["network create lan", { name: "lan", range: "10.100.0.0/16", encrypted: false, vms: 0 }],
-          ["network list", { networks: [{ name: "lan", addresses: 32_766 }] }],
-          ["network status lan", { name: "lan", isHealthy: true, workers: [] }],
-          ["network delete lan", { name: "lan" }],
-          ["user remove anna", { name: "anna" }],
-          [`login ${n1!.address} --token ${userToken} --context here`, { context: "here", user: "ci", role: "viewer" }],
-          ["context list", { contexts: [{ name: "here", user: "ci" }] }],
-          ["context remove here", { name: "here" }],
-          ["cluster rotate-ca", { finished: false }],
-          ["cluster rotate-ca --finish", { finished: true }],
-        ] as const)
-      : []),
+    ["cluster secure", { without: [] }],
+    ["user add anna --role viewer", { name: "anna", token: expect.any(String), expiresAt: expect.any(String) }],
+    ["user token anna", { name: "anna", token: expect.any(String) }],
+    ["cluster web", { isOn: false, port: 8443, servers: [] }],
+    ["user tokens", { tokens: [{ name: "ci", id: apiTokenId, role: "viewer" }] }],
+    [`user revoke ci ${apiTokenId}`, { name: "ci", id: apiTokenId }],
+    ["user set anna --role operator", { name: "anna", role: "operator", changed: true }],
+    ["user list --filter name=anna", { users: [{ name: "anna", role: "operator", keys: [], invited: true }] }],
+    ["notify add ops --webhook http://127.0.0.1:1/", { name: "ops", changed: true }],
+    ["notify list", { targets: [{ name: "ops", kind: "webhook" }], incidents: [] }],
+    ["notify remove ops", { name: "ops" }],
+    ["project create shop --cpus 4", { name: "shop", limits: { cpus: 4, vms: null } }],
+    ["project set shop --cpus none --memory 1GiB", { changed: true, limits: { cpus: null, memoryMib: 1024 } }],
+    ["project list", { projects: [{ name: "shop", used: { vms: 0 } }] }],
+    ["project delete shop", { name: "shop", changed: true }],
+    [`pool add fast ${directory} --size 1GiB`, { name: "fast", worker: "n1", sizeMib: 1024 }],
+    ["pool list", { pools: [{ name: "default" }, { name: "fast", state: "available" }] }],
+    ["pool remove fast", { name: "fast", worker: "n1" }],
+    ["network create lan", { name: "lan", range: "10.100.0.0/16", encrypted: false, vms: 0 }],
+    ["network list", { networks: [{ name: "lan", addresses: 32_766 }] }],
+    ["network status lan", { name: "lan", isHealthy: true, workers: [] }],
+    ["network delete lan", { name: "lan" }],
+    ["user remove anna", { name: "anna" }],
+    [`login ${n1!.address} --token ${userToken} --context here`, { context: "here", user: "ci", role: "viewer" }],
+    ["context list", { contexts: [{ name: "here", user: "ci" }] }],
+    ["context remove here", { name: "here" }],
+    ["cluster rotate-ca", { finished: false }],
+    ["cluster rotate-ca --finish", { finished: true }],
     ["cluster remove n4", { nodeId: n4.id }],
     [`trace show ${n1!.traces} --limit 1`, { event: expect.any(String) }],
     [`node start --id solo --data-dir ${solo} --listen ${background.slice(7)} --daemon`, { name: "solo" }],
@@ -215,7 +205,6 @@ function clusterFile(directory: string): string {
   return file;
 }
 
-/** Commands that daemons of the first release do not know. */
 const voterCommands: readonly (readonly [string, Json])[] = [
   ["node config", { file: null, settings: expect.any(Array) }],
   ["node reload", { file: null, changes: [], certificatesChanged: false }],
@@ -224,7 +213,6 @@ const voterCommands: readonly (readonly [string, Json])[] = [
   ["cluster voters 5", { wanted: 5, held: false }],
 ];
 
-/** Commands that daemons of the first release do not know. */
 const diskCommands = (directory: string): readonly (readonly [string, Json])[] => [
   ["volume list", { volumes: [] }],
   ["volume acknowledge web", { damages: [] }],
@@ -262,75 +250,20 @@ const maintenanceCommands = [
   ["cluster startup", { phase: "running", warnings: [] }],
 ] as const;
 
-/** The same commands with daemons of the first release. */
-const unknownToFormer = (directory: string): readonly (readonly [string, number, string])[] => [
-  ...["failover", "guest-access", "web", "maintain --status", "balance", "shutdown --yes", "startup", "validate"].map(
-    (it) => [`cluster ${it}`, 1, "NOT_IMPLEMENTED"] as const,
-  ),
-  ...["add ops --webhook http://127.0.0.1:1/", "list", "remove ops", "test ops"].map(
-    (it) => [`notify ${it}`, 1, "NOT_IMPLEMENTED"] as const,
-  ),
-  ["node config", 1, "NOT_IMPLEMENTED"],
-  ["node reload", 1, "NOT_IMPLEMENTED"],
-  ["kv limit 1GiB", 1, "NOT_IMPLEMENTED"],
-  ["cluster shards 1", 1, "NOT_IMPLEMENTED"],
-  ["volume list", 1, "NOT_IMPLEMENTED"],
-  [`apply ${clusterFile(directory)}`, 1, "NOT_IMPLEMENTED"],
-  ["volume forget web n1", 1, "NOT_IMPLEMENTED"],
-  ["volume acknowledge web", 1, "NOT_IMPLEMENTED"],
-  ["volume import web n1", 1, "NOT_IMPLEMENTED"],
-  ["vm resize web --disk 20", 1, "NOT_IMPLEMENTED"],
-  ["volume create web data --size 1", 1, "NOT_IMPLEMENTED"],
-  ...["attach", "detach", "delete"].map((verb) => [`volume ${verb} web data`, 1, "NOT_IMPLEMENTED"] as const),
-  ["vm vnc web", 1, "NOT_IMPLEMENTED"],
-  ["vm set web --cpus 2", 1, "NOT_IMPLEMENTED"],
-  ["vm rename web renamed", 1, "NOT_IMPLEMENTED"],
-  ["vm clone web cloned", 1, "NOT_IMPLEMENTED"],
-  ...["create shop", "set shop --vms 1", "list", "delete shop"].map(
-    (it) => [`project ${it}`, 1, "NOT_IMPLEMENTED"] as const,
-  ),
-  ...[`add fast ${directory}`, "list", "remove fast", "confirm fast"].map(
-    (it) => [`pool ${it}`, 1, "NOT_IMPLEMENTED"] as const,
-  ),
-  ...["create lan", "list", "status lan", "delete lan"].map((it) => [`network ${it}`, 1, "NOT_IMPLEMENTED"] as const),
-  ...[
-    `schedule daily --vms all --at 02:00 --to ${directory}`,
-    "run daily",
-    "list",
-    "test",
-    "files web",
-    "prune daily",
-    "remove daily",
-  ].map((it) => [`backup ${it}`, 1, "NOT_IMPLEMENTED"] as const),
-  ["user list", 1, "NOT_IMPLEMENTED"],
-  ["user tokens", 1, "NOT_IMPLEMENTED"],
-  ...examples.filter(({ isNew }) => isNew).map(({ line }) => [line, 1, "NOT_IMPLEMENTED"] as const),
-  ["snapshot list web", 1, "NOT_IMPLEMENTED"],
-  ...snapshotChanges.map((command) => [command, 1, "NOT_IMPLEMENTED"] as const),
-  [`vm backup web ${join(directory, "web.vmbackup")}`, 1, "NOT_IMPLEMENTED"],
-  [`vm export web ${join(directory, "web.vm")}`, 1, "NOT_IMPLEMENTED"],
-  // No file was written.
-  [`vm restore ${join(directory, "web.vmbackup")}`, 3, "NOT_FOUND"],
-  [`vm import ${join(directory, "web.vm")}`, 3, "NOT_FOUND"],
-];
-
 /** Returns commands that must fail afterwards, with exit status and code. */
-function refusals(cluster: Cluster, directory: string): readonly (readonly [string, number, string])[] {
-  const isFormer = isOfFirstRelease(cluster);
+function refusals(directory: string): readonly (readonly [string, number, string])[] {
   return [
-    ...(isFormer
-      ? unknownToFormer(directory)
-      : [
-          "volume forget web n1",
-          "volume import web n1",
-          "volume create nothing data --size 1",
-          ...["attach", "detach", "delete"].map((verb) => `volume ${verb} nothing data`),
-          "vm vnc nothing",
-          "pool confirm nothing",
-          "notify test nothing",
-          "vm resize nothing --disk 20",
-          ...snapshotChanges,
-        ].map((command) => [command, 3, "NOT_FOUND"] as const)),
+    ...[
+      "volume forget web n1",
+      "volume import web n1",
+      "volume create nothing data --size 1",
+      ...["attach", "detach", "delete"].map((verb) => `volume ${verb} nothing data`),
+      "vm vnc nothing",
+      "pool confirm nothing",
+      "notify test nothing",
+      "vm resize nothing --disk 20",
+      ...snapshotChanges,
+    ].map((command) => [command, 3, "NOT_FOUND"] as const),
     // The first command needs a terminal, the second a lost quorum. Neither exists here.
     ["vm console web", 2, "INVALID_ARGUMENT"],
     [`cluster recover --data-dir ${join(directory, "solo")} --yes`, 6, "WRONG_STATE"],
@@ -349,12 +282,12 @@ function refusals(cluster: Cluster, directory: string): readonly (readonly [stri
 export type Answers = Readonly<Record<string, Fields>>;
 
 /**
- * The answers of the first release. `npm run upgrades` compares them with the current ones, and writes the file if it
+ * The answers of 0.6.0. `npm run upgrades` compares them with the current ones, and writes the file if it
  * is missing.
  */
-export const formerAnswersFile = new URL("../upgrade/dafe35a-answers.json.br", import.meta.url);
+export const formerAnswersFile = new URL("../upgrade/7072aec3-answers.json.br", import.meta.url);
 
-/** Returns the fields of the first release that `answers` lacks or has with another type. */
+/** Returns the fields of 0.6.0 that `answers` lacks or has with another type. */
 export function missingAnswers(answers: Answers): readonly string[] {
   const former = JSON.parse(readCompressed(formerAnswersFile)) as Answers;
   return differences(former, answers);
@@ -413,28 +346,21 @@ export async function runEveryCommand(cluster: Cluster, options: EveryCommandOpt
         .slice(0, wordsOfVerb(command.split(" ")))
         .join(":"),
     );
-  for (const [command, expected] of (await successes(cluster, directory, without)).filter(isGiven)) {
+  for (const [command, expected] of (await successes(cluster, directory)).filter(isGiven)) {
     let outcome = await give(command);
     while (outcome.status === noLeader) {
       await cluster.leader();
       outcome = await give(command);
     }
-    // The cluster has no worker yet. Former releases took a run without a guest for a success.
-    const isIncomplete = command === "cluster validate" && program === undefined;
+    // The cluster has no worker yet.
+    const isIncomplete = command === "cluster validate";
     if (isIncomplete) expect(outcome).toMatchObject({ status: 5, json: { ok: false, outcome: "incomplete" } });
     const { json, stdout } = isIncomplete ? outcome : succeeded(outcome);
     expect(json, `${command}\n${stdout}`).toMatchObject(expected);
   }
-  for (const [command, exit, code] of refusals(cluster, directory).filter(isGiven))
+  for (const [command, exit, code] of refusals(directory).filter(isGiven))
     expectRefusal(await give(command), exit, code);
-  // The commands of the first release have this flag, but refuse the name of a network themselves.
-  if (isOfFirstRelease(cluster) && program === undefined)
-    expectRefusal(await give("vm create connected --network lan"), 1, "NOT_IMPLEMENTED");
   return Object.fromEntries([...answers].map(([id, values]) => [id, fieldsOf(values)]));
-}
-
-function isOfFirstRelease(cluster: Cluster): boolean {
-  return cluster.node("n1").launchOptions.program?.endsWith(level1Commit) === true;
 }
 
 /** `vm list` has two words, `verify` has one. */

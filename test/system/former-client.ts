@@ -42,13 +42,6 @@ export class FormerClient {
     );
   }
 
-  /** All methods in the file, such as `Kv.Put`. */
-  get methods(): readonly string[] {
-    return Object.entries(this.#services)
-      .flatMap(([service, { service: methods }]) => Object.keys(methods).map((method) => `${service}.${method}`))
-      .sort();
-  }
-
   /** The codes of all calls in order, and the fields of all answers, by method. */
   get answers(): Readonly<Record<string, { readonly codes: readonly string[]; readonly fields: Fields }>> {
     return Object.fromEntries(

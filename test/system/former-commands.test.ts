@@ -1,5 +1,5 @@
 /**
- * Runs the commands of the first release with current daemons, and current commands with daemons of the first release.
+ * Runs the commands of 0.6.0 with current daemons, and current commands with daemons of 0.6.0.
  * Each must succeed or fail as before, and its JSON must have all former fields. output.test.ts runs current commands
  * with current daemons.
  */
@@ -8,7 +8,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { registry } from "../../src/program/registry.ts";
-import { formerBuild, level4Commit } from "../upgrade/former-build.ts";
+import { formerBuild } from "../upgrade/former-build.ts";
 import { readCompressed, writeCompressed } from "../upgrade/golden-log.ts";
 import { steadyLeader } from "./cluster.ts";
 import { type Answers, differences, formerAnswersFile, missingAnswers, runEveryCommand } from "./every-command.ts";
@@ -22,7 +22,7 @@ const isSkipped = missing !== undefined;
 
 const formerCommands =
   // Not a skip: without that release, the tests that use this list are skipped.
-  former === "" ? {} : ((await import(join(former, "dist/commands/registry.js"))) as { registry: object }).registry;
+  former === "" ? {} : ((await import(join(former, "dist/program/registry.js"))) as { registry: object }).registry;
 const newCommands = Object.keys(registry).filter((id) => !Object.hasOwn(formerCommands, id));
 /** Commands that need no daemon and read files of their own program; `web` also runs until it is interrupted. */
 const withoutDaemon = [
@@ -35,20 +35,6 @@ const withoutDaemon = [
   "trace:export",
   "verify",
   "web",
-];
-
-/** Commands for clusters with keys, which the first release does not have. */
-const withKeys = [
-  "cluster:rotate-ca",
-  "cluster:secure",
-  "context:list",
-  "context:remove",
-  "login",
-  "user:add",
-  "user:remove",
-  "user:revoke",
-  "user:set",
-  "user:token",
 ];
 
 interface Programs {
@@ -64,7 +50,7 @@ interface Programs {
 async function answersOf(name: string, { commands, daemons, without = withoutDaemon }: Programs): Promise<Answers> {
   const directory = join(run.directory, name);
   mkdirSync(directory);
-  const cluster = await run.cluster(2, daemons === undefined ? steadyLeader : { program: daemons });
+  const cluster = await run.cluster(2, daemons === undefined ? steadyLeader : { ...steadyLeader, program: daemons });
   const answers = await runEveryCommand(cluster, {
     directory,
     program: commands,
@@ -80,7 +66,7 @@ const idsIn = (commands: object): readonly string[] =>
     .filter((id) => !withoutDaemon.includes(id))
     .sort();
 
-test.skipIf(isSkipped)(`commands of the first release work with present daemons${reason}`, async () => {
+test.skipIf(isSkipped)(`commands of 0.6.0 work with present daemons${reason}`, async () => {
   // These commands need no daemon either. They refuse backups and traces of a cluster at a later level.
   const refusing = ["cluster:restore", "trace:show"];
   const answers = await answersOf("former-commands", { commands: former, without: [...withoutDaemon, ...refusing] });
@@ -88,13 +74,13 @@ test.skipIf(isSkipped)(`commands of the first release work with present daemons$
   expect(missingAnswers(answers)).toEqual([]);
 });
 
-test.skipIf(isSkipped)(`present commands work with daemons of the first release${reason}`, async () => {
-  const answers = await answersOf("former-daemons", { daemons: former });
-  expect(idsIn(answers)).toEqual(idsIn(registry).filter((id) => !withKeys.includes(id)));
+test.skipIf(isSkipped)(`present commands work with daemons of 0.6.0${reason}`, async () => {
+  const answers = await answersOf("former-daemons", { daemons: former, without: [...withoutDaemon, ...newCommands] });
+  expect(idsIn(answers)).toEqual(idsIn(formerCommands));
   expect(missingAnswers(answers)).toEqual([]);
 });
 
-test.skipIf(isSkipped)(`the recorded answers are those of the first release${reason}`, async () => {
+test.skipIf(isSkipped)(`the recorded answers are those of 0.6.0${reason}`, async () => {
   const answers = await answersOf("former-both", { commands: former, daemons: former, without: ["demo"] });
   if (!existsSync(formerAnswersFile)) {
     const lines = Object.entries(answers).map(([id, fields]) => `${JSON.stringify(id)}: ${JSON.stringify(fields)}`);
@@ -103,22 +89,3 @@ test.skipIf(isSkipped)(`the recorded answers are those of the first release${rea
   expect(missingAnswers(answers)).toEqual([]);
   expect(differences(answers, JSON.parse(readCompressed(formerAnswersFile)) as Answers)).toEqual([]);
 });
-
-test.skipIf(isSkipped)(
-  `answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`,
-  async () => {
-    const { directory: last = "" } = await formerBuild(level4Commit);
-    const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;
-    const without = [...withoutDaemon, ...Object.keys(registry).filter((id) => !Object.hasOwn(known, id))];
-    // Its commands refuse backups and traces of a cluster at a later level, and its daemons report their own level.
-    const refusing = ["cluster:restore", "cluster:upgrade", "trace:show"];
-    const before = await answersOf("last-both", {
-      commands: last,
-      daemons: last,
-      without: [...without, "cluster:upgrade"],
-    });
-    const mixed = await answersOf("last-commands", { commands: last, without: [...without, ...refusing] });
-    const present = await answersOf("present-both", { without });
-    expect([...differences(before, mixed), ...differences(before, present)]).toEqual([]);
-  },
-);

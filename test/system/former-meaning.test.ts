@@ -12,14 +12,7 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../src/program/program.ts";
 import { effectOf, type Topic } from "../upgrade/cluster-effects.ts";
-import {
-  formerBuild,
-  level5Commit,
-  level6Commit,
-  level7Commit,
-  level8Commit,
-  level9Commit,
-} from "../upgrade/former-build.ts";
+import { formerBuild } from "../upgrade/former-build.ts";
 import { recordedCommands } from "../upgrade/recorded-commands.ts";
 import { type Call, largeWorker, notReplayed, recordedRequests } from "../upgrade/recorded-requests.ts";
 import { variantsOf } from "../upgrade/request-variants.ts";
@@ -29,11 +22,8 @@ import { type Json, programUnderTest } from "./program.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
-const { directory: former = "", missing } = await formerBuild(level6Commit);
+const { directory: former = "", missing } = await formerBuild();
 const reason = missing === undefined ? "" : `: skipped, ${missing}`;
-const seventh = await formerBuild(level7Commit);
-const eighth = await formerBuild(level8Commit);
-const ninth = await formerBuild(level9Commit);
 const protoFile = join(former, "src/transport/blixard.proto");
 
 const mailServer = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
@@ -41,7 +31,7 @@ await once(mailServer, "listening");
 afterAll(() => void mailServer.close());
 const smtpServer = `smtp://127.0.0.1:${(mailServer.address() as AddressInfo).port}`;
 
-/** The releases disagree about this request: `5e49073e` keeps the other sizes, and the others reset them. */
+/** A zero in this request resets the other sizes. */
 const zeroCpus = 'Worker.Register (0), {"cpus":0,"memoryMib":512}';
 
 /** The outcome and the effect of each request or command, by its title. */
@@ -113,7 +103,7 @@ async function withoutOutput(work: () => Promise<number>): Promise<number> {
   }
 }
 
-test.skipIf(missing !== undefined)(`each change of ${level6Commit} is replayed, or has a reason${reason}`, () => {
+test.skipIf(missing !== undefined)(`each change of 0.6.0 is replayed, or has a reason${reason}`, () => {
   const proto = readFileSync(protoFile, "utf8");
   const withId = [...proto.matchAll(/^message (\w+) \{[^}]*\bRequestId request\b/gm)].map(([, name]) => name);
   const changes = [...proto.matchAll(/^service (\w+) \{(.*?)^\}/gms)].flatMap(([, service, calls = ""]) =>
@@ -126,24 +116,16 @@ test.skipIf(missing !== undefined)(`each change of ${level6Commit} is replayed, 
 });
 
 test.skipIf(missing !== undefined)(
-  `requests of ${level6Commit} keep their effects, also with zeros and missing fields${reason}`,
+  `requests of 0.6.0 keep their effects, also with zeros and missing fields${reason}`,
   async () => {
-    const [before, atSeventh, atEighth, atNinth, pinned] = await Promise.all([
-      replayRequests(former),
-      replayRequests(seventh.directory!),
-      replayRequests(eighth.directory!),
-      replayRequests(ninth.directory!),
-      replayRequests(),
-    ]);
+    const [before, pinned] = await Promise.all([replayRequests(former), replayRequests()]);
     // The one change, which is in the changelog: a VM with a disk is pinned also if the API creates it.
     const unpinned = (effects: Effects): Effects =>
       JSON.parse(JSON.stringify(effects), (key, it) => (key === "failover" && it === "never" ? undefined : it));
     const present = unpinned(pinned);
-    for (const earlier of [before, atSeventh, atEighth, atNinth]) {
-      expect(present).toEqual(unpinned(earlier));
-      // No pin is lost.
-      expect(pinned).toMatchObject(JSON.parse(JSON.stringify(earlier)));
-    }
+    expect(present).toEqual(unpinned(before));
+    // No pin is lost.
+    expect(pinned).toMatchObject(JSON.parse(JSON.stringify(before)));
     expect(present[zeroCpus].effect).toMatchObject({ memoryMib: 512, diskMib: "of the machine" });
     // A request that is refused in all variants would compare nothing.
     const methodOf = (title: string): string => title.split(",")[0]!;
@@ -153,21 +135,10 @@ test.skipIf(missing !== undefined)(
 );
 
 test.skipIf(missing !== undefined)(
-  `commands of ${level6Commit} keep their effects, with the former command line and with the present one${reason}`,
+  `commands of 0.6.0 keep their effects, with the former command line and with the present one${reason}`,
   async () => {
     const before = await replayCommands(former, former);
     expect(await replayCommands(former)).toEqual(before);
-    expect(await replayCommands(seventh.directory!)).toEqual(before);
-    expect(await replayCommands(eighth.directory!)).toEqual(before);
-    expect(await replayCommands(ninth.directory!)).toEqual(before);
     expect(await replayCommands(programUnderTest)).toEqual(before);
-  },
-);
-
-test.skipIf(missing !== undefined)(
-  `the replay finds the zero that ${level5Commit} reads otherwise${reason}`,
-  async () => {
-    const effects = await replayRequests((await formerBuild(level5Commit)).directory, "Worker.Register");
-    expect(effects[zeroCpus].effect).toMatchObject({ ...largeWorker, memoryMib: 512 });
   },
 );

@@ -294,7 +294,7 @@ describe.skipIf(missing !== null)(`a paused guest${missing === null ? "" : `: sk
       const answer = ask.apply(this, call);
       return call[0] === "stop" ? new Promise(() => {}) : answer;
     });
-    link.onGrowth = ({ relink }) => relink({ since } as never).then(() => true);
+    link.onGrowth = ({ relink }) => relink({ since } as never);
     void link.enlarge(2 * bytes, async () => {});
     await guest.recorded('"STOP"');
     spy.mockRestore();

@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { freezeLevel } from "../../src/machine/model/level.ts";
-import { startDaemon } from "../../src/node/daemon.ts";
+import { formerBuild, level8Commit } from "../upgrade/former-build.ts";
+import { replaceAll } from "./cluster-level.ts";
 import { continues, journalDisk, journalOn } from "./boot-disk.ts";
 import { FailingOwners } from "./ceph-failover.ts";
 import { eventsIn, roundsIn } from "./ceph-vm.ts";
@@ -134,15 +134,12 @@ describe.skipIf(missingForFreezer() !== null)("with a freezer (needs root)", () 
     expect(count(leader, "ExpireLease")).toBe(0);
   });
 
-  test("the raise to level 10 makes a cluster freeze, and names the guests that are still killed", async () => {
-    const cluster = await run.cluster(0);
-    const node = await cluster.make("n1");
-    const { name, address: listen, dataDir } = node;
-    const older = await startDaemon({ name, listen, dataDir, logLevel: "error", newestLevel: freezeLevel - 1 });
-    await give(node, "cluster init");
-    await older.stop();
-    node.launchOptions = steadyVms;
-    await node.start();
+  test("the raise to level 10 makes a cluster freeze, and names the guests that are still killed", async ({ skip }) => {
+    const { directory: program = "", missing } = await formerBuild(level8Commit);
+    skip(missing !== undefined, missing);
+    const cluster = await run.cluster(1, { program });
+    const node = cluster.any;
+    await replaceAll(cluster, steadyVms);
     await cluster.work("--cpus", "4", "--memory", "512", "--disk", "256");
     for (const more of ["old --wait", "restarted --wait", "pinned --failover never --wait", "idle --no-start"])
       await give(node, `vm create ${more} --driver process`);

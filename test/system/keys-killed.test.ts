@@ -7,9 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { credentialLevel } from "../../src/machine/model/level.ts";
-import { startDaemon } from "../../src/node/daemon.ts";
-import { connectClient } from "../../src/transport/client.ts";
+import { formWithoutKeys, replaceAll } from "./cluster-level.ts";
 import type { Cluster } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { useRun } from "./run.ts";
@@ -18,29 +16,10 @@ import { WriteStream } from "./write-stream.ts";
 
 const run = useRun();
 const killer = fileURLToPath(new URL("kill-at-key-file.mjs", import.meta.url));
-const names = ["n1", "n2", "n3"] as const;
 
-/** Forms a cluster without keys, as older programs do, and starts its daemons in processes of their own. */
 async function olderCluster(): Promise<Cluster> {
-  const cluster = await run.cluster(0);
-  const nodes = [];
-  for (const name of names) nodes.push(await cluster.make(name));
-  const daemons = await Promise.all(
-    nodes.map(({ name, address, dataDir }) =>
-      startDaemon({ name, listen: address, dataDir, logLevel: "error", newestLevel: credentialLevel - 1 }),
-    ),
-  );
-  const [first, ...others] = nodes.map(({ address }) => connectClient(address, { timeoutMs: 60_000 }));
-  await first!.cluster.initialize({});
-  for (const [at, other] of others.entries()) {
-    const request = { client: "test", sequence: at + 1, acknowledged: 1 };
-    const { token } = await first!.cluster.createToken({ request, name: names[at + 1]! });
-    await other.cluster.joinCluster({ seedAddress: nodes[0]!.address, token });
-  }
-  for (const client of [first!, ...others]) client.close();
-  await Promise.all(daemons.map((daemon) => daemon.stop()));
-  for (const node of nodes) node.launchOptions = { environment: { NODE_OPTIONS: `--import=${killer}` } };
-  await Promise.all(nodes.map((node) => node.start()));
+  const cluster = await formWithoutKeys(await run.cluster(0), 3);
+  await replaceAll(cluster, { environment: { NODE_OPTIONS: `--import=${killer}` } });
   return cluster;
 }
 

@@ -3,12 +3,12 @@
  * changes.
  */
 
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { newestLevel } from "../../src/machine/model/level.ts";
-import { formerBuild } from "../upgrade/former-build.ts";
-import { levels, readyLeader } from "./cluster-level.ts";
+import { newestLevel, workingLevel } from "../../src/machine/model/level.ts";
+import { formerBuild, level1Commit } from "../upgrade/former-build.ts";
+import { allAt, levels, readyLeader } from "./cluster-level.ts";
 import { eventually, within } from "./eventually.ts";
 import { type Outcome, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
@@ -71,7 +71,7 @@ test.skipIf(former.missing !== undefined)(
       const other = cluster.nodes.find((node) => node !== killed)!;
       expect((await raiseAndKill(step, [killed], other)).status, step).not.toBe(0);
       await stream.more(20);
-      expect(await levels(cluster)).toEqual([1, 1, 1]);
+      expect(await levels(cluster)).toEqual([9, 9, 9]);
     }
 
     const successor = await readyLeader(cluster);
@@ -92,3 +92,30 @@ test.skipIf(former.missing !== undefined)(
     for (const node of cluster.nodes) await stream.check(node);
   },
 );
+
+test("nodes are killed at each step of the raise at their start, and the data of 0.1.0 is whole", async ({ skip }) => {
+  const { directory: program = "", missing } = await formerBuild(level1Commit);
+  skip(missing !== undefined, missing);
+  await run.stopClusters();
+  const cluster = await run.cluster(3, { program });
+  await cluster.any.json(["kv", "put", "/kept", "yes"]);
+  for (const node of cluster.nodes) await node.kill9();
+  for (const line of Object.values(steps)) {
+    for (const { dataDir } of cluster.nodes) writeFileSync(`${dataDir}.kill-at`, line);
+    for (const node of cluster.nodes) {
+      node.launchOptions = newer;
+      node.launch();
+    }
+    await within(
+      Promise.race(cluster.nodes.map(({ ended }) => ended)),
+      60_000,
+      `a node is killed when it logs "${line}"`,
+    );
+    await Promise.all(cluster.live.map((node) => node.kill9()));
+    for (const { dataDir } of cluster.nodes) rmSync(`${dataDir}.kill-at`, { force: true });
+  }
+  await cluster.revive();
+  await allAt(cluster, workingLevel);
+  await cluster.converged();
+  for (const node of cluster.nodes) expect((await node.json(["kv", "get", "/kept", "--consistent"])).value).toBe("yes");
+});

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { newestLevel } from "../../src/machine/model/level.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
-import { levels, readyLeader } from "./cluster-level.ts";
-import { type Cluster, steadyLeader } from "./cluster.ts";
+import { allAt, levels, readyLeader } from "./cluster-level.ts";
+import { steadyLeader } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { blixard, expectRefusal, succeeded } from "./program.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
@@ -45,15 +45,8 @@ async function upgrade(nodes: readonly TestNode[], launchOptions: LaunchOptions)
   }
 }
 
-const allAt = (cluster: Cluster, level: number): Promise<unknown> =>
-  eventually(
-    async () => (await levels(cluster)).every((one) => one === level),
-    60_000,
-    `all nodes are at level ${level}`,
-  );
-
 test.skipIf(former.missing !== undefined)(
-  "a cluster of the first release is upgraded, one node goes back, another one joins, and the level is raised on request",
+  "a cluster of 0.6.0 is upgraded, one node goes back, another one joins, and the level is raised on request",
   async () => {
     const program = former.directory ?? "";
     const cluster = await run.cluster(3, { program });
@@ -61,15 +54,15 @@ test.skipIf(former.missing !== undefined)(
     await n1.json(["kv", "put", "/kept", "yes"]);
     await upgrade([n1, n2], newer("1h"));
     const half = await n1.json(["cluster", "upgrade"]);
-    expect(half).toMatchObject({ level: 1, complete: false, missing: ["n3"] });
-    expect(half.members.map(({ most }: { most: number }) => most)).toEqual([newestLevel, newestLevel, 1]);
+    expect(half).toMatchObject({ level: 9, complete: false, missing: ["n3"] });
+    expect(half.members.map(({ most }: { most: number }) => most)).toEqual([newestLevel, newestLevel, 9]);
     // A node that has just started may still count as offline, which is a reason to refuse, too.
     const finish = async () => {
       const outcome = await n1.cli(["cluster", "upgrade", "--finish"]);
       return !outcome.stderr.includes("is offline") && outcome;
     };
     const refused = await eventually(finish, 60_000, "all members are online");
-    expect(refused.stderr).toMatch(/supports level 1 only/);
+    expect(refused.stderr).toMatch(/supports level 9 only/);
     expect(refused.status).toBe(6);
     // Until the level is raised, every node can return to the former program.
     await upgrade([n2], { program });
@@ -80,18 +73,18 @@ test.skipIf(former.missing !== undefined)(
     await n4.start();
     await n4.json(["cluster", "join", n1.address, "--token", (await n1.json(["cluster", "token", "n4"])).token]);
     await upgrade([n2, n3, n4], newer("1h"));
-    expect(await levels(cluster)).toEqual([1, 1, 1, 1]);
+    expect(await levels(cluster)).toEqual([9, 9, 9, 9]);
 
     succeeded(await n3.cli(["cluster", "upgrade", "--finish"]));
     await allAt(cluster, newestLevel);
     await cluster.converged();
     expect((await n2.json(["kv", "get", "/kept", "--consistent"])).value).toBe("yes");
-    // The first release refuses the data by itself and does not damage it.
+    // 0.6.0 refuses the data by itself and does not damage it.
     await n1.stop();
     n1.launchOptions = { program };
     n1.launch();
     expect((await within(n1.ended, 60_000, "the former program refuses the data")).status).toBe(6);
-    expect(n1.log).toMatch(/has format \d+; this program knows 3/);
+    expect(n1.log).toMatch(/has format \d+; this program knows 11/);
     n1.launchOptions = newer("1h");
     await n1.start();
     await cluster.converged();
@@ -115,7 +108,7 @@ test.skipIf(former.missing !== undefined)(
     await n3.start();
     await eventually(
       async () =>
-        /the cluster is at level \d+ since \d+ \w+; this node knows 1\. Install blixard \S+ or newer; its data directory can stay\./.test(
+        /the cluster is at level \d+ since \d+ \w+; this node knows 9\. Install blixard \S+ or newer; its data directory can stay\./.test(
           n3.log,
         ),
       60_000,
@@ -125,7 +118,7 @@ test.skipIf(former.missing !== undefined)(
     const n4 = await cluster.make("n4");
     n4.launchOptions = { program: former.directory ?? "" };
     await n4.start();
-    expectRefusal(await n4.cli(["cluster", "join", n1.address, "--token", token]), 6, "CONFLICT", /this node knows 1/);
+    expectRefusal(await n4.cli(["cluster", "join", n1.address, "--token", token]), 6, "CONFLICT", /this node knows 9/);
     await upgrade([n3], newer("1s"));
     await cluster.converged(90_000, [n1, n2, n3]);
     // The failed join has not used up the token.
@@ -157,14 +150,14 @@ test.skipIf(former.missing !== undefined)(
     await allAt(other, newestLevel);
     await other.converged();
 
-    expect(await levels(cluster)).toEqual([1, 1, 1]);
+    expect(await levels(cluster)).toEqual([9, 9, 9]);
     expect((await cluster.any.groupStatus()).term).toBe(term);
     succeeded(await cluster.any.cli(["cluster", "upgrade", "--finish"]));
     await allAt(cluster, newestLevel);
   },
 );
 
-test(`a new cluster starts at the newest level, and the first release refuses its backup${former.missing === undefined ? "" : `: skipped, ${former.missing}`}`, async ({
+test(`a new cluster starts at the newest level, and 0.6.0 refuses its backup${former.missing === undefined ? "" : `: skipped, ${former.missing}`}`, async ({
   skip,
 }) => {
   const cluster = await run.cluster(2, steadyLeader);
@@ -180,6 +173,6 @@ test(`a new cluster starts at the newest level, and the first release refuses it
     ["cluster", "restore", backup, "--data-dir", restored, "--id", "n9", "--address", "127.0.0.1:1"],
     { program: former.directory ?? "" },
   );
-  expectRefusal(refused, 1, "BACKUP_DAMAGED", /it has format 2, which this version does not know/);
+  expectRefusal(refused, 6, "CONFLICT", /at level 10; this program supports 9/);
   expect(existsSync(restored)).toBe(false);
 });

@@ -20,7 +20,7 @@ test("every command prints valid JSON with the expected fields", async () => {
   const answers = await runEveryCommand(cluster, { directory: run.directory });
   // demo.test.ts runs the demo, which has its own cluster. `web` runs until it is interrupted: see web-server.test.ts.
   expect([...Object.keys(answers), "demo", "web"].sort()).toEqual(Object.keys(registry).sort());
-  expect(missingAnswers(answers), "fields that the first release prints").toEqual([]);
+  expect(missingAnswers(answers), "fields that 0.6.0 prints").toEqual([]);
 });
 
 test("with --json an error is an object with code, message, place and advice", async () => {

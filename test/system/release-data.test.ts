@@ -3,10 +3,11 @@
 import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
-import { newestLevel } from "../../src/machine/model/level.ts";
+import { newestLevel, volumeLevel, workingLevel } from "../../src/machine/model/level.ts";
 import { stateFromRows } from "../../src/machine/state/state.ts";
 import { recoveryStateOf } from "../../src/member/recovery-state.ts";
-import { withStorage } from "../../src/node/host/offline.ts";
+import { unfence, withStorage } from "../../src/node/host/offline.ts";
+import { formatOf } from "../../src/node/host/node-storage.ts";
 import type { StoredGroup } from "../../src/storage/storage.ts";
 import { skipWithout } from "../optional-programs.ts";
 import {
@@ -17,6 +18,7 @@ import {
   storedReleases,
   unpackRelease,
 } from "../upgrade/release-data.ts";
+import { levels } from "./cluster-level.ts";
 import type { Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { reserveFixedAddresses } from "./free-port.ts";
@@ -56,6 +58,13 @@ function withoutExportedPins(stored: Answers): Answers {
   });
 }
 
+/** Below `volumeLevel` the state does not say where a disk is. After the raise its worker reports it, which changes the VM. */
+function withoutChangedIndexes(stored: Answers): Answers {
+  return JSON.parse(JSON.stringify(stored), function (key, value) {
+    return key === "changedIndex" && this.diskMib > 0 ? undefined : value;
+  });
+}
+
 /** The present program may add fields, and events after the stored ones. */
 function expectAnswers(actual: Answers, stored: Answers): void {
   const { events, ...wanted } = JSON.parse(JSON.stringify(stored, (key, it) => (momentary.has(key) ? undefined : it)));
@@ -68,7 +77,7 @@ const loadGroups = (dataDir: string): Promise<readonly StoredGroup[]> =>
 
 describe.for(storedReleases())("the data of %s", (release) => {
   const original = unpackRelease(release, run.directory);
-  const { clusters, clusterBackups, vmBackups, checks } = contentsIn(original);
+  const { level, clusters, clusterBackups, vmBackups, checks } = contentsIn(original);
   const newReader = (): DataReader => new DataReader(unpackRelease(release, run.directory));
 
   async function start(reader: DataReader, folder: string): Promise<Cluster> {
@@ -99,6 +108,13 @@ describe.for(storedReleases())("the data of %s", (release) => {
     }
   });
 
+  test("single: a fence without a raise can be removed", async () => {
+    const dataDir = join(newReader().directory, "single/n1");
+    await withStorage(dataDir, (storage) => storage.load().then(() => storage.setFormat(formatOf(newestLevel))));
+    expect(await unfence(dataDir)).toEqual({ name: "n1", level, changed: true });
+    expect(await withStorage(dataDir, async ({ format }) => format)).toBe(formatOf(level));
+  });
+
   test("members: the logs end differently, and one contradicts the others", async () => {
     const { directory } = newReader();
     const groups = await Promise.all(["n1", "n2", "n3"].map((name) => loadGroups(join(directory, "members", name))));
@@ -111,13 +127,15 @@ describe.for(storedReleases())("the data of %s", (release) => {
 
   test.for(Object.entries(clusters))(
     "%s: each daemon answers as the release, also after a raise and a restart",
-    async ([folder, { answers }]) => {
+    async ([folder, stored]) => {
+      const answers = level < volumeLevel ? withoutChangedIndexes(stored.answers) : stored.answers;
       const reader = newReader();
       const cluster = await start(reader, folder);
       const expectContents = async (): Promise<void> => {
         for (const node of cluster.nodes) expectAnswers(await reader.answers(node, Object.keys(answers)), answers);
       };
       await expectContents();
+      expect(new Set(await levels(cluster))).toEqual(new Set([workingLevel]));
       await raiseLevel(cluster);
       await stopAll(cluster);
       await reader.start(cluster);

@@ -192,20 +192,6 @@ describe.skipIf(lacksQemu || former.missing !== undefined)("with release 0.5.0",
     await must("vm restore", file, "--in-place", "--yes", "--start", ...waits);
     expect([await hasItsFirstDisk(), textAt(diskOn("n1"), 30)]).toEqual([true, "later"]);
   });
-
-  test("upgrade, rollback, resize, upgrade: the note is outdated, and the disk is not copied again", async () => {
-    await switchTo(steadyVms);
-    await create("--volume data=8");
-    expect(existsSync(join(directoryOn("n1"), "disk.raw.layout.json"))).toBe(true);
-    await switchTo(old);
-    await must("vm resize db --volume root --disk 16");
-    await write("newer", 16 + 1, "n1");
-    await switchTo(steadyVms);
-    await eventually(() => must("cluster upgrade --finish"), 60_000, "the level is raised");
-    await must("vm start db", ...waits);
-    expect([await hasItsFirstDisk(), textAt(diskOn("n1"), 17)]).toEqual([true, "newer"]);
-    expect((await vm()).damages).toBeUndefined();
-  });
 });
 
 describe.skipIf(lacksQemu)("with a replica", () => {

@@ -8,7 +8,6 @@ import { mergedShards } from "../../src/machine/merged-shards.ts";
 import { layoutOf } from "../../src/machine/state/shards.ts";
 import { stateFromRows, type MachineState } from "../../src/machine/state/state.ts";
 import { keyIn } from "../unit/machine/group-logs.ts";
-import { formerBuild } from "../upgrade/former-build.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
@@ -98,20 +97,6 @@ step("without shards a backup has format 2; with one, a daemon that lacks it wri
   const { head, shards } = await readBackup(fileOf("one"));
   expect([head.format, shards[0]!.filter(({ table }) => table === "kv").length]).toEqual([3, saved.length]);
 });
-
-const former = await formerBuild();
-
-step.skipIf(former.missing !== undefined)(
-  "the first release writes a complete file, and refuses to restore it",
-  async () => {
-    const options = { program: former.directory! };
-    succeeded(await run.cli(["cluster", "backup", fileOf("former"), "--addr", n1.address, ...patient], options));
-    expect((await stateIn(fileOf("former"))).kv.size).toBe(saved.length);
-    const target = ["--data-dir", join(run.directory, "former"), "--id", "r1", "--address", "127.0.0.1:1"];
-    const refused = await run.cli(["cluster", "restore", fileOf("former"), ...target], options);
-    expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining("format 3") });
-  },
-);
 
 step("a client that knows no shards gets one head and pages with all keys", async () => {
   const chunks = await n1.ask(async (client) => {

@@ -5,6 +5,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
+import { isOlderThanPromised } from "../upgrade/former-build.ts";
 import { answerOf, outcomeHere } from "./command-here.ts";
 import { dropCutLine } from "./cut-line.ts";
 import { eventually, within } from "./eventually.ts";
@@ -48,7 +49,9 @@ export class TestNode {
   #startedAt = 0;
   #client: ReturnType<typeof connectClient> | null = null;
 
-  /** `directory` is that of the run. The daemon works there, so that the run can find its process. */
+  /** `directory` is that of the run. The daemon works there, so that the run can find its process. */ /** The program whose commands the running daemon needs; undefined: the present one. */
+  #commands: string | undefined;
+
   constructor(name: string, address: string, directory: string, dataDir = join(directory, name)) {
     this.name = name;
     this.address = address;
@@ -109,6 +112,7 @@ export class TestNode {
     const args = ["node", "start", "--id", this.name, "--listen", this.address, "--data-dir", this.dataDir, "--json"];
     const { program, under = [], environment = {}, flags = [] } = this.launchOptions;
     const file = programFileIn(program);
+    this.#commands = isOlderThanPromised(program) ? program : undefined;
     // Started through its executable file like by an operator, because this file sets options for Node.
     const [command = file, ...rest] = [...under, file, ...args, ...flags];
     // The traces of all tests are checked at the end. A further process would disturb those that measure or count.
@@ -160,8 +164,11 @@ export class TestNode {
 
   /** Runs a command with this daemon: in this process if possible, otherwise in one of its own. */
   async cli(args: readonly string[]): Promise<Outcome> {
-    const isIsolated = this.launchOptions.isolated === true;
-    return (isIsolated ? null : await outcomeHere(args, this.address)) ?? this.process(args);
+    return (this.#needsProcess ? null : await outcomeHere(args, this.address)) ?? this.process(args);
+  }
+
+  get #needsProcess(): boolean {
+    return this.launchOptions.isolated === true || this.#commands !== undefined;
   }
 
   /** Runs a command with this daemon in a process of its own. */
@@ -170,6 +177,7 @@ export class TestNode {
       under: this.launchOptions.isolated === true ? (this.launchOptions.under ?? []) : [],
       directory: this.#directory,
       environment: { BLIXARD_ADDR: this.address },
+      ...(this.#commands !== undefined && { program: this.#commands }),
     });
   }
 
@@ -178,7 +186,7 @@ export class TestNode {
    * be reached from another one.
    */
   async json(args: readonly string[]): Promise<Json> {
-    if (this.launchOptions.isolated !== true) return answerOf(args, this.address);
+    if (!this.#needsProcess) return answerOf(args, this.address);
     const outcome = succeeded(await this.cli([...args, "--json"]));
     if (outcome.json === null) throw new Error(`${outcome.command} printed no JSON:\n${outcome.stdout}`);
     return outcome.json;

@@ -1,5 +1,5 @@
 /**
- * A rolling upgrade from the first release. Three nodes with VMs, a service and a task are upgraded one by one, some
+ * A rolling upgrade from 0.6.0. Three nodes with VMs, a service and a task are upgraded one by one, some
  * with `kill -9`, while old and new clients write. No acknowledged write may be lost, no program may be restarted, and
  * all nodes must have the same state after each step.
  *

@@ -20,9 +20,6 @@ import { cacheDirectory } from "../cache-directory.ts";
 /** The first release. */
 export const level1Commit = "dafe35a";
 
-/** The last program of level 4. */
-export const level4Commit = "d64cba69";
-
 /** The last program of level 5. */
 export const level5Commit = "5e49073e";
 
@@ -38,6 +35,11 @@ export const level8Commit = "31489f4a";
 /** The last program of level 9. */
 export const level9Commit = "7072aec3";
 
+/** Whether this is the directory of a build whose daemon present commands do not change. */
+export function isOlderThanPromised(directory = ""): boolean {
+  return directory.includes("/blixard-former/") && !directory.endsWith(level9Commit);
+}
+
 /** `missing` is the reason why there is no build. Tests show it when they are skipped. */
 export type FormerBuild =
   | { readonly directory: string; readonly missing?: undefined }
@@ -51,7 +53,7 @@ const removal = { recursive: true, force: true, maxRetries: 20, retryDelay: 100 
 
 /** Returns the directory with the build of `commit` from the repository at `root`. Throws if the build fails. */
 export async function formerBuild(
-  commit: string = level1Commit,
+  commit: string = level9Commit,
   root: string = ownRoot,
   archives: string = cacheDirectory("former"),
 ): Promise<FormerBuild> {
@@ -172,7 +174,7 @@ function run(program: string, args: readonly string[], cwd: string): string {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
-  const commits = [level1Commit, level4Commit, level5Commit, level6Commit, level7Commit, level8Commit, level9Commit];
+  const commits = [level1Commit, level5Commit, level6Commit, level7Commit, level8Commit, level9Commit];
   for (const commit of commits) {
     const { missing } = await formerBuild(commit);
     if (missing === undefined) continue;

@@ -1,6 +1,5 @@
 /** The age of an answer. The JSON of every read has it (row R3). */
 
-import { UserError } from "../../base/errors.ts";
 import type { Freshness } from "../../transport/messages.generated.ts";
 import { formatDuration } from "../../client/values/duration.ts";
 
@@ -25,10 +24,4 @@ export function freshnessJson(freshness: Freshness | null): unknown {
   if (freshness === null) return null;
   const { nodeId, appliedIndex, stale, lagMs } = freshness;
   return { nodeId: nodeId || null, appliedIndex, stale, ...(lagMs == null ? {} : { lagMs }) };
-}
-
-/** Refuses the answer of a former daemon, which ignores `--max-lag`. */
-export function requireAge(freshness: Freshness | null, maxAgeMs: number): void {
-  if (maxAgeMs === 0 || freshness?.stale === false || freshness?.lagMs != null) return;
-  throw new UserError("WRONG_STATE", "this daemon does not know its lag", { next: "Upgrade it, or use --consistent." });
 }

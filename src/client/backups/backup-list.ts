@@ -19,7 +19,7 @@ export async function listBackups(
   return { ...first, backups, truncated: false };
 }
 
-/** Returns the first backups with a problem. A daemon of a former release, or without a cluster, has none. */
+/** Returns the first backups with a problem. A daemon without a cluster has none. */
 export async function backupProblems(client: Connection, options: CallOptions): Promise<readonly BackupView[]> {
   return (await nullIfUnavailable(client.cluster.listBackups({ onlyProblems: true }, options)))?.backups ?? [];
 }

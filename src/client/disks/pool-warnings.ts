@@ -5,13 +5,13 @@ import type { PoolView } from "../../transport/messages.generated.ts";
 import { userErrorOf } from "../session/user-error.ts";
 import { formatMebibytes } from "../values/size.ts";
 
-/** A daemon of an earlier release has no pools. Null: the user may not see them. */
+/** Null: the user may not see them. */
 export async function listedPools(client: Connection, options: CallOptions): Promise<readonly PoolView[] | null> {
   try {
     return (await client.worker.listPools({ read: { consistent: false } }, options)).pools;
   } catch (error) {
     const code = userErrorOf(error)?.code;
-    if (code === "NOT_IMPLEMENTED" || code === "NOT_INITIALIZED") return [];
+    if (code === "NOT_INITIALIZED") return [];
     if (code === "FORBIDDEN") return null;
     throw error;
   }

@@ -3,13 +3,8 @@
 import type { SetWebRequest, WebStatus, WebServer } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
-import { requireProjectLevel } from "./project-level.ts";
 
 export async function changeWeb(daemon: DaemonSession, change: Init<SetWebRequest>): Promise<WebStatus> {
-  await requireProjectLevel(
-    daemon,
-    change.oidc?.roles?.flatMap(({ projects = [] }) => projects),
-  );
   await daemon.write((client, request, options) => client.cluster.setWeb({ ...change, request }, options), {
     defaultMs: defaultWaitMs,
   });

@@ -6,6 +6,7 @@ import type { KvBatchRequest } from "../../transport/messages.generated.ts";
 import { methodsByService } from "../../transport/methods-by-service.ts";
 import type { AnyMethod, Init } from "../../transport/wire.ts";
 import { realClock } from "./clock.ts";
+import { ReleaseCheck } from "./release-check.ts";
 import { type RequestKind, withRetries } from "./retry.ts";
 
 export type ServiceName = Exclude<keyof Connection, "address" | "connectTo" | "openDisk" | "close">;
@@ -73,13 +74,17 @@ export async function callWithRetries(
 ): Promise<unknown> {
   const { kind } = call;
   const endMs = realClock.now() + timeoutMs;
-  const opened = kind === "write" ? await appliedIndex(lend, keysOf(call, request), timeoutMs / 2) : null;
+  const release = new ReleaseCheck();
+  if (kind === "read") release.waive();
+  const opened = kind === "write" ? await appliedIndex(lend, keysOf(call, request), timeoutMs / 2, release) : null;
   let attempts = 0;
   const attempt = (leftMs: number): Promise<unknown> => {
     const id = { client: requestId, sequence: 1, acknowledged: 1, opened: attempts++ === 0 ? null : opened };
     const sent = kind === "write" ? { ...request, request: id } : request;
     const options = { timeoutMs: Math.ceil(leftMs), mayMove: kind !== "once" };
-    return lend((connection) => functionOf<Promise<unknown>>(connection, call)(sent, options));
+    return lend((connection) =>
+      release.before(connection, options, (rest) => functionOf<Promise<unknown>>(connection, call)(sent, rest)),
+    );
   };
   const leftMs = Math.max(1, endMs - realClock.now());
   return withRetries(attempt, { kind, timeoutMs: leftMs, clock: realClock, wasReached: true });
@@ -102,11 +107,13 @@ export async function appliedIndex(
   lend: Lender,
   keys: readonly string[],
   timeoutMs: number,
+  release: ReleaseCheck,
   mayMove = true,
 ): Promise<number> {
   try {
     const options = { timeoutMs: Math.ceil(timeoutMs), mayMove };
-    const { groups, opened } = await lend(({ cluster }) => cluster.nodeStatus({ keys }, options));
+    const { groups, opened, program } = await lend(({ cluster }) => cluster.nodeStatus({ keys }, options));
+    release.note(program);
     return opened ?? groups[0]?.appliedIndex ?? 0;
   } catch {
     // The call that follows reports why the daemon does not answer.

@@ -14,6 +14,7 @@ import { type Clock, realClock } from "./clock.ts";
 import { formatDuration } from "../values/duration.ts";
 import { namesIn, type NodeNames } from "./node-names.ts";
 import { type CheckResult, pollUntil } from "./poll.ts";
+import { ReleaseCheck } from "./release-check.ts";
 import { type RequestKind, withRetries } from "./retry.ts";
 import { type Notify, WaitReport } from "./wait-report.ts";
 import { noProgress, type ProgressReport } from "./progress.ts";
@@ -87,6 +88,7 @@ export class DaemonSession {
   /** The session may switch nodes only until one has answered. Later requests, as in an upload, may need that node. */
   #mayMove = true;
   #isClosed = false;
+  readonly #release = new ReleaseCheck();
 
   constructor(options: SessionOptions) {
     const { address, timeoutMs, notify, clock = realClock, connect = connectCommand } = options;
@@ -104,6 +106,12 @@ export class DaemonSession {
   /** For calls that need neither retries nor a request id from this class. */
   get connection(): Connection {
     return this.#connection;
+  }
+
+  /** For the commands of an upgrade, which must also change a daemon of an older release. */
+  acceptingAnyRelease(): this {
+    this.#release.waive();
+    return this;
   }
 
   newProgress(): ProgressReport {
@@ -136,7 +144,7 @@ export class DaemonSession {
     const request: RequestId = { client, sequence: 1, acknowledged: 1, opened: null };
     const endMs = this.#clock.now() + this.#requestMs(defaultMs);
     const halfMs = (endMs - this.#clock.now()) / 2;
-    const opened = await appliedIndex((work) => work(this.#connection), keys, halfMs, this.#mayMove);
+    const opened = await appliedIndex((work) => work(this.#connection), keys, halfMs, this.#release, this.#mayMove);
     let attempts = 0;
     return this.#send(
       "write",
@@ -259,8 +267,12 @@ export class DaemonSession {
     ask: (daemon: Connection, options: CallOptions) => Promise<T>,
     timeoutMs: number,
   ): Promise<T> {
-    const attempt = (leftMs: number): Promise<T> =>
-      ask(this.#openConnection(), { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove });
+    const attempt = (leftMs: number): Promise<T> => {
+      const connection = this.#openConnection();
+      const options = { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove };
+      if (kind === "read") return ask(connection, options);
+      return this.#release.before(connection, options, (rest) => ask(connection, rest));
+    };
     const report = this.#newReport();
     const answer = await withRetries(attempt, {
       kind,

@@ -86,11 +86,11 @@ export function systemErrorOf(thrown: unknown): UserError | null {
   return new UserError(code === "ENOENT" ? "NOT_FOUND" : "FAILED", `cannot use ${path}: ${reason}`);
 }
 
-/** Returns null in place of the answer if the daemon is too old for the call, or is in no cluster. */
+/** Returns null in place of the answer if the daemon is in no cluster. */
 export function nullIfUnavailable<T>(answer: Promise<T>): Promise<T | null> {
   return answer.catch((error: unknown) => {
     const code = userErrorOf(error)?.code;
-    if (code === "NOT_IMPLEMENTED" || code === "NOT_INITIALIZED") return null;
+    if (code === "NOT_INITIALIZED") return null;
     throw error;
   });
 }

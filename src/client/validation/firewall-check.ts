@@ -1,7 +1,5 @@
 /** The check of firewall rules: a guest reaches two ports of another one, and with a rule only one of them. */
 
-import { firewallLevel } from "../../machine/model/networks/firewall.ts";
-import { clusterLevel } from "../cluster/cluster-level.ts";
 import { sendSettings } from "../vms/vm-set.ts";
 import type { ObservedGuest } from "./observed-guest.ts";
 import { failed, type Finding, passed, skipped } from "./results.ts";
@@ -16,7 +14,6 @@ export async function checkFirewall(
   server: ObservedGuest,
   client: ObservedGuest,
 ): Promise<Finding> {
-  if ((await clusterLevel(daemon)) < firewallLevel) return skipped(`firewall rules need level ${firewallLevel}`);
   const address = await server.until("the address of the guest", (vm) => vm.status?.addresses[0]);
   await server.run(`mkdir -p /tmp/www; httpd -p ${openPort} -h /tmp/www && httpd -p ${closedPort} -h /tmp/www`);
   const reaches = async (port: number, waits: string): Promise<boolean> => {

@@ -14,8 +14,8 @@ import type { Worker } from "./validation-run.ts";
 /** It outlasts the restart of a daemon, and leaves the command time to end within a minute. */
 const silenceMs = hungDaemonMs + 5_000;
 const pauseMs = 3_000;
-/** The member has left the cluster, or has answered that it lacks the call. */
-const noSilence = ["NOT_FOUND", "NOT_IMPLEMENTED"];
+/** The member has left the cluster. */
+const noSilence = ["NOT_FOUND"];
 
 export class MemberWatch {
   readonly #daemon: Pick<Connection, "cluster">;

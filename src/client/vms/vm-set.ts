@@ -24,12 +24,11 @@ export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCre
 export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
   const set = await daemon.write((client, request, options) => client.vm.set({ ...fields, request }, options));
   const { settings = [] } = fields;
-  if (set.settings.length < settings.length) throw tooOld(`a change of ${settings.join(", ")}`);
+  if (set.settings.length < settings.length)
+    throw new UserError("NOT_IMPLEMENTED", `this daemon is too old for a change of ${settings.join(", ")}`, {
+      next: "Upgrade it first.",
+    });
   return set;
-}
-
-export function tooOld(what: string): UserError {
-  return new UserError("NOT_IMPLEMENTED", `this daemon is too old for ${what}`, { next: "Upgrade it first." });
 }
 
 /** Returns the list of an answer, and the same items for the settings that only `nextStart` names. */

@@ -54,12 +54,6 @@ function awaitDrained(daemon: DaemonSession, node: string, extraMs: number): Pro
   );
 }
 
-/** Returns the note for a cluster that has begun a drain with restarts, although a live one was asked for. */
-export function restartNotes({ worker }: WorkerResponse): readonly string[] {
-  const restarts = worker?.admin === "draining" && worker.vms > 0 && worker.drain === null;
-  return restarts ? ["running VMs restart, because drains move them live only from level 6 on"] : [];
-}
-
 /** Resolves to the state of the worker when each of its VMs has returned, or cannot. */
 export function awaitReturned(daemon: DaemonSession, node: string): Promise<WorkerResponse> {
   return daemon.wait(

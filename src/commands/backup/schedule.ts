@@ -1,4 +1,3 @@
-import { requireScheduleLevel } from "../../backup/schedule-level.ts";
 import { scheduled } from "../../cli/views/disks/schedule-view.ts";
 import { scheduleArgument } from "../../forms/backup-flags.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
@@ -32,7 +31,6 @@ export default class BackupSchedule extends DaemonCommand {
     const present = schedules.find((one) => one.name === name);
     // If an earlier release derived a different key from the same key file, pick the key that the schedule uses.
     const wanted = scheduleRequestOf({ ...flags, "key-file": key?.isAmbiguous ? key.matching(present?.keyId) : key });
-    await requireScheduleLevel(daemon, wanted.schedule);
     const losses = scheduleLosses(name, present, wanted.schedule);
     const lock = flags.lock && wanted.schedule.endpoint !== "" ? [lockWarning(flags.lock)] : [];
     if (losses.length + lock.length > 0) await confirmAtTerminal(flags, name, `${[...losses, ...lock].join("; ")}.`);

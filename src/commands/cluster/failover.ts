@@ -3,7 +3,6 @@ import { UserError } from "../../base/errors.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { failoverAnswer, failoverPlanAnswer } from "../../cli/views/cluster/failover-view.ts";
-import { setLeaseLoss } from "../../client/cluster/lease-loss.ts";
 import { leaseLossActions } from "../../machine/model/cluster/cluster-settings.ts";
 
 /** Longer than the lease of a daemon that has just restarted. */
@@ -48,7 +47,8 @@ export default class ClusterFailover extends DaemonCommand {
       throw new UserError("INVALID_ARGUMENT", "--after is out of range", { next: "Give 5s to 1h." });
     const afterMs = flags.default ? 0 : flags.after && Math.round(flags.after);
     const onLeaseLoss = flags["on-lease-loss"];
-    if (onLeaseLoss !== undefined) await setLeaseLoss(daemon, onLeaseLoss);
+    if (onLeaseLoss !== undefined)
+      await daemon.write((client, request, options) => client.cluster.setFailover({ request, onLeaseLoss }, options));
     const times =
       afterMs === undefined
         ? await daemon.read((client, options) => client.cluster.getFailover({}, options))

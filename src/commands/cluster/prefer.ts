@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { preferred, preferredNode, requireRegions } from "../../cli/views/cluster/membership-view.ts";
+import { preferred, preferredNode } from "../../cli/views/cluster/membership-view.ts";
 import { groupFlag, preferInShard } from "../../cli/work/cluster/shard-leaders.ts";
 
 export default class ClusterPrefer extends DaemonCommand {
@@ -31,9 +31,6 @@ export default class ClusterPrefer extends DaemonCommand {
     const node = region === "" ? preferredNode(args.node, flags.none) : (args.node ?? "");
     const daemon = this.daemon(flags);
     if (flags.group !== "meta") return this.print(flags, await preferInShard(daemon, flags.group, node));
-    // An older daemon would ignore the region, and treat the request as `--none`.
-    if (region !== "")
-      requireRegions(await daemon.read((client, options) => client.cluster.clusterStatus({}, options)));
     const answer = await daemon.once((client, options) => client.cluster.preferLeader({ node, region }, options));
     await this.print(flags, preferred(answer));
   }

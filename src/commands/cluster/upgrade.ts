@@ -39,7 +39,7 @@ export default class ClusterUpgrade extends DaemonCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parse(ClusterUpgrade);
     const { finish, hold, without = [] } = flags;
-    const daemon = this.daemon(flags);
+    const daemon = this.daemon(flags).acceptingAnyRelease();
     const isCheckOn = () =>
       daemon.read(async (client, options) => (await client.cluster.clusterStatus({}, options)).checkOn);
     // The advice needs the list of VMs. If that cannot be read, show the members without it.

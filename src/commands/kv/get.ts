@@ -1,7 +1,6 @@
 import { consistentFlag, keyArgument, maxLagFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { kvItem } from "../../cli/views/kv/kv-view.ts";
-import { requireAge } from "../../cli/views/freshness.ts";
 
 export default class KvGet extends DaemonCommand {
   static override summary = "Print the value of a key.";
@@ -18,7 +17,6 @@ export default class KvGet extends DaemonCommand {
     const found = await this.daemon(flags).read((daemon, options) =>
       daemon.kv.get({ key: args.key, read: { consistent, maxAgeMs } }, options),
     );
-    requireAge(found.freshness, maxAgeMs);
     await this.print(flags, kvItem(args.key, found));
   }
 }

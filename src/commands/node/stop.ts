@@ -23,6 +23,9 @@ export default class NodeStop extends DaemonCommand {
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(NodeStop);
-    await this.print(flags, await stopNode(this.daemon(flags), flags.safely, flags["for-restart"]));
+    await this.print(
+      flags,
+      await stopNode(this.daemon(flags).acceptingAnyRelease(), flags.safely, flags["for-restart"]),
+    );
   }
 }

@@ -5,7 +5,6 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultRequestMs } from "../../client/session/daemon-session.ts";
 import { scrapeDirectory, userToken } from "../../cli/views/logins/user-view.ts";
 import { prepareScrapeDirectory, writeScrapeDirectory } from "../../client/monitoring/scrape-directory.ts";
-import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 export default class UserAdd extends DaemonCommand {
   static override summary = "Add a user, and create a token to log in once.";
@@ -36,7 +35,6 @@ export default class UserAdd extends DaemonCommand {
     const ttlSeconds = ttlSecondsOf(flags);
     const directory = flags.out === undefined ? null : prepareScrapeDirectory(flags.out);
     const session = this.daemon(flags);
-    await requireProjectLevel(session, projects);
     const made = await session.write((daemon, request, options) =>
       daemon.cluster.addUser({ request, name, role, projects, ttlSeconds }, options),
     );

@@ -2,7 +2,6 @@ import { Flags } from "@oclif/core";
 import { projectsFlag, roleFlag, userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { roleSet } from "../../cli/views/logins/user-view.ts";
-import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 export default class UserSet extends DaemonCommand {
   static override summary = "Change the role or the projects of a user.";
@@ -24,7 +23,6 @@ export default class UserSet extends DaemonCommand {
     const { name } = args;
     const { role, project: projects, "all-projects": allProjects } = flags;
     const session = this.daemon(flags);
-    await requireProjectLevel(session, projects);
     const { changed } = await session.write((daemon, request, options) =>
       daemon.cluster.setUserRole({ request, name, role, projects, allProjects }, options),
     );

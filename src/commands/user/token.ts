@@ -2,7 +2,6 @@ import { tokenFlags, tokenSecondsOf, userArgument } from "../../cli/flags/user-f
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { apiTokenCreated } from "../../cli/views/logins/api-token-view.ts";
 import { userToken } from "../../cli/views/logins/user-view.ts";
-import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 export default class UserToken extends DaemonCommand {
   static override summary = "Create another token for a user, to log in on a further machine, or for the HTTP API.";
@@ -22,7 +21,6 @@ export default class UserToken extends DaemonCommand {
     if (flags.api) {
       const { role, label, project: projects } = flags;
       const session = this.daemon(flags);
-      await requireProjectLevel(session, projects);
       const created = await session.write((daemon, request, options) =>
         daemon.cluster.createApiToken({ request, name, role, projects, label, ttlSeconds }, options),
       );

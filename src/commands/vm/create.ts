@@ -10,7 +10,6 @@ import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { settingFlags, settingsOf } from "../../forms/setting-flags.ts";
 import { osFlag, withPreset } from "../../forms/os-presets.ts";
-import { requireSettingLevels } from "../../client/cluster/cluster-level.ts";
 import { newVmDefaults } from "../../client/vms/new-vm-defaults.ts";
 
 export default class VmCreate extends DaemonCommand {
@@ -43,10 +42,6 @@ export default class VmCreate extends DaemonCommand {
     const daemon = this.daemon(flags);
     const given = specOf(args.name, flags);
     const row = catalogueRowOf(flags);
-    // This call fails on a daemon without networks, which would otherwise silently put the VM on the user network.
-    if (flags.network.some(({ network }) => network !== undefined))
-      await daemon.read((client, options) => client.cluster.listNetworks({}, options));
-    await requireSettingLevels(daemon, [given]);
     const spec = row === undefined ? given : await prepareVm(daemon, row, given, (line) => this.notify(line));
     for (const warning of await installerWarnings(daemon, [spec])) this.notify(warning);
     const created = await daemon.write((client, request, options) =>

@@ -17,7 +17,6 @@ import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
 import { placeRefusal } from "../../client/disks/volume-sending.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { clusterLevel, requireSettingLevels } from "../../client/cluster/cluster-level.ts";
 import { storedRule } from "../../machine/model/networks/firewall.ts";
 import type { Name } from "../../machine/model/records.ts";
 
@@ -91,14 +90,13 @@ export default class VmImport extends DaemonCommand {
       return copyInProject(this.daemon(flags), stored, { project: flags.project, offline: flags.offline });
     };
     const admit = async (least: VmSpec): Promise<void> => {
-      await requireSettingLevels(this.daemon(flags), [{ name: least.name, allow: least.allow }]);
       const refusal = await placeRefusal(this.daemon(flags), (await inCluster(least)).spec, node);
       if (refusal !== null) throw refusal;
     };
     const askCluster = async () => {
       const { workers } = await this.daemon(flags).read((client, call) => client.worker.list({}, call));
       const machineTypes = workers.flatMap(({ qemu }) => (qemu === null ? [] : [qemu.machines]));
-      return { level: await clusterLevel(this.daemon(flags)), machineTypes };
+      return { machineTypes };
     };
     const options = {
       name,

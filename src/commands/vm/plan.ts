@@ -2,7 +2,6 @@ import { exitStatus } from "../../base/errors.ts";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmPlanned } from "../../cli/views/vms/vm-plan.ts";
-import { requireSettingLevels } from "../../client/cluster/cluster-level.ts";
 import { installerWarnings } from "../../client/vms/installer-disks.ts";
 import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
 import VmCreate, { specOf } from "./create.ts";
@@ -23,7 +22,6 @@ export default class VmPlan extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmPlan);
     const given = specOf(args.name, { ...flags, start: true });
-    await requireSettingLevels(this.daemon(flags), [given]);
     const row = catalogueRowOf(flags);
     const spec = row === undefined ? given : await plannedVm(this.daemon(flags), row, given);
     const { answer, fits } = vmPlanned(

@@ -1,16 +1,11 @@
 import { Flags } from "@oclif/core";
-import { UserError } from "../../base/errors.ts";
 import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { damageWarning } from "../../client/disks/damage-text.ts";
 import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { detailsIn } from "../../client/vms/vm-details.ts";
 import { notifyIfUnchanged, startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import type { DiskDamage } from "../../transport/messages.generated.ts";
-
-/** Daemons that support this level know the field `from`. */
-const firstLevelWithChoice = 7;
 
 export default class VmStart extends DaemonCommand {
   static override summary = "Start a VM.";
@@ -35,7 +30,6 @@ export default class VmStart extends DaemonCommand {
     const { name } = args;
     const daemon = this.daemon(flags);
     const { from = "" } = flags;
-    if (from !== "") await requireChoice(daemon);
     const changed = await daemon.write((client, request, options) =>
       client.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
     );
@@ -51,13 +45,4 @@ export default class VmStart extends DaemonCommand {
     const done = flags.wait ? "started" : "will start";
     await this.print(flags, vmChanged(name, isUnchanged ? "is running" : done, result));
   }
-}
-
-/** An older daemon would ignore the choice, and start from another copy. */
-async function requireChoice(daemon: DaemonSession): Promise<void> {
-  const { name, program } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
-  if ((program?.most ?? 1) < firstLevelWithChoice)
-    throw new UserError("NOT_IMPLEMENTED", `the daemon of ${name} is too old to start a VM from a chosen copy`, {
-      next: "Ask a daemon that is upgraded, with --addr.",
-    });
 }

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { assertedBy, monitorDrain, planMs, restartNotes } from "../../client/workers/worker-drain.ts";
+import { assertedBy, monitorDrain, planMs } from "../../client/workers/worker-drain.ts";
 import { confirmOff } from "../../cli/work/workers/off-confirmation.ts";
 import { parseAssertion } from "../../forms/assertion.ts";
 import { drainPlan } from "../../cli/views/vms/move-plan-view.ts";
@@ -66,7 +66,7 @@ export default class WorkerDrain extends DaemonCommand {
     const answer = workerChanged(args.node, flags.monitor ? "is drained" : "is being drained", seen);
     await this.print(flags, {
       ...answer,
-      notes: [...notes, ...warnings, ...(live ? restartNotes(changed) : []), ...(answer.notes ?? [])],
+      notes: [...notes, ...warnings, ...(answer.notes ?? [])],
     });
   }
 }

@@ -416,9 +416,6 @@ export const traceLevel = 4;
 /** From this level on, events name who caused them. */
 export const auditLevel = 4;
 
-/** From this level on, the cluster limits the number of its voters. */
-export const voterLevel = 4;
-
 /** From this level on, all members can relay entries to learners (`raft/relay.ts`). */
 export const relayLevel = 4;
 
@@ -430,9 +427,6 @@ export const sharedRequestLevel = 5;
 
 /** From this level on, all settings of VMs and services can change (`vm-settings.ts`). */
 export const patchLevel = 5;
-
-/** From this level on, a generation of a VM has one process: every further start needs an entry of the log. */
-export const startLevel = 5;
 
 /** From this level on, VMs can be pinned to their worker (`pinning.ts`). */
 export const pinningLevel = 5;
@@ -471,17 +465,11 @@ export const checkLevel = 5;
 /** From this level on, violations in the traces can be acknowledged (`violation-record.ts`). */
 export const acknowledgeLevel = 6;
 
-/** From this level on, an image records the URL and the checksum of its download. */
-export const originLevel = 6;
-
 /** From this level on, users can have tokens for the HTTP API (`api-token.ts`). */
 export const apiTokenLevel = 6;
 
 /** From this level on, backups can have schedules (`schedule-record.ts`). */
 export const backupLevel = 5;
-
-/** From this level on, a schedule can back up one of its VMs alone. */
-export const singleBackupLevel = 6;
 
 /** From this level on, workloads can belong to projects (`project-record.ts`). */
 export const projectLevel = 5;
@@ -494,6 +482,12 @@ export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
 export const newestLevel: number = 10;
+
+/**
+ * Below this level, only Raft and the state machine run (`node/membership/level-wait.ts`). So no other code may ask for
+ * a lower one. The state machine keeps its conditions, because it applies the old entries of a log.
+ */
+export const workingLevel = 9;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly scalars: { peek(scalar: "level"): number | undefined } }): number {
@@ -515,20 +509,11 @@ export function laterFields(level: number, kind: string): readonly string[] {
   return added.filter((path) => path.startsWith(`${kind}.`)).map((path) => path.slice(kind.length + 1));
 }
 
-/** From this level on, users, API tokens and groups can be limited to projects (`project-rights.ts`). */
-export const projectRightsLevel = 7;
-
 /** From this level on, projects have ids, to which backups, events and schedules refer (`project-record.ts`). */
 export const projectIdLevel = 8;
 
-/** From this level on, a deletion can name the uuid of its VM. */
-export const deletionLevel = 6;
-
 /** From this level on, the tree of keys can have a limit. */
 export const treeLimitLevel = 5;
-
-/** From this level on, a region can be preferred for the leader. */
-export const regionLevel = 5;
 
 /** From this level on, keys can be in shards (`shard-record.ts`). */
 export const shardLevel = 5;
@@ -551,9 +536,6 @@ export const maintenanceLevel = 6;
 /** From this level on, workers report their snapshots (`snapshot-record.ts`). */
 export const snapshotLevel = 6;
 
-/** From this level on, a VM whose own disk fails moves to its replica (`rescue.ts`). */
-export const rescueLevel = 6;
-
 /** From this level on, a VM with a replica migrates live, and its disks grow while it runs. */
 export const liveCopyLevel = 6;
 
@@ -565,9 +547,6 @@ export const notifyLevel = 6;
 
 /** From this level on, voters serve the web console, and users have logins (`web-record.ts`). */
 export const webLevel = 6;
-
-/** From this level on, join tokens contain addresses, and every leader can change the address of a member. */
-export const addressLevel = 6;
 
 /** From this level on, the name of a processor model can have further features (`processor.ts`). */
 export const mitigationLevel = 6;
@@ -581,15 +560,6 @@ export const copyOrderLevel = 7;
 /** From this level on, the log records damage of volumes, and their replacement (`damage-record.ts`). */
 export const damageLevel = 7;
 
-/** From this level on, the changes since a backup outlive QEMU (`dirty-bitmaps.ts`), and archives leave out holes. */
-export const persistentBitmapsLevel = 7;
-
-/** From this level on, a resync updates a replica in place (`vm/replicas/volume-patch.ts`). */
-export const resyncLevel = 7;
-
-/** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
-export const revivalLevel = 7;
-
 /** From this level on, workers have storage pools (`pool-record.ts`). */
 export const storageLevel = 7;
 
@@ -598,9 +568,6 @@ export const formerDiskLevel = 7;
 
 /** From this level on, changed settings for the first boot do not prevent a live migration (`vm-size.ts`). */
 export const firstBootLevel = 7;
-
-/** From this level on, the whole cluster can shut down (`shutdown-record.ts`). */
-export const shutdownLevel = 7;
 
 /** From this level on, traces have the terms of leases, and the reason for each kill and refusal. */
 export const causeTraceLevel = 7;
@@ -635,31 +602,11 @@ export const memberPlacementLevel = 9;
 /** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
 export const eventLogLevel = 7;
 
-/** From this level on, all workers skip holes when they send a disk (`system/disk-section.ts`). */
-export const sparseSectionLevel = 8;
-
-/** From this level on, a replica frees deleted disks by itself, because no scrub takes that for damage. */
-export const freedCopyLevel = 8;
-
-/** From this level on, requests that a daemon refuses for lack of rights are events (`refused-access.ts`). */
-export const refusalLevel = 8;
-
 /** From this level on, events name the former role of a user, and why a workload is to stop or to start. */
 export const eventCauseLevel = 8;
 
-/**
- * From this level on, every daemon lets a QEMU reach Ceph on its own machine (`vm/qemu/network/ceph-connections.ts`).
- */
-export const localCephLevel = 8;
-
 /** From this level on, an image in Ceph keeps the name and the size of its deleted VM until it is gone. */
 export const droppedNameLevel = 8;
-
-/** From this level on, the processes of VMs run without root. A former release could not control them. */
-export const confinementLevel = 7;
-
-/** From this level on, the files of volumes have stamps, which the state records (`stamp-record.ts`). */
-export const stampLevel = 8;
 
 /** From this level on, the VMs of a recovered node wait for the former workers, too (`former-record.ts`). */
 export const ownDiskLevel = 8;
@@ -675,12 +622,6 @@ export const validationLevel = 8;
 
 /** From this level on, schedules have keys, limits and tests, and each worker has its own backup slots. */
 export const largeBackupLevel = 6;
-
-/** From this level on, the event of a validation can say that it was incomplete. */
-export const incompleteValidationLevel = 9;
-
-/** From this level on, the state names the worker that has written the last good backup. */
-export const backupWriterLevel = 9;
 
 /** From this level on, a schedule can lock its files, and the test and the lock of a backup are events. */
 export const backupLockLevel = 9;
@@ -701,9 +642,3 @@ export function levelTooLow(level: number, needed: number, what: string, details
     next: "Upgrade all nodes; see `blixard cluster upgrade`.",
   });
 }
-
-/** From this level on, a VM gets the disks of its file, and no release that ignores layout notes can run. */
-export const layoutLevel = 9;
-
-/** From this level on, traces have each step that destroys data of a disk (`disks/destruction.ts`). */
-export const gateTraceLevel = 9;

@@ -25,15 +25,22 @@ export async function openDrivers(
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([
-    ["qemu", qemuDriver({ cacheDirectory: imagesOf(config), ...sources, guestAccess: !config.isolateGuests })],
+    [
+      "qemu",
+      qemuDriver({ cacheDirectory: imagesOf(config), ...sources, confines: true, guestAccess: !config.isolateGuests }),
+    ],
     ["process", processDriver({ user })],
-    ["runner", runnerDriver({ runnersDirectory: join(config.dataDir, "runners"), hasScopes: sources.confines })],
+    ["runner", runnerDriver({ runnersDirectory: join(config.dataDir, "runners"), hasScopes: true })],
   ]);
 }
 
-export function openNetworks({ dataDir, isolateGuests }: DaemonConfig, confines: () => boolean): MachineNetworks {
+export function openNetworks({ dataDir, isolateGuests }: DaemonConfig): MachineNetworks {
   const resolvers = isolateGuests ? async () => [] : resolversHere;
-  return new MachineNetworks(dataDir, { version: `${buildText(build)} ${process.execPath}`, resolvers, confines });
+  return new MachineNetworks(dataDir, {
+    version: `${buildText(build)} ${process.execPath}`,
+    resolvers,
+    confines: true,
+  });
 }
 
 function imagesOf({ dataDir }: Pick<DaemonConfig, "dataDir">): string {

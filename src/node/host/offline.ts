@@ -11,7 +11,7 @@ import { listVms, listWorkers } from "../../machine/state/query.ts";
 import { type LackingCredential, lackingCredentials } from "../../machine/state/omitted-credentials.ts";
 import { isOnCephPool, listCephPools } from "../../machine/state/ceph-volumes.ts";
 import { nodeSubject } from "../../machine/model/access/credential-record.ts";
-import { credentialLevel, lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
+import { lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
 import { mergedShards, type GroupStates } from "../../machine/merged-shards.ts";
 import { shardName } from "../../machine/model/kv/shard-layout.ts";
 import { layoutOf } from "../../machine/state/shards.ts";
@@ -231,7 +231,6 @@ export async function restoreIn(
  * when it starts. A cluster without one stays so while it is on loopback.
  */
 function needsKeys({ machine }: RecoveryState, address: string): boolean {
-  if (levelOf(machine) < credentialLevel) return false;
   return machine.authorities.size > 0 || !isLoopback(parseAddress(address).host);
 }
 

@@ -1,8 +1,7 @@
 /** Compares a node that belongs to a cluster with the cluster that has made a join token. */
 
 import { UserError } from "../../base/errors.ts";
-import { flag, sentences, withFlags, withHints } from "../../base/flagged-text.ts";
-import { formerDiskLevel } from "../../machine/model/level.ts";
+import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { insecure } from "../../transport/access/credentials.ts";
 import { pinOf } from "../../transport/access/invitation.ts";
@@ -52,15 +51,7 @@ export async function standingOf(node: JoiningNode, { seeds, token, keepDisks }:
   }
   if (!keepDisks) throw isFormer(node, seed);
   if (!seed.isGenuine) throw foreignError(seed.at);
-  const level = seed.program?.level ?? 1;
-  if (level >= formerDiskLevel) return "former";
-  throw new UserError(
-    "WRONG_STATE",
-    withHints(`the cluster is at level ${level}`, withFlags`${flag("keep-disks")} needs level ${formerDiskLevel}`),
-    {
-      next: `Nothing was changed here. Run \`blixard cluster upgrade\` on ${seed.name}, and join again.`,
-    },
-  );
+  return "former";
 }
 
 async function askSeeds(node: JoiningNode, seeds: readonly string[], pin: string | null): Promise<Seed | null> {

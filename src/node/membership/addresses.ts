@@ -7,7 +7,6 @@ import { UserError } from "../../base/errors.ts";
 import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
-import { addressLevel, levelOf } from "../../machine/model/level.ts";
 import { type AddressChange, type Configuration, type Member, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { nextConfiguration } from "../../raft/next-configuration.ts";
@@ -127,15 +126,8 @@ export class StoredAddresses {
 
   /** Must be called periodically. Records the stored changes in the log, and then forgets them. */
   maintain(requests: Requests, log: Log): void {
-    const { machine, raft } = this.#groupMember;
+    const { raft } = this.#groupMember;
     if (this.#identity.stored.addressChanges === undefined || this.#isRecording || raft.leader === null) return;
-    // Below `addressLevel`, the leader may run an older release that does not support this change.
-    if (
-      raft.role !== "Leader" &&
-      levelOf(machine) < addressLevel &&
-      this.#open(committedOf(this.#groupMember)).length > 0
-    )
-      return;
     this.#isRecording = true;
     this.#record(requests)
       .catch((error: unknown) => log.warn("the new addresses are not recorded yet", { error: String(error) }))

@@ -9,7 +9,6 @@ import { UserError } from "../../base/errors.ts";
 import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import { credentialLevel, levelOf } from "../../machine/model/level.ts";
 import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import { type Authority, clusterOf, listAuthorities, signingPin } from "../../machine/state/query.ts";
 import { type Member, isMember, isVoter, members } from "../../raft/configuration.ts";
@@ -97,11 +96,6 @@ export class Certificates {
   async secure(timeoutMs: number): Promise<readonly Member[]> {
     const { groupMember, requests, transport, clock, self } = this.#options;
     const deadline = clock() + timeoutMs;
-    if (levelOf(groupMember.machine) < credentialLevel)
-      throw new UserError("WRONG_STATE", `the cluster must be at level ${credentialLevel} before its nodes get keys`, {
-        node: self,
-        next: "See `blixard cluster upgrade`.",
-      });
     await requests.linearize(timeoutMs);
     const { leader, role } = groupMember.raft;
     if (role === "Leader" || leader === null) await this.found(deadline - clock());
@@ -220,7 +214,7 @@ export class Certificates {
   #missing(): (() => Promise<void>) | null {
     const { groupMember, keys, self } = this.#options;
     const { raft, machine } = groupMember;
-    if (clusterOf(machine) === undefined || levelOf(machine) < credentialLevel) return null;
+    if (clusterOf(machine) === undefined) return null;
     const { configuration } = committedConfiguration(raft);
     const [signing] = listAuthorities(machine);
     const isLeader = raft.role === "Leader";

@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { isOwnAddress } from "../../base/loopback-address.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import { duplicateShownMs } from "../../machine/model/cluster/incident-record.ts";
-import { formerDiskLevel, levelOf } from "../../machine/model/level.ts";
+import { workingLevel, levelOf } from "../../machine/model/level.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Caller } from "../../transport/access/caller.ts";
@@ -78,7 +78,7 @@ export class DuplicateCheck {
     const subject = memberName(this.#parts, node);
     this.#seenMs.set(node, clock());
     log.error("a second daemon runs with a copy of the data directory of a node", { member: subject, from });
-    if (groupMember.machine.targets.size === 0 || levelOf(groupMember.machine) < formerDiskLevel) return;
+    if (groupMember.machine.targets.size === 0 || levelOf(groupMember.machine) < workingLevel) return;
     const begun = [{ kind: "node-duplicated", about: node, subject, detail: from && `from ${from}` } as const];
     requests
       .execute(oneTimeEnvelope({ kind: "notify-report", begun }), ownCommitMs)

@@ -1,7 +1,7 @@
 /**
  * Join tokens: an id, a secret and a pin, separated by dots. The log contains only a hash of the secret. The pin is the
  * SHA-256 of the authority's public key: with it, the joining node verifies the cluster before it sends the secret.
- * From level 6 on, an invitation follows (`transport/access/invitation.ts`).
+ * An invitation follows (`transport/access/invitation.ts`).
  */
 
 import { randomBytes } from "node:crypto";

@@ -6,7 +6,7 @@
 
 import { buildText } from "../../system/build-info.ts";
 import { UserError } from "../../base/errors.ts";
-import { actionTraceLevel, levelOf, levels } from "../../machine/model/level.ts";
+import { actionTraceLevel, levelOf, levels, workingLevel } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
@@ -34,10 +34,11 @@ export interface LevelsOptions extends Ports<"self" | "groupMember" | "requests"
   /** Asks a member to carry out a task; rejects if it did not confirm it in time. */
   readonly ask: (member: NodeId, task: LevelTask, timeoutMs: number) => Promise<void>;
   readonly trace: Pick<EpochTrace, "useSchema">;
+  readonly fail: (error: unknown) => void;
 }
 
-/** Every program supports all levels from the first, so it can always open data of the first release. */
-const least = 1;
+const olderClusterAdvice =
+  "Start the former version here. Then install 0.6.0 on all nodes and finish that upgrade, or stop and upgrade all of them";
 
 export class Levels {
   readonly raise: LevelRaise;
@@ -64,7 +65,7 @@ export class Levels {
     const { config, identity, groupMember } = this.#options;
     const { program, heldLevel = 0 } = identity.stored;
     return {
-      least,
+      least: workingLevel,
       most: config.newestLevel,
       version: buildText(build),
       level: levelOf(groupMember.machine),
@@ -84,7 +85,7 @@ export class Levels {
     const others = members(configurationInForce(groupMember.raft).configuration)
       .filter(({ id }) => id !== self)
       .map(({ id }) => ({ id, most: transport().contact(id).program?.most ?? 1 }));
-    if (level > 1 && level === Math.max(config.newestLevel, ...others.map(({ most }) => most))) return level;
+    if (level === Math.max(config.newestLevel, ...others.map(({ most }) => most))) return level;
     const asked = others.filter(({ id }) => !without.includes(id)).map(({ most }) => most);
     return Math.max(this.next(), Math.min(config.newestLevel, ...asked));
   }
@@ -93,7 +94,7 @@ export class Levels {
   next(): number {
     const { config, groupMember, self, transport } = this.#options;
     const { raft, machine } = groupMember;
-    const level = levelOf(machine) + 1;
+    const level = Math.max(levelOf(machine) + 1, workingLevel);
     if (level > config.newestLevel) {
       throw new UserError(
         "WRONG_STATE",
@@ -127,7 +128,7 @@ export class Levels {
    */
   maySend(message: RaftMessage): boolean {
     const { config, transport } = this.#options;
-    if (config.newestLevel === least || message.kind !== "AppendEntriesRequest") return true;
+    if (message.kind !== "AppendEntriesRequest") return true;
     const most = transport().contact(message.to).program?.most ?? 1;
     return most >= config.newestLevel || levelOfMessage(message) <= most;
   }
@@ -149,7 +150,7 @@ export class Levels {
   /** Runs periodically and prepares this node for a new level. */
   maintain(): void {
     const { config, groupMember, transport, trace, log } = this.#options;
-    if (config.newestLevel === least) return;
+    if (this.#refusesOlderMembers()) return;
     const level = levelOf(groupMember.machine);
     if (level !== this.#level) {
       this.#level = level;
@@ -163,6 +164,28 @@ export class Levels {
     );
     this.#fenceSoon(Math.min(config.newestLevel, Math.max(level, ...known)));
     this.raise.maintain();
+  }
+
+  /**
+   * Ends the daemon if older programs still work at a level at which this one would only wait. Its data has no new mark
+   * then, so the former version can start again before the leases of its guests end.
+   */
+  #refusesOlderMembers(): boolean {
+    const { self, groupMember, storage, transport, fail } = this.#options;
+    if (storage.format >= formatOf(workingLevel)) return false;
+    const connected = members(configurationInForce(groupMember.raft).configuration)
+      .filter(({ id }) => id !== self && transport().contact(id).lostMs === 0)
+      .map(({ id, name }) => ({ name, least: 1, level: 1, ...transport().contact(id).program }));
+    const older = connected.find(({ least }) => least < workingLevel);
+    if (older === undefined || connected.some(({ level }) => level >= workingLevel)) return false;
+    const message = `${older.name} runs an older release at level ${older.level}, and this one needs level ${workingLevel}`;
+    fail(
+      new UserError("WRONG_STATE", `${message}. ${olderClusterAdvice}`, {
+        node: self,
+        next: "See `blixard cluster upgrade`.",
+      }),
+    );
+    return true;
   }
 
   #fenceSoon(level: number): void {

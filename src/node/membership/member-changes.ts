@@ -20,7 +20,6 @@ import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { hasEnoughVoters, setVoters } from "./voter-keeping.ts";
 import { leaveShards } from "./shard-leaving.ts";
-import { copyOrderLevel, levelOf } from "../../machine/model/level.ts";
 import { silentVoters } from "../../raft/change-guard.ts";
 import { guardCopies } from "./guarded-copies.ts";
 import { callRoll } from "./roll-call.ts";
@@ -240,13 +239,12 @@ export class MemberChanges {
       throw new UserError("WRONG_STATE", silent.problem, { next: `Nothing was changed. ${silent.advice}` });
   }
 
-  /** Applying a configuration cannot fail, so from level 7 on a preceding `worker-leave` entry repeats this check. */
+  /** Applying a configuration cannot fail, so a preceding `worker-leave` entry repeats this check. */
   async #guardCopies(leaving: readonly NodeId[], deadline: number): Promise<void> {
-    const { groupMember, requests, clock } = this.#options;
+    const { requests, clock } = this.#options;
     for (const node of leaving)
       await guardCopies(this.#options, { kind: "remove", node, others: leaving }, (deadline - clock()) / 2);
-    if (levelOf(groupMember.machine) >= copyOrderLevel)
-      await requests.execute(oneTimeEnvelope({ kind: "worker-leave", nodes: leaving }), deadline - clock());
+    await requests.execute(oneTimeEnvelope({ kind: "worker-leave", nodes: leaving }), deadline - clock());
   }
 
   get #inForce(): PlacedConfiguration {

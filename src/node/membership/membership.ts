@@ -7,7 +7,6 @@ import { ownCommitMs } from "../../base/time-limits.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { ClusterAnswered, Command, Envelope, TokenCreated } from "../../machine/model/commands.ts";
 import { nodeSubject } from "../../machine/model/access/credential-record.ts";
-import { addressLevel, credentialLevel, freezeLevel, levelOf } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";
 import { withOtherId } from "../../machine/model/access/requester.ts";
 import { clusterOf, listAuthorities, listWorkers, signingPin } from "../../machine/state/query.ts";
@@ -116,6 +115,10 @@ export class Membership {
   maintain(): void {
     this.#voters.maintain();
     this.#forgetWorkers();
+  }
+
+  /** Runs periodically, at any level: no level is raised without a member that has moved, or with a removed one. */
+  maintainOwnPlace(): void {
     this.#removalCheck.run();
     this.#options.addresses.maintain(this.#options.requests, this.#options.log);
   }
@@ -130,24 +133,23 @@ export class Membership {
     if (joining) throw this.#alreadyMember();
     // A new cluster starts at the newest level, so no older program may open its data.
     const { most: level } = levels.program();
-    const hasKeys = level >= credentialLevel;
-    if (hasKeys) await keys.requireFounderKeys();
-    await openPort(hasKeys);
+    await keys.requireFounderKeys();
+    await openPort(true);
     if (clusterId() === "") await setClusterId(randomUUID(), 1);
     await levels.fence(level);
     if (groupMember.raft.log.lastIndex === 0) bootstrap({ id: self.id, name: self.name, address: self.address });
     const command: Command = {
       kind: "cluster-init",
       clusterId: clusterId(),
-      ...(level === 1 ? {} : { level }),
-      ...(level >= freezeLevel && { onLeaseLoss: "freeze" }),
+      level,
+      onLeaseLoss: "freeze",
     };
     // The session has the id of the cluster, so a repeated call after a crash sends the same request.
     const answer = await requests.execute<ClusterAnswered>(
       { client: clusterId(), sequence: 1, acknowledged: 1, command },
       timeoutMs,
     );
-    if (hasKeys) await certificates.found(deadline - clock());
+    await certificates.found(deadline - clock());
     return answer.value.clusterId;
   }
 
@@ -166,8 +168,7 @@ export class Membership {
     // The joining node verifies this one by the pin, so wait until it has a certificate.
     await certificates.settle(timeoutMs);
     const addresses = this.#seedAddresses();
-    const named = levelOf(groupMember.machine) < addressLevel ? [] : addresses;
-    const { token, command } = newToken(name, ttlMs, signingPin(groupMember.machine), named);
+    const { token, command } = newToken(name, ttlMs, signingPin(groupMember.machine), addresses);
     const first = envelope(command);
     const { value } = await requests.execute<TokenCreated>(first, timeoutMs);
     if (token.startsWith(value.tokenId)) return { token, addresses, expiresAtMs: value.expiresAtMs };

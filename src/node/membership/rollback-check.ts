@@ -1,6 +1,5 @@
 /** Lets leaders find members that have lost acknowledged entries (`raft/forgotten.ts`), and these members retire. */
 
-import { formerDiskLevel } from "../../machine/model/level.ts";
 import { type Acknowledged, acknowledgedBy, hasForgotten } from "../../raft/forgotten.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import type { RaftState } from "../../raft/state.ts";
@@ -50,10 +49,9 @@ export class RollbackCheck {
   }
 
   async #examine(raft: RaftState, member: NodeId): Promise<void> {
-    const { transport, log } = this.#parts;
+    const { log } = this.#parts;
     const acknowledged = acknowledgedBy(raft, member);
-    // Former releases do not know the question.
-    if (acknowledged === null || (transport().contact(member).program?.most ?? 1) < formerDiskLevel) return;
+    if (acknowledged === null) return;
     const progress = raft.progress.get(member);
     if (!(await this.#ask(member, raft.group, acknowledged))) return;
     // A member that has left a shard meanwhile has rightly deleted its log.

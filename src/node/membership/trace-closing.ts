@@ -5,7 +5,7 @@
 
 import { once } from "node:events";
 import { settlesWithin } from "../../base/time-limits.ts";
-import { evidenceTraceLevel, levelOf } from "../../machine/model/level.ts";
+import { workingLevel, levelOf } from "../../machine/model/level.ts";
 import type { GroupMember } from "../../member/group-member.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 
@@ -30,9 +30,9 @@ export class TraceClosing {
     this.#options = options;
   }
 
-  /** Below level 8, a checker of the cluster may not know the closing line. */
+  /** The specification may not allow the closing line at a lower level. */
   get isPossible(): boolean {
-    return levelOf(this.#options.groupMember.machine) >= evidenceTraceLevel;
+    return levelOf(this.#options.groupMember.machine) >= workingLevel;
   }
 
   /** Answers the call of a voter: at once, and again when the trace is closed. */

@@ -6,7 +6,6 @@
 
 import { randomUUID } from "node:crypto";
 import { ownCommitMs } from "../../base/time-limits.ts";
-import { levelOf, traceLevel } from "../../machine/model/level.ts";
 import type { Name } from "../../machine/model/records.ts";
 import { keptCheckpoints } from "../../machine/model/cluster/checkpoint-record.ts";
 import { listCheckpoints } from "../../machine/state/query.ts";
@@ -44,7 +43,7 @@ export class TraceKeeping {
   maintain(): void {
     const { self, machine, notices, trace, clock } = this.#options;
     const state = machine();
-    if (levelOf(state) < traceLevel || state.cluster.size === 0) return;
+    if (state.cluster.size === 0) return;
     const acknowledged = lastAcknowledgement(state);
     if (acknowledged !== this.#acknowledged) trace.rotate();
     this.#acknowledged = acknowledged;

@@ -2,7 +2,6 @@
 
 import { ownCommitMs } from "../../base/time-limits.ts";
 import { preferredRegionOf, regionOf } from "../../machine/decisions/cluster/region.ts";
-import { levelOf, voterLevel } from "../../machine/model/level.ts";
 import { type VoterSetting, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
 import type { HasAnswered } from "../../raft/change-guard.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
@@ -87,11 +86,10 @@ export class VoterKeeping {
     const { raft, machine } = groupMember;
     const { configuration, index } = configurationInForce(raft);
     if (index > raft.commitIndex || !isVoter(configuration, self.id)) return null;
-    const isLimited = levelOf(machine) >= voterLevel;
     const options: VoterOptions = {
       configuration,
       self: self.id,
-      ...(isLimited ? wantedVoters(machine) : { count: Infinity, isHeld: true }),
+      ...wantedVoters(machine),
       silentMs: (id) => this.#silentMs(id),
       hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,
       zoneOf: (id) => zoneOf(machine, id),
@@ -110,5 +108,5 @@ export async function setVoters(requests: Requests, setting: VoterSetting, timeo
 /** Returns true if another learner would not be promoted now. */
 export function hasEnoughVoters({ raft, machine }: GroupMember): boolean {
   const { voters } = committedConfiguration(raft).configuration;
-  return levelOf(machine) >= voterLevel && voters.length >= wantedVoters(machine).count;
+  return voters.length >= wantedVoters(machine).count;
 }

@@ -117,7 +117,6 @@ export function hashedEnvelope(
   { caller }: Pick<CallContext, "caller">,
 ): Envelope {
   const envelope = withOrigin(groupMember.machine, envelopeOf(request, command, caller), caller);
-  if (levelOf(groupMember.machine) < 3) return envelope;
   const subject = "spec" in command ? command.spec.name : "name" in command ? command.name : "";
   return { ...envelope, request: hashRequest(`${command.kind} ${subject} ${messageText(asked)}`) };
 }

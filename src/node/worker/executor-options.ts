@@ -36,7 +36,9 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   readonly vmCount: VmCount;
   readonly pacer: TransferPacer;
   /** Where this worker receives replicas. */
-  readonly copyEndpoint: { readonly host: string; readonly ports: PortRange; readonly confines?: () => boolean };
+  readonly copyEndpoint: { readonly host: string; readonly ports: PortRange; readonly confines?: boolean };
+  /** The format of the data allowed release 0.3.0 to run before this daemon. It updates no size record of a disk. */
+  readonly mayFollowSizelessRelease: boolean;
   readonly scrubEveryMs: number;
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;

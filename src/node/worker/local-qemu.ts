@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
 import { commonModel, getsHostModel } from "../../machine/decisions/vms/processor.ts";
-import { laterFields, levelOf, processorLevel } from "../../machine/model/level.ts";
 import {
   hostModel,
   isSameQemu,
@@ -18,7 +17,6 @@ import { getVm } from "../../machine/state/query.ts";
 import type { Ports } from "../host/daemon-ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
-import { pcLevel } from "../../machine/model/vms/pc-settings.ts";
 
 export interface LocalQemuOptions extends Ports<"self" | "machine" | "requests" | "clock" | "log"> {
   /** Quick unless QEMU has changed. Throws `UserError` if it does not answer. */
@@ -43,27 +41,20 @@ export class LocalQemu {
     this.#session = new OwnSession(options.requests, randomUUID());
   }
 
-  /** Returns the record for a registration; undefined if the cluster records no QEMU, or it does not answer. */
+  /** Returns the record for a registration; undefined if QEMU does not answer. */
   async describe(): Promise<WorkerQemu | undefined> {
-    if (levelOf(this.#options.machine()) < processorLevel) return undefined;
     return this.#record().catch((error: unknown) => void this.#warn(error));
   }
 
-  /** Returns the description with the fields that the cluster knows. */
   async #record(): Promise<WorkerQemu> {
     const [described, problem] = await Promise.all([this.#options.describe(), this.#options.firewallObstacle()]);
-    const qemu = { ...described, firewall: problem === null ? {} : { problem } };
     this.#warned = "";
-    const later = laterFields(levelOf(this.#options.machine()), "worker-report");
-    const known = Object.entries<unknown>(qemu).filter(([field]) => !later.includes(`qemu.${field}`));
-    return Object.fromEntries(known) as unknown as WorkerQemu;
+    return { ...described, firewall: problem === null ? {} : { problem } };
   }
 
   /** Returns the extras that a process may have. The target of a live migration (`waits`) gets those of the source. */
   extrasFor(spec: VmSpec, waits: boolean): readonly MachineExtra[] {
-    const machine = this.#options.machine();
-    if (waits) return getVm(machine, spec.name)?.migration?.extras ?? [];
-    return levelOf(machine) < pcLevel ? [] : machineExtras;
+    return waits ? (getVm(this.#options.machine(), spec.name)?.migration?.extras ?? []) : machineExtras;
   }
 
   /** Returns the processor model for a process. The target of a live migration (`waits`) gets that of the source. */
@@ -79,7 +70,7 @@ export class LocalQemu {
   /** Must be called periodically. The record is missing after an upgrade, and wrong after a change of the machine. */
   maintain(): void {
     const { machine, self, clock } = this.#options;
-    if (clock() < this.#notBeforeMs || levelOf(machine()) < processorLevel) return;
+    if (clock() < this.#notBeforeMs) return;
     if (machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
     this.#notBeforeMs = Infinity;
     this.#report().then(

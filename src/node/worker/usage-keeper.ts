@@ -141,7 +141,7 @@ export class UsageKeeper {
       if (this.#isStopped) return;
       if (owner === undefined) await this.files.remove(uuid);
       else if (owner !== self && !silent.has(owner)) {
-        // The owner may be down, or of a former release. The samples then wait here.
+        // The owner may be down. The samples then wait here.
         const sent = this.files.remove(uuid, (bytes) => this.#send(owner, uuid, bytes));
         if (!(await succeeds(sent, "UserError"))) silent.add(owner);
       }

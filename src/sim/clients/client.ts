@@ -4,7 +4,6 @@
 
 import { present } from "../../base/assert.ts";
 import type { Command, KvWritten, Reply } from "../../machine/model/commands.ts";
-import { volumeLevel } from "../../machine/model/level.ts";
 import type { CopyRecord } from "../../machine/model/disks/volume-record.ts";
 import { kvGet, listCopies, listVms } from "../../machine/state/query.ts";
 import type { Name, VmSpec } from "../../machine/model/records.ts";
@@ -30,8 +29,6 @@ const onceLimit = 50;
 const vmNames = 5;
 /** Additional VMs if clients move VMs all the time: each can have only one move at a time. */
 const moreVms = 20;
-/** The name of a VM that always has a disk. Unless `movesDisks` is set, clients request no cold migration of it. */
-const withDisk = "vm-4";
 
 export interface ClientOptions {
   readonly name: string;
@@ -197,14 +194,13 @@ export class Client {
     const { networkShare } = this.#world;
     if (networkShare > 0 && this.#chance.happens(networkShare))
       return networkCommand(this.#chance, name, `${client}-vm-${this.#sequence + 1}`);
-    const movesDisks = this.#world.upgrade === null && this.#world.level >= volumeLevel;
-    const copy = movesDisks && this.#chance.happens(0.05) ? this.#keptCopy() : undefined;
+    const copy = this.#chance.happens(0.05) ? this.#keptCopy() : undefined;
     if (copy !== undefined) return { kind: "volume-forget", uuid: copy.uuid, node: copy.node };
-    if (this.#world.leases !== null && this.#chance.happens(movesDisks ? 0.3 : 0.15)) {
-      const isLive = this.#chance.happens(0.5) || (name === withDisk && !movesDisks);
+    if (this.#world.leases !== null && this.#chance.happens(0.3)) {
+      const isLive = this.#chance.happens(0.5);
       const to = this.#chance.happens(0.4) ? { to: this.#chance.pick([...this.#world.nodes.keys()]) } : {};
       if (!isLive) return { kind: "vm-migrate", name, ...to };
-      return { kind: "vm-carry", name, ...to, ...(movesDisks ? { disk: true } : {}) };
+      return { kind: "vm-carry", name, ...to, disk: true };
     }
     const kind = this.#chance.next();
     if (kind < 0.4) {
@@ -213,7 +209,7 @@ export class Client {
         driver: this.#world.leases === null ? "process" : "qemu",
         cpus: 1,
         memoryMib: 64,
-        diskMib: name === withDisk || (movesDisks && name !== "vm-0") ? 64 : 0,
+        diskMib: name === "vm-0" ? 0 : 64,
         image: "default" as Name,
         ...this.#scarceOptions(),
       } as const;
@@ -225,7 +221,7 @@ export class Client {
       };
     }
     // Change an existing VM, to test that its reservation and its trace lines follow the change.
-    if (kind < 0.5 && movesDisks && moveShare !== undefined) return this.#vmChange(name);
+    if (kind < 0.5 && moveShare !== undefined) return this.#vmChange(name);
     if (kind < 0.55) return { kind: "vm-stop", name, force: this.#chance.happens(0.3) };
     if (kind < 0.6) return { kind: "vm-pause", name };
     if (kind < 0.65) return { kind: "vm-resume", name };

@@ -3,7 +3,6 @@
 import { apply } from "../../machine/apply.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
-import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
@@ -28,18 +27,6 @@ function submit(node: SimulatedNode, command: Command): void {
   const client = `hasty-${node.member.name}-${node.incarnation}`;
   const sequence = Math.ceil(node.clock.localMs());
   node.ask({ kind: "submit", envelope: { client, sequence, acknowledged: 1, command } }, () => {});
-}
-
-/** The leader reassigns a VM with a disk when the lease of its owner has expired. */
-function reassignWithDisk(node: SimulatedNode): void {
-  node.later(reassignEveryMs, () => reassignWithDisk(node));
-  const { groupMember } = node;
-  if (groupMember?.raft.role !== "Leader") return;
-  const { machine } = groupMember;
-  const vm = listVms(machine).find(({ spec, owner }) => spec.diskMib > 0 && isExpired(machine, owner));
-  if (vm === undefined) return;
-  const { spec, uuid, owner: from, generation } = vm;
-  submit(node, { kind: "vm-reassign", name: spec.name, uuid, from, generation });
 }
 
 /** The leader declares a lease expired after half a second of silence. */
@@ -79,7 +66,6 @@ function restartWithVms(node: SimulatedNode): void {
 }
 
 export const plantedLeases: readonly (() => PlantedBug)[] = [
-  () => ({ name: "vm-moved-away-from-its-disk", caughtBy: ["lost data"], ...afterStart(reassignWithDisk) }),
   () => ({
     name: "vm-outlives-its-lease",
     caughtBy: ["two owners", "AtMostOneOwnerRunning", "LoseLease"],

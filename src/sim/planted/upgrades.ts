@@ -1,13 +1,14 @@
 /** Planted bugs of upgrades, with nodes that run different programs or a leader that raises the level. */
 
 import { apply, type AppliedEntry } from "../../machine/apply.ts";
+import { workingLevel } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 /** Returns the newest level that the program of `node` supports, and its `apply` function. */
 function programOf({ id, world }: SimulatedNode): { readonly most: number; readonly applies: typeof apply } {
-  return world.upgrade?.nodes.get(id) ?? { most: 1, applies: apply };
+  return world.upgrade?.nodes.get(id) ?? { most: workingLevel, applies: apply };
 }
 
 /** Calls `run` while the state appears to be at `level`. */
@@ -38,7 +39,7 @@ const inUpgrades: readonly (() => PlantedBug)[] = [
     apply: (node) => {
       const { most, applies } = programOf(node);
       return (state, entry) =>
-        most === 1 ? applies(state, entry) : withLevel(state, most, () => applies(state, entry));
+        most === workingLevel ? applies(state, entry) : withLevel(state, most, () => applies(state, entry));
     },
   }),
   () => ({ name: "level-raised-without-a-fence", caughtBy: ["Apply"], raisesWithoutFence: true }),
@@ -49,7 +50,7 @@ const inUpgrades: readonly (() => PlantedBug)[] = [
     apply: (node) => {
       const { most, applies } = programOf(node);
       return (state, entry) => {
-        const text = most === 1 ? "" : textOf(entry);
+        const text = most === workingLevel ? "" : textOf(entry);
         return applies(
           state,
           text.includes(laterField) ? { ...entry, payload: Buffer.from(text.replace(laterField, "")) } : entry,

@@ -1,10 +1,10 @@
 /**
- * A rolling upgrade in a simulated run. The cluster starts at level 1 with the first release. Its nodes get the new
- * program one by one, sometimes the old one again. Then the level is raised step by step to the newest one. After each
- * step, a node may crash or be cut off.
+ * A rolling upgrade in a simulated run. The cluster starts at `workingLevel`, with a program that knows no later one.
+ * Its nodes get the new program one by one, sometimes the old one again. Then the level is raised to the newest one.
+ * After each step of that, a node may crash or be cut off.
  */
 
-import { levelOf, newestLevel } from "../../machine/model/level.ts";
+import { levelOf, newestLevel, workingLevel as oldLevel } from "../../machine/model/level.ts";
 import { members, type Member } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
@@ -69,7 +69,7 @@ export class Upgrade {
 
   get #level(): number {
     const machine = leaderOf(this.#world)?.groupMember?.machine;
-    return machine === undefined ? 1 : levelOf(machine);
+    return machine === undefined ? oldLevel : Math.max(oldLevel, levelOf(machine));
   }
 
   /**
@@ -77,11 +77,11 @@ export class Upgrade {
    * fence.
    */
   programOf(node: UpgradedNode): number {
-    if (node.fence > 1) return newLevel;
-    if (this.#goesBack) return 1;
-    if (!this.#hasBegun || (node.incarnation > 0 && !this.#upgraded.has(node.id))) return 1;
+    if (node.fence > oldLevel) return newLevel;
+    if (this.#goesBack) return oldLevel;
+    if (!this.#hasBegun || (node.incarnation > 0 && !this.#upgraded.has(node.id))) return oldLevel;
     this.#upgraded.add(node.id);
-    return !this.#isCalm && this.chance.happens(oldAgainChance) ? 1 : newLevel;
+    return !this.#isCalm && this.chance.happens(oldAgainChance) ? oldLevel : newLevel;
   }
 
   /** Ends all faults and gives every node the new program. */

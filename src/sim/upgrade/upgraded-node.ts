@@ -6,7 +6,7 @@
 import { apply, type AppliedEntry } from "../../machine/apply.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import { levelOf } from "../../machine/model/level.ts";
+import { levelOf, workingLevel } from "../../machine/model/level.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { RaftMessage } from "../../raft/message.ts";
 import { levelOfMessage } from "../../member/entry-level.ts";
@@ -24,9 +24,9 @@ const noticeEveryMs = 100;
 
 export class UpgradedNode extends SimulatedNode {
   /** The newest level that the current program supports. */
-  most = 1;
+  most = workingLevel;
   /** The fence on disk. Programs that do not support this level refuse to start. */
-  fence = 1;
+  fence = workingLevel;
   /** The level of the cluster at the last check. The node refuses peers whose programs do not support it. */
   level = 1;
   readonly upgrade: Upgrade;
@@ -60,8 +60,8 @@ export class UpgradedNode extends SimulatedNode {
     const { most } = this;
     return (state, entry) => {
       const before = levelOf(state);
-      const applied = apply(state, most === 1 ? asFirstRelease(entry) : entry, most);
-      if (levelOf(state) > before) this.upgrade.reached("applied", this);
+      const applied = apply(state, most === workingLevel ? withoutRaise(entry) : entry, most);
+      if (levelOf(state) > Math.max(before, workingLevel)) this.upgrade.reached("applied", this);
       return applied;
     };
   }
@@ -107,8 +107,8 @@ export class UpgradedNode extends SimulatedNode {
   }
 }
 
-/** The first release does not know the command that raises the level. It refuses it like any unknown command. */
-function asFirstRelease(entry: AppliedEntry): AppliedEntry {
+/** Only the fence may keep a raise from the old program. So this one goes on without it, where a real one ends. */
+function withoutRaise(entry: AppliedEntry): AppliedEntry {
   const envelope = decodeEnvelope(entry.payload);
   if ("refused" in envelope || envelope.command.kind !== "cluster-level") return entry;
   return { ...entry, payload: encodeEnvelope({ ...envelope, command: { kind: "unknown" } as unknown as Command }) };

@@ -10,7 +10,7 @@ import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import { clusterId, type World } from "./world.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import { freezeLevel } from "../../machine/model/level.ts";
+import { workingLevel } from "../../machine/model/level.ts";
 
 export type OperatorTask =
   | { readonly kind: "bootstrap"; readonly node: NodeId }
@@ -184,9 +184,9 @@ export function formCluster(operator: Operator, nodes: readonly SimulatedNode[])
   const [first, ...others] = nodes;
   if (first === undefined) return;
   operator.enqueue({ kind: "then", run: () => first.start() }, { kind: "bootstrap", node: first.id });
-  const level = first.world.upgrade === null ? first.world.level : 1;
-  const setting = first.world.freezes && level >= freezeLevel ? ({ onLeaseLoss: "freeze" } as const) : {};
-  operator.enqueueCommand({ kind: "cluster-init", clusterId, ...(level === 1 ? {} : { level }), ...setting });
+  const level = first.world.upgrade === null ? first.world.level : workingLevel;
+  const setting = first.world.freezes ? ({ onLeaseLoss: "freeze" } as const) : {};
+  operator.enqueueCommand({ kind: "cluster-init", clusterId, level, ...setting });
   operator.enqueueCommand({
     kind: "worker-register",
     node: first.id,

@@ -25,7 +25,7 @@ export interface ProcessOptions {
   /** Returns the name servers to which the questions of guests go. */
   readonly resolvers: () => Promise<readonly string[]>;
   /** Whether the process gives up root, if this machine allows that. Default: no. */
-  readonly confines?: () => boolean;
+  readonly confines?: boolean;
   /** Called when a process has ended that this daemon has started. */
   readonly onEnd: () => void;
 }
@@ -89,7 +89,7 @@ export class NetworkProcess {
     const { name, range, peers, guests, names, ports } = plan;
     const tables: Tables = { name, range, peers, guests, names, ports, resolvers: await this.#options.resolvers() };
     const version = createHash("sha256").update(JSON.stringify(tables)).digest("hex");
-    const isConfined = this.#options.confines?.() === true && (await machineObstacle()) === null;
+    const isConfined = this.#options.confines === true && (await machineObstacle()) === null;
     const words = [plan.serviceAddress, plan.self.address, this.#options.version, ...(isConfined ? ["confined"] : [])];
     let status = await this.#askStatus();
     if (status !== null && status.identity !== words.join(" ")) {

@@ -94,10 +94,8 @@ export interface QemuDriverOptions {
   readonly wallPlan?: () => WallPlan | null;
   /** Whether a Ceph server of this VM's volume has an address of this machine. Default: no. */
   readonly isServedHere?: (uuid: string) => Promise<boolean>;
-  /** Whether every daemon that may adopt a VM that starts now lets its QEMU reach such a server. Default: no. */
-  readonly admitsCeph?: () => boolean;
-  /** Whether a VM that starts now is confined and gets a scope, as far as that is possible. Default: no. */
-  readonly confines?: () => boolean;
+  /** Whether VMs are confined and get a scope, as far as that is possible. Default: no. */
+  readonly confines?: boolean;
   /** Overrides the detected accelerator. */
   readonly accel?: "kvm" | "tcg";
   /**
@@ -119,7 +117,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       const taken = await takeRestingBitmaps(dir);
       const { isInCeph } = volumeOf(dir);
       if (taken !== null && waits === false && !isInCeph) bitmaps.set(dir.path, taken);
-      const isConfining = options.confines?.() === true;
+      const isConfining = options.confines === true;
       const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, waits);
       if (isInCeph) await awaitAdmission(dir, connectionsIn(command.argv));
       return isConfining ? inScope(command, spec, uuid) : command;
@@ -357,12 +355,10 @@ async function openUserNetwork(
   uuid: string,
   dir: RunDir,
 ): Promise<NetworkAccess> {
-  const { userNetwork, guestAccess, admitsCeph, isServedHere } = options;
+  const { userNetwork, guestAccess, isServedHere } = options;
   if (guestAccess !== true) return { isolated: wantedIsolation };
   const { isInCeph } = volumeOf(dir);
   const needsServerHere = async (): Promise<boolean> => isInCeph && (await isServedHere?.(uuid)) === true;
-  if (admitsCeph?.() !== true && (await needsServerHere()))
-    return isolatedForCeph("the upgrade of the cluster was not finished");
   await setMarksCeph(dir, isInCeph);
   const access = await userNetwork.open(dir.path);
   if ("isolated" in access || access.cephObstacle === null || !(await needsServerHere())) return access;

@@ -48,7 +48,7 @@ export function checkLayout(dir: RunDir, layout: Volume): Promise<LayoutCheck> {
     if (found.verdict !== "fits" || found.bytes === 0) return found;
     // The file may be growing at this moment, up to the noted size.
     const plannedBytes = continuesLayout(found.note.layout, layout) ? found.note.mostBytes : 0;
-    const note = noteOf(dir, layout, Math.max(found.bytes, plannedBytes));
+    const note = noteOf(layout, Math.max(found.bytes, plannedBytes));
     // A VM must start in a full pool, and a read-only one must stay readable. The next check tries again.
     await store(dir, { present: note }).catch(ignore("disk-full", "EROFS"));
     return { ...found, note };
@@ -90,13 +90,13 @@ export async function readContent(dir: RunDir, layout: Volume): Promise<VolumeCo
 
 /** Must precede each growth of the file. A file of `bytes` must have all copies that this size implies. */
 export function allowSize(dir: RunDir, layout: Volume, bytes: number): Promise<void> {
-  return queues.run(dir.path, () => store(dir, { present: noteOf(dir, layout, bytes) }));
+  return queues.run(dir.path, () => store(dir, { present: noteOf(layout, bytes) }));
 }
 
 /** Must precede a change that gives a replica the size and the disks that the volume of its owner has. */
 export async function allowSizeOfOwner(dir: RunDir, bytes: number): Promise<void> {
   const layout = dir.records?.().layout();
-  await queues.run(dir.path, () => storeOrRemove(dir, { present: layout && noteOf(dir, layout, bytes) }));
+  await queues.run(dir.path, () => storeOrRemove(dir, { present: layout && noteOf(layout, bytes) }));
 }
 
 /** Runs `replace`, which makes `file` the volume. That file has the disks of the VM. */
@@ -104,7 +104,7 @@ export function keepingLayout(dir: RunDir, file: string, replace: () => Promise<
   return queues.run(dir.path, async () => {
     const layout = dir.records?.().layout();
     const { ino, size } = await stat(file, { bigint: true });
-    const note = layout && noteOf(dir, layout, Number(size));
+    const note = layout && noteOf(layout, Number(size));
     const { note: present } = await readNote(dir);
     await storeOrRemove(dir, note === undefined ? {} : { present, next: { ...note, inode: String(ino) } });
     await replace();
@@ -116,16 +116,14 @@ export function removeLayoutNote(dir: RunDir): Promise<void> {
   return queues.run(dir.path, () => storeOrRemove(dir, {}));
 }
 
-function noteOf(dir: RunDir, layout: Volume, mostBytes: number): LayoutNote {
-  return { layout: layoutOf(layout), mostBytes, ...(mayRollBack(dir) && { isProvisional: true }) };
+function noteOf(layout: Volume, mostBytes: number): LayoutNote {
+  return { layout: layoutOf(layout), mostBytes };
 }
-
-const mayRollBack = (dir: RunDir): boolean => dir.records?.().mayRollBack() === true;
 
 async function examine(dir: RunDir, layout: Volume): Promise<LayoutCheck> {
   const { note: stored, bytes } = await readNote(dir);
   const read = <T>(work: Parameters<typeof withFile<T>>[2]): Promise<T> => withFile(volumePath(dir), "r", work);
-  const note = stored ?? noteOf(dir, layout, bytes === 0 ? 0 : await read((file) => inferTrueSize(file, layout)));
+  const note = stored ?? noteOf(layout, bytes === 0 ? 0 : await read((file) => inferTrueSize(file, layout)));
   const hasTail = bytes > note.mostBytes && (await read((file) => hasDataIn(file, note.mostBytes, bytes)));
   const file = { note, bytes, hasTail };
   return { ...file, verdict: layoutVerdict(file, layout), isInferred: stored === undefined };
@@ -138,7 +136,7 @@ async function readNote(dir: RunDir): Promise<{ readonly note: LayoutNote | unde
   const bytes = Number(file?.size ?? 0);
   const note = next !== undefined && next.inode === String(file?.ino) ? withoutInode(next) : present;
   if (bytes === 0 || !isWhole(note)) return { note: undefined, bytes };
-  const isOutdated = bytes > note.mostBytes && (note.isProvisional === true || mayRollBack(dir));
+  const isOutdated = bytes > note.mostBytes && note.isProvisional === true;
   return { note: isOutdated ? undefined : note, bytes };
 }
 

@@ -1,7 +1,6 @@
 /** The calls of the pages about backups. Workers read the targets: this process has neither shares nor keys. */
 
 import { listBackups } from "../../client/backups/backup-list.ts";
-import { requireScheduleLevel } from "../../backup/schedule-level.ts";
 import { UserError } from "../../base/errors.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
 import { parseName } from "../../client/values/name.ts";
@@ -20,7 +19,7 @@ const scheduleIn = (fields: Fields, name = "schedule"): string => parseName(fiel
 const vmIn = (fields: Fields): string => (fields.text("vm") === "" ? "" : parseName(fields.text("vm"), "VM"));
 
 /** Without keys, those of the schedule stay. The answer has the recovery key, if the cluster has just made one. */
-async function setSchedule({ fields, session, write }: CallParts): Promise<ScheduleNotice> {
+async function setSchedule({ fields, write }: CallParts): Promise<ScheduleNotice> {
   const name = scheduleIn(fields, "name");
   // A relative path would be resolved in the directory of this process, which means nothing to a worker.
   if (!/^(?:\/[^/]|s3:)/i.test(fields.text("to").trim()))
@@ -29,7 +28,6 @@ async function setSchedule({ fields, session, write }: CallParts): Promise<Sched
     });
   const key = { accessKey: fields.text("access-key").trim(), secretKey: fields.text("secret-key").trim() };
   const wanted = scheduleRequestOf(await flagsIn(fields, scheduleFlags), key);
-  await requireScheduleLevel(session, wanted.schedule);
   const { recoveryKey, notes } = await write((daemon, request, options) =>
     daemon.cluster.setSchedule({ request, name, ...wanted, expected: fields.expected }, options),
   );

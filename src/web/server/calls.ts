@@ -19,7 +19,6 @@ import { notifyCalls } from "./notify-calls.ts";
 import { memberCalls } from "./member-calls.ts";
 import { storageCalls } from "./storage-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
-import { deletionLevel } from "../../machine/model/level.ts";
 import { asSentence } from "../sentence.ts";
 import { formerContentNote } from "../../client/snapshots/former-content.ts";
 
@@ -53,10 +52,9 @@ function change(kind: Kind, method: Method, more: (parts: CallParts) => object =
 const confirmed = ({ fields }: CallParts): object => (fields.requireConfirmed("name"), {});
 const forced = ({ fields }: CallParts): object => ({ force: fields.flag("force") });
 const moved = ({ fields }: CallParts): object => ({ to: fields.text("to"), live: fields.flag("live") });
-/** The field `uuid` protects a deletion at the levels that cannot check `expected`, too. */
+/** The field `uuid` protects a deletion at level 9, which cannot check `expected`, too. */
 function deletion(parts: CallParts): object {
-  const isKnown = (parts.state.own.program?.level ?? 1) >= deletionLevel;
-  return { ...confirmed(parts), ...(isKnown && { uuid: parts.fields.expected.uuid }) };
+  return { ...confirmed(parts), uuid: parts.fields.expected.uuid };
 }
 
 const consoleLines = 1_000;

@@ -13,7 +13,6 @@ import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";
 import { flagsIn } from "./form-flags.ts";
 import { changeProject } from "../../client/vms/project-change.ts";
-import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 /** Timeout of the network probes. A worker waits several seconds before it counts a packet as lost. */
 const probesMs = 20_000;
@@ -44,18 +43,14 @@ function projectChange(method: "createProject" | "setProject"): Call {
   });
 }
 
-async function projectsIn({ fields, session }: CallParts): Promise<readonly string[]> {
-  const projects = fields.text("projects").split(",").filter(Boolean);
-  await requireProjectLevel(session, projects);
-  return projects;
-}
+const projectsIn = (fields: Fields): readonly string[] => fields.text("projects").split(",").filter(Boolean);
 
 async function setRole(parts: CallParts): Promise<unknown> {
   const { fields, write } = parts;
   const asked = {
     name: parseName(fields.text("name"), "user"),
     role: fields.text("role"),
-    projects: await projectsIn(parts),
+    projects: projectsIn(fields),
     allProjects: fields.flag("allProjects"),
     expected: fields.expected,
   };
@@ -68,7 +63,7 @@ function invitation(method: "addUser" | "createUserToken"): Call {
     const asked = {
       name: parseName(fields.text("name"), "user"),
       role: fields.text("role"),
-      projects: await projectsIn(parts),
+      projects: projectsIn(fields),
       ttlSeconds: ttlSecondsOf({}),
       expected: fields.expected,
     };

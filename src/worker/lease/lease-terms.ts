@@ -23,7 +23,6 @@ import {
   versionOf,
 } from "../../machine/decisions/failover/lease-terms.ts";
 import type { TermsCommand } from "../../machine/model/cluster/cluster-settings.ts";
-import { levelOf, termsLevel } from "../../machine/model/level.ts";
 import type { LeaseRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
@@ -97,7 +96,7 @@ export class TermsKeeper {
   change(state: MachineState, lease: LeaseRecord, grantedMs: number): TermsCommand | null {
     const wanted = this.#wanted(state);
     const isOwn = lease.changed?.by === this.#daemon;
-    if (levelOf(state) < termsLevel || (isSame(lease, wanted) && (isOwn || lease.changed === undefined))) return null;
+    if (isSame(lease, wanted) && (isOwn || lease.changed === undefined)) return null;
     // An earlier daemon may have renewed until the start of this one.
     if (!isOwn) this.noteRenewal(lease.leaseMs, this.#startedMs);
     const isLonger = wanted.leaseMs > lease.leaseMs || wanted.killBudgetMs > lease.killBudgetMs;

@@ -2,7 +2,6 @@
 
 import { nextBackoffMs } from "../../base/backoff.ts";
 import { runsAsDesired } from "../../machine/model/vms/health.ts";
-import { levelOf, networkLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { addressesOf } from "../../machine/model/networks/vm-network.ts";
 import { getVm } from "../../machine/state/query.ts";
@@ -15,8 +14,7 @@ import type { ProcessWatch, Steps, Worker } from "./worker.ts";
 const pause = { firstMs: 1_000, lastMs: 60_000 };
 
 export function watchAddresses(worker: Worker, own: readonly VmRecord[]): void {
-  const { machine, processes, addressWatches: watches } = worker;
-  if (levelOf(machine) < networkLevel) return;
+  const { processes, addressWatches: watches } = worker;
   const current = new Set<string>();
   for (const vm of own) {
     const { uuid, generation, spec } = vm;

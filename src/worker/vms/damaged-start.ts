@@ -3,7 +3,6 @@
 import { damageAdvice } from "../../machine/decisions/disks/damage-advice.ts";
 import { decideRescue, rescueOf } from "../../machine/decisions/failover/rescue.ts";
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
-import { levelOf, rescueLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import { CommandRefused, log, request, RequestFailed } from "./work.ts";
@@ -31,8 +30,7 @@ export function* leaveDamagedDisk(worker: Worker, read: VmRecord, damage: Damage
   if (hasReturned || !decideRescue(machine, rescue, 0).accepted)
     return `${damage.detail}. ${damageAdvice(machine, vm, damage)}`.slice(0, failureLimit);
   log(worker, "warn", "a VM cannot use its disk, and moves to its replica", { vm: vm.spec.name });
-  const { rescue: _, ...move } = rescue;
-  const reply = yield* request(worker, { kind: "submit", command: levelOf(machine) < rescueLevel ? move : rescue });
+  const reply = yield* request(worker, { kind: "submit", command: rescue });
   if (!reply.ok) throw new CommandRefused(reply.message);
   return null;
 }

@@ -363,7 +363,7 @@ export type VolumeReceived =
   /** Another attempt would fail, too. */
   | { readonly kind: "impossible"; readonly reason: string };
 
-/** The end of a resync, from level 8 on. */
+/** The end of a resync. */
 export interface CopyFilled {
   readonly stamps: StampReport | undefined;
   /** Absent if there was no file, or no stamp is recorded for it. */

@@ -4,14 +4,13 @@ import { kindOf } from "../../base/workload-name.ts";
 import { onLeaseLossOf } from "../../machine/decisions/failover/lease-terms.ts";
 import type { LeaseLossAction } from "../../machine/model/cluster/cluster-settings.ts";
 import { isTestGuest } from "../../machine/model/cluster/validation-record.ts";
-import { freezeLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { FoundFreezer } from "./event.ts";
 import type { Freezer, Process, Worker } from "./worker.ts";
 
 /** Whether a new process of this VM gets a freezer. A validation tries it before an admin relies on it. */
 export function getsFreezer({ machine }: Worker, vm: VmRecord): boolean {
-  if (kindOf(vm.spec.name) !== "vm" || levelOf(machine) < freezeLevel) return false;
+  if (kindOf(vm.spec.name) !== "vm") return false;
   return onLeaseLossOf(machine) === "freeze" || isTestGuest(vm);
 }
 

@@ -14,7 +14,6 @@ import type { DiskWatch, Process, Steps, Worker } from "./worker.ts";
 import { bootOf } from "../../machine/decisions/vms/pc.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { pcLevel } from "../../machine/model/vms/pc-settings.ts";
 
 const pause = { firstMs: 1_000, lastMs: 60_000 };
 
@@ -41,7 +40,7 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
 function mayLackDisks(machine: MachineState, spec: VmSpec, { launchedMib = 0 }: Process): boolean {
   if (spec.disks !== undefined || wantsReplica(spec)) return true;
   if (spec.driver === "qemu" && spec.diskMib > launchedMib) return true;
-  return levelOf(machine) >= pcLevel && bootOf(machine, spec) !== undefined;
+  return bootOf(machine, spec) !== undefined;
 }
 
 /** Tries until the guest has its disks, or can get them only at its next start. */

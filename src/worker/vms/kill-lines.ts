@@ -1,6 +1,5 @@
 /** Writes the trace lines that say why a process was ended (`spec/Kills.tla`). */
 
-import { causeTraceLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmExit } from "../../machine/model/records.ts";
 import type { KillReason } from "../../trace/lines/traced-cause.ts";
 import { trace } from "./work.ts";
@@ -8,7 +7,7 @@ import type { Process, Worker } from "./worker.ts";
 
 /** Call it before each request to stop a process, unless `StopVm` is written. A repeated request gets no line. */
 export function traceKill(worker: Worker, running: Process, reason: KillReason): void {
-  if (levelOf(worker.machine) < causeTraceLevel || running.killReason === reason) return;
+  if (running.killReason === reason) return;
   running.killReason = reason;
   trace(worker, { event: "KillVm", vm: running.name, uuid: running.uuid, reason });
 }
@@ -20,6 +19,6 @@ export function traceEnd(
   { how }: VmExit,
 ): void {
   const line = { event: "VmEnded", vm: name, uuid, how } as const;
-  const hasReason = (how === "host-stop" || how === "host-kill") && levelOf(worker.machine) >= causeTraceLevel;
+  const hasReason = how === "host-stop" || how === "host-kill";
   trace(worker, hasReason ? { ...line, reason: killReason ?? "outside" } : line);
 }

@@ -3,12 +3,13 @@
  * written data to its directory, the directory stays, because it may be the only copy.
  */
 
+import { hasVolume } from "../../machine/model/disks/volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/disks/volume-record.ts";
 import { kindOf } from "../../base/workload-name.ts";
 import { asJob } from "./jobs.ts";
-import { isTracked, reportCopy } from "./volume.ts";
+import { reportCopy } from "./volume.ts";
 import { log, request, sleep, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 
@@ -36,7 +37,7 @@ function* removeDirectory(worker: Worker, record: VmRecord): Steps {
   const { uuid, spec, owner: now } = record;
   const vm = spec.name;
   if (kindOf(vm) === "vm" && (yield* request(worker, { kind: "check-data", uuid, spec }))) {
-    if (isTracked(worker.machine, record)) return yield* reportCopy(worker, record);
+    if (hasVolume(record.spec)) return yield* reportCopy(worker, record);
     if (!worker.keptData.has(uuid))
       log(worker, "warn", "a VM runs elsewhere, and data that it wrote is kept here", { vm, uuid, now });
     worker.keptData.add(uuid);

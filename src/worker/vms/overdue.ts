@@ -3,8 +3,8 @@
  * wrong deadline, so none counts that is later than a renewal and the terms of the lease allow.
  */
 
-import { evidenceTraceLevel, killTraceLevel, levelOf } from "../../machine/model/level.ts";
-import type { LeaseRecord, Sighting } from "../../machine/model/records.ts";
+import { killTraceLevel, levelOf } from "../../machine/model/level.ts";
+import type { Sighting } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { log, request, sleep, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
@@ -25,7 +25,7 @@ export function noteRenewal(worker: Worker, untilMs: number): void {
 /** Begins to watch each process whose deadline has passed. Call it before a step can ask for the end of one. */
 export function watchOverdue(worker: Worker): void {
   if (worker.nowMs <= (worker.deadlineMs ?? -Infinity)) return;
-  const lease = tracedLease(worker);
+  const lease = worker.machine.leases.get(worker.options.self);
   if (lease === undefined) return;
   for (const running of worker.processes.values()) {
     if (running.isWatchedOverdue || !isOverdue(worker, running)) continue;
@@ -111,17 +111,14 @@ function deadlineOf(worker: Worker, { hasNoDeadline, adopted }: Process): number
 
 /** Applies the lease terms only once the lease has expired: after a restart, the state may lack an extension. */
 function formerDeadline(worker: Worker, sighting: Sighting): number {
-  return tracedLease(worker)?.held === false ? deadlineByTerms(worker, sighting) : sighting.untilMs;
+  return worker.machine.leases.get(worker.options.self)?.held === false
+    ? deadlineByTerms(worker, sighting)
+    : sighting.untilMs;
 }
 
 /** No renewal lasts longer than the terms of the lease allow. */
 function deadlineByTerms({ machine, options }: Worker, { untilMs, renewedMs = Infinity }: Renewal): number {
   return Math.min(untilMs, renewedMs + (machine.leases.get(options.self)?.leaseMs ?? Infinity));
-}
-
-/** Returns this worker's lease, or undefined if the cluster level has no trace line for overdue processes. */
-function tracedLease({ machine, options }: Worker): LeaseRecord | undefined {
-  return levelOf(machine) >= evidenceTraceLevel ? machine.leases.get(options.self) : undefined;
 }
 
 /** Returns whether it has written a line. */
@@ -133,7 +130,7 @@ function traceOverdue(
   runs: boolean,
 ): boolean {
   const overdueMs = Math.floor(life.aliveMs - deadlineMs);
-  const lease = tracedLease(worker);
+  const lease = worker.machine.leases.get(worker.options.self);
   if (lease === undefined || overdueMs <= 0) return false;
   const { killBudgetMs } = lease;
   const untilKillMs = Math.floor((life.killedMs ?? Infinity) - deadlineMs);

@@ -2,7 +2,6 @@
 
 import { decideRescue, rescueOf } from "../../machine/decisions/failover/rescue.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import { levelOf, rescueLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { VmEvent } from "./event.ts";
 import { log, request, workBeside } from "./work.ts";
@@ -18,7 +17,6 @@ export function noteDiskFault(worker: Worker, { uuid, fault }: Extract<VmEvent, 
 /** Only a command that the applied state accepts is submitted, so a VM that cannot move writes no entries. */
 export function rescueVms(worker: Worker, own: readonly VmRecord[]): void {
   const { machine, processes } = worker;
-  if (levelOf(machine) < rescueLevel) return;
   for (const vm of own) {
     const running = processes.get(vm.uuid);
     if (running?.diskFault == null || running.isBeingRescued) continue;

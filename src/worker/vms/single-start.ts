@@ -1,23 +1,17 @@
 /**
  * A generation of a VM has one process, so every start has an entry of the log, and an event. A VM that was interrupted
- * gets its next generation by a report. Below `startLevel` the log has no such report, and the worker starts the same
- * generation again.
+ * gets its next generation by a report.
  */
 
-import { levelOf, startLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { isTask } from "../../machine/model/vms/task-state.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { Worker } from "./worker.ts";
 
-/** Whether each generation starts only once. Tasks have their own rule: an attempt is never started again. */
-export function startsOnce({ machine }: Worker, vm: VmRecord): boolean {
-  return levelOf(machine) >= startLevel && !isTask(vm);
-}
-
 /** Whether this generation has had its process, so that another one needs a new entry. */
 export function isUsedUp(worker: Worker, vm: VmRecord): boolean {
-  if (!startsOnce(worker, vm)) return false;
+  // Tasks have their own rule: an attempt is never started again.
+  if (isTask(vm)) return false;
   const { uuid, generation, observedGeneration } = latestOf(worker.machine, vm);
   return [observedGeneration, worker.launched.get(uuid), worker.ended.get(uuid)?.generation].includes(generation);
 }

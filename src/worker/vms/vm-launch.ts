@@ -11,6 +11,7 @@
  * guest outlives the lease. The next daemon adopts the process (`adoption.ts`).
  */
 
+import { isTask } from "../../machine/model/vms/task-state.ts";
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/migrations/live-migration.ts";
 import { pinningOf } from "../../machine/model/vms/pinning.ts";
@@ -21,7 +22,7 @@ import { withNextSettings } from "../../machine/model/vms/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { deleteFormerFiles, prepareVolume, isOnWorker, traceDisk } from "./volume.ts";
-import { isUsedUp, startsOnce } from "./single-start.ts";
+import { isUsedUp } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
 import { DiskDamaged } from "./damaged-start.ts";
@@ -101,7 +102,7 @@ function* startGuest(
   // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
   if (isUsedUp(worker, vm)) throw new StartUsedUp(`${titleOf(spec.name)} was started before; it needs a new entry`);
   const at = spec.timeoutMs === undefined ? {} : { atMs: Math.floor(worker.nowMs) };
-  const once = startsOnce(worker, vm) ? { once: true as const } : {};
+  const once = !isTask(vm) ? { once: true as const } : {};
   const linked = linkedSince === undefined ? {} : { linkedSince };
   const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once, ...linked } as const;
   const running = yield* startProcess(worker, vm, line, generation, false, storage, stamps);

@@ -1,7 +1,6 @@
 /** Submits reports about VMs to the log. A refusal is final, because something else was requested in the meantime. */
 
 import type { AddressReport, Command, Reply } from "../../machine/model/commands.ts";
-import { levelOf } from "../../machine/model/level.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { renewStamp } from "./stamps.ts";
 import { backOffIfRepeated, log, presentName, request, trace } from "./work.ts";
@@ -77,9 +76,8 @@ export function* reportInterruption(worker: Worker, { uuid, generation, spec }: 
   });
 }
 
-/** The first release does not know this field of a trace. */
-function leaseOf({ machine, mayRun }: Worker): { readonly holdsLease?: true } {
-  return levelOf(machine) >= 2 && mayRun ? { holdsLease: true } : {};
+function leaseOf({ mayRun }: Worker): { readonly holdsLease?: true } {
+  return mayRun ? { holdsLease: true } : {};
 }
 
 export function* reportHealth(

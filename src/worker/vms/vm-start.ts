@@ -9,7 +9,7 @@
  * 3. It reports `running`. If the boot deadline passes first, it ends the process and reports `failed`. The
  *    default deadline of a guest that boots from a disk ends nothing (`late-guest.ts`).
  *
- * A newer request may be committed during any wait, so the steps check for one. From `startLevel` on, a generation has
+ * A newer request may be committed during any wait, so the steps check for one. A generation has
  * at most one process (`single-start.ts`): a VM that was interrupted needs a committed report before it starts again.
  *
  * A crash of the daemon does not end the process. The next daemon adopts it, and `startVm` continues with it.
@@ -24,7 +24,7 @@ import { isTask } from "../../machine/model/vms/task-state.ts";
 import { DiskDamaged, leaveDamagedDisk } from "./damaged-start.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endAsRequested, endVm } from "./vm-end.ts";
-import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
+import { isResumed, isUsedUp } from "./single-start.ts";
 import { renewStamp } from "./stamps.ts";
 import { launch, admitAndResume, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
@@ -44,7 +44,7 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
   // An attempt of a task runs only once, even if the daemon died before it could report the end.
   if (isTask(vm) && worker.ended.get(uuid)?.generation === generation) return yield* handleOwnEnd(worker, vm);
   const before = worker.ended.get(uuid);
-  if (startsOnce(worker, vm) && !worker.processes.has(uuid) && !mustContinue(vm)) {
+  if (!isTask(vm) && !worker.processes.has(uuid) && !mustContinue(vm)) {
     const hasEnded = vm.observedGeneration === generation && endedByItself(before?.exit);
     if (hasEnded || isResumed(vm)) return yield* handleOwnEnd(worker, vm);
     if (isUsedUp(worker, vm))
@@ -185,7 +185,7 @@ export function* handleOwnEnd(worker: Worker, read: VmRecord): Steps {
   const isLost = restarts !== null || endedWithWorker(machine, vm, ended?.exit, worker.seen.has(vm.uuid));
   // A validation must see how its test guest has ended.
   if (vm.desired !== "running" || isTask(vm) || isTestGuest(vm) || !isLost) return yield* reportOwnEnd(worker, vm);
-  if (!startsOnce(worker, vm)) return yield* startVm(worker, vm);
+  if (isTask(vm)) return yield* startVm(worker, vm);
   yield* reportInterruption(worker, vm, restarts ?? lostLease);
 }
 
@@ -212,6 +212,6 @@ function hasRebooted(worker: Worker, vm: VmRecord, { exit, wasUp }: EndedProcess
   const known = booting.get(uuid);
   const sinceMs = known !== undefined && known.generation >= generation ? known.sinceMs : nowMs;
   const bootsAgain = nowMs - sinceMs < (spec.bootDeadlineMs ?? options.bootDeadlineMs);
-  booting.set(uuid, { generation: bootsAgain && startsOnce(worker, vm) ? generation + 1 : generation, sinceMs });
+  booting.set(uuid, { generation: bootsAgain && !isTask(vm) ? generation + 1 : generation, sinceMs });
   return bootsAgain;
 }

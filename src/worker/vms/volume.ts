@@ -8,13 +8,12 @@
  * - Deletion: a worker deletes a copy that the state marks as forgotten, and reports `volume-dropped`.
  *
  * Each report follows the change on disk. After a crash between the two, the state still asks for the step, and the
- * next daemon repeats it. Before level 4 the state does not record volumes, and they stay on their workers.
+ * next daemon repeats it.
  */
 
 import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { hasRun } from "../../machine/decisions/disks/local-volume.ts";
 import { isFree } from "../../machine/decisions/migrations/migration.ts";
-import { levelOf, volumeLevel, volumeTraceLevel } from "../../machine/model/level.ts";
 import type { Migration, VmRecord } from "../../machine/model/records.ts";
 import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../../machine/model/disks/volume-record.ts";
@@ -43,34 +42,28 @@ interface Moving extends VmRecord {
   readonly migration: Migration & { readonly disk: VolumeTransfer };
 }
 
-/** Returns whether the state records where the volume of this VM is. */
-export function isTracked(machine: MachineState, { spec }: VmRecord): boolean {
-  return levelOf(machine) >= volumeLevel && hasVolume(spec);
-}
-
 /** Returns whether the trace follows the volume as a file of a worker. */
 export function isOnWorker(machine: MachineState, vm: VmRecord): boolean {
-  return isTracked(machine, vm) && latestOf(machine, vm).disk !== "shared";
+  return hasVolume(vm.spec) && latestOf(machine, vm).disk !== "shared";
 }
 
 type DiskStep<Step = TracedDiskStep> = Step extends unknown ? Omit<Step, "vm" | "uuid"> : never;
 
 /** Writes a line about the volume of a VM. */
 export function traceDisk(worker: Worker, { uuid, name }: { uuid: string; name: string }, step: DiskStep): void {
-  if (levelOf(worker.machine) < volumeTraceLevel) return;
   trace(worker, { ...step, vm: name, uuid });
 }
 
 /** Creates the volume of a VM before its first start. Later it must exist. Returns the stamps of the start. */
 export function* prepareVolume(worker: Worker, read: VmRecord): Steps<StampReport | undefined> {
   const { uuid, spec } = read;
-  if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerVolume(worker, read);
+  if (hasVolume(read.spec) && read.disk === undefined) yield* reportFormerVolume(worker, read);
   if (latestOf(worker.machine, read).disk === "made") yield* dropOwnDrafts(worker, read);
   const vm = latestOf(worker.machine, read);
   if (isOnCephPool(worker.machine, vm))
     return void (yield* prepareCephVolume(worker, read, () => isSuperseded(worker.machine, read)));
   const isMade = vm.disk === "made";
-  if (!isTracked(worker.machine, vm) || isMade) {
+  if (!hasVolume(vm.spec) || isMade) {
     const checked = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
     if (checked !== undefined && "kind" in checked) throw new DiskDamaged(checked);
     yield* recordStamp(worker, uuid, checked);
@@ -99,7 +92,6 @@ export function* report(worker: Worker, command: VolumeCommand | FormerCommand):
 /** Starts the work that the state requires: reports about volumes, copies to this worker, and deletions. */
 export function checkVolumes(worker: Worker, own: readonly VmRecord[]): void {
   const { machine, options, processes } = worker;
-  if (levelOf(machine) < volumeLevel) return;
   for (const vm of own)
     if (vm.disk === undefined && hasVolume(vm.spec)) workOn(worker, vm.spec.name, () => reportFormerVolume(worker, vm));
   for (const vm of own)

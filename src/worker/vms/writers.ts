@@ -10,7 +10,7 @@
 
 import { accessRefusal, writersInTheWay } from "../../machine/decisions/ceph/writers.ts";
 import type { Acceptance } from "../../machine/model/commands.ts";
-import { isKnownAt, levelOf } from "../../machine/model/level.ts";
+import { levelOf } from "../../machine/model/level.ts";
 import {
   type DraftCreated,
   type ImageSurvey,
@@ -87,8 +87,6 @@ function* survey(worker: Worker, image: string, isOver?: () => boolean): Steps<I
   if (found.addresses.length > mostAddresses)
     throw new RequestFailed(`the metadata of the volume ${image} names more than ${mostAddresses} writers`);
   if (found.disks === undefined) return found;
-  if (!isKnownAt(levelOf(worker.machine), "shared-layout"))
-    throw refusal(worker, "CONFLICT", phrase("disks-need-level", image));
   yield* commit(worker, { kind: "shared-layout", image, node: worker.options.self, ...found.disks });
   return found;
 }

@@ -9,7 +9,6 @@ export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunD
   const records: DiskRecords = {
     standing: () => "discarded",
     layout: () => undefined,
-    mayRollBack: () => false,
     askOwner: async () => undefined,
     examineCopy: async () => ({ finding: "older", found: null }),
     keep: async () => {},

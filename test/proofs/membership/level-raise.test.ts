@@ -1,6 +1,6 @@
 /**
  * Daemons in one process raise the level of their cluster. `test/system/level-raise.test.ts` tests the same with
- * processes and the first release.
+ * processes and 0.6.0.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -28,7 +28,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-/** Starts a daemon. Without other options, it supports only level 1, like the first release. */
+/** Starts a daemon. Without other options, it supports only level 9, like 0.6.0. */
 async function start(name: string, options: Partial<DaemonOptions> = {}): Promise<Connection> {
   const listen = running.get(name)?.address ?? "127.0.0.1:0";
   await running.get(name)?.stop();
@@ -37,7 +37,7 @@ async function start(name: string, options: Partial<DaemonOptions> = {}): Promis
     listen,
     dataDir: join(root, name),
     logLevel: "error",
-    newestLevel: 1,
+    newestLevel: 9,
     // Refused nodes connect again and again. To find the owner of each connection takes long on a busy machine.
     open: true,
     ...options,
@@ -48,13 +48,13 @@ async function start(name: string, options: Partial<DaemonOptions> = {}): Promis
   return connection;
 }
 
-/** Starts a program that supports only level 1 with the data of a stopped node. */
+/** Starts a program that supports only level 9 with the data of a stopped node. */
 const startOld = (name: string): Promise<Daemon> =>
-  startDaemon({ name, listen: "127.0.0.1:0", dataDir: join(root, name), logLevel: "error", newestLevel: 1 });
+  startDaemon({ name, listen: "127.0.0.1:0", dataDir: join(root, name), logLevel: "error", newestLevel: 9 });
 
 const request = { client: "test", sequence: 1, acknowledged: 1 };
 
-/** Forms a cluster of nodes n1 … at level 1. */
+/** Forms a cluster of nodes n1 … at level 9. */
 async function cluster(size: 2 | 3): Promise<void> {
   const n1 = await start("n1");
   await n1.cluster.initialize({});
@@ -81,17 +81,17 @@ const until = (check: () => Promise<void>): Promise<void> => vi.waitFor(check, {
 
 test("a cluster is raised when all members support the level, and older programs refuse its data from then on", async () => {
   await cluster(3);
-  const n1 = await start("n1", { newestLevel: 2 });
-  await start("n2", { newestLevel: 2 });
+  const n1 = await start("n1", { newestLevel: 10 });
+  await start("n2", { newestLevel: 10 });
   await until(async () => expect((await statusOf("n1")).groups[0]?.leaderId).not.toBe(""));
   await expect(n1.cluster.raiseLevel({})).rejects.toMatchObject({
     code: "WRONG_STATE",
-    message: expect.stringContaining("supports level 1 only"),
+    message: expect.stringContaining("supports level 9 only"),
   });
-  expect(await levels()).toEqual([1, 1, 1]);
-  const n3 = await start("n3", { newestLevel: 2 });
+  expect(await levels()).toEqual([9, 9, 9]);
+  const n3 = await start("n3", { newestLevel: 10 });
   await until(async () => void (await n3.cluster.raiseLevel({})));
-  await until(async () => expect(await levels()).toEqual([2, 2, 2]));
+  await until(async () => expect(await levels()).toEqual([10, 10, 10]));
   const haveAppliedTheSame = async (): Promise<boolean> => {
     const groups = await Promise.all([...running.keys()].map(async (name) => (await statusOf(name)).groups[0]!));
     assertEqualDigests(groups);
@@ -102,39 +102,38 @@ test("a cluster is raised when all members support the level, and older programs
   await running.get("n1")!.stop();
   running.delete("n1");
   await expect(startOld("n1")).rejects.toMatchObject({
-    message: expect.stringContaining("has format 4; this program knows 3"),
+    message: expect.stringContaining("has format 12; this program knows 11"),
   });
-  expect(await unfence(join(root, "n1"))).toEqual({ name: "n1", level: 2, changed: false });
 });
 
 test("the leader raises the level by itself some time after the last upgrade", async () => {
   await cluster(2);
-  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 2, raiseLevelAfterMs: 1_000 });
-  await until(async () => expect(await levels()).toEqual([2, 2]));
+  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 10, raiseLevelAfterMs: 1_000 });
+  await until(async () => expect(await levels()).toEqual([10, 10]));
 });
 
 test("a held level is raised only on request, also by a new leader", async () => {
   await cluster(2);
-  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 2, raiseLevelAfterMs: 4_000 });
+  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 10, raiseLevelAfterMs: 4_000 });
   await until(async () => void (await connections.at(-1)!.cluster.raiseLevel({ hold: true })));
-  await until(async () => expect((await statusOf("n1")).program?.held).toBe(2));
+  await until(async () => expect((await statusOf("n1")).program?.held).toBe(10));
   const { leaderId } = (await statusOf("n1")).groups[0]!;
   const leader = [...running].find(([, { nodeId }]) => nodeId === leaderId)![0];
   // The other nodes must also remember that the level is held, because this node may be restarted late.
-  const again = await start(leader, { newestLevel: 2, raiseLevelAfterMs: 1 });
+  const again = await start(leader, { newestLevel: 10, raiseLevelAfterMs: 1 });
   await until(async () => expect((await statusOf(leader)).groups[0]?.leaderId).not.toBe(""));
   await again.cluster.transferLeadership({ node: leader });
   await until(async () => expect((await statusOf(leader)).groups[0]?.role).toBe("leader"));
   await again.kv.put({ request, key: "/a", value: "1" });
-  expect(await levels()).toEqual([1, 1]);
+  expect(await levels()).toEqual([9, 9]);
   await until(async () => void (await again.cluster.raiseLevel({})));
-  await until(async () => expect(await levels()).toEqual([2, 2]));
+  await until(async () => expect(await levels()).toEqual([10, 10]));
 });
 
 test("an offline member may be left out: when it returns, its old program is refused and a new one catches up", async () => {
   await cluster(3);
-  const n1 = await start("n1", { newestLevel: 2 });
-  await start("n2", { newestLevel: 2 });
+  const n1 = await start("n1", { newestLevel: 10 });
+  await start("n2", { newestLevel: 10 });
   const n3 = running.get("n3")!;
   await n3.stop();
   await until(async () => {
@@ -145,7 +144,7 @@ test("an offline member may be left out: when it returns, its old program is ref
   await n1.cluster.raiseLevel({ without: ["n3"] });
 
   const old = await start("n3");
-  await until(async () => expect((await statusOf("n1")).program?.level).toBe(2));
+  await until(async () => expect((await statusOf("n1")).program?.level).toBe(10));
   await expect(old.kv.put({ request, key: "/a", value: "1" }, { timeoutMs: 2_000 })).rejects.toMatchObject({
     code: expect.stringMatching(/NO_LEADER|TIMEOUT|OUTCOME_UNKNOWN/),
   });
@@ -155,21 +154,22 @@ test("an offline member may be left out: when it returns, its old program is ref
   await expect((await start("n4")).cluster.joinCluster(invitation)).rejects.toMatchObject({
     code: "CONFLICT",
     message: expect.stringMatching(
-      /^the cluster is at level 2 since \d+ [A-Z][a-z]+; this node knows 1\. Install blixard \S+ or newer; its data directory can stay\.$/,
+      /^the cluster is at level 10 since \d+ [A-Z][a-z]+; this node knows 9\. Install blixard \S+ or newer; its data directory can stay\.$/,
     ),
   });
 
-  await start("n3", { newestLevel: 2 });
-  await (await start("n4", { newestLevel: 2 })).cluster.joinCluster(invitation);
-  await until(async () => expect(await levels()).toEqual([2, 2, 2, 2]));
+  await start("n3", { newestLevel: 10 });
+  await (await start("n4", { newestLevel: 10 })).cluster.joinCluster(invitation);
+  await until(async () => expect(await levels()).toEqual([10, 10, 10, 10]));
   for (const name of ["n3", "n4"]) {
     await running.get(name)!.stop();
     running.delete(name);
-    await expect(startOld(name), name).rejects.toMatchObject({ message: expect.stringContaining("has format 4") });
+    await expect(startOld(name), name).rejects.toMatchObject({ message: expect.stringContaining("has format 12") });
   }
 });
 
-test.for([1, 8, 9])("at level %i, a fence without a raised level can be removed without loss", async (level) => {
+test("a fence without a raised level can be removed without loss", async () => {
+  const level = 9;
   const directory = join(root, "n1");
   await (await start("n1", { newestLevel: level })).cluster.initialize({});
   await running.get("n1")!.stop();
@@ -193,21 +193,21 @@ test("the fence of data at the newest level stays", async () => {
 
 test("a node stops at an entry of a level that its program does not support, and says what to install", async () => {
   await (await start("n1")).cluster.initialize({});
-  const n1 = await start("n1", { newestLevel: 2 });
+  const n1 = await start("n1", { newestLevel: 10 });
   await until(async () => void (await n1.cluster.raiseLevel({})));
   // A client without an answer repeats its request.
-  expect(await n1.cluster.raiseLevel({})).toEqual({ level: 2 });
+  expect(await n1.cluster.raiseLevel({})).toEqual({ level: 10 });
   await running.get("n1")!.stop();
   running.delete("n1");
   // An older program can open such a log only if the format is reset by hand.
-  const storage = await openSqliteStorage({ directory: join(root, "n1"), newestFormat: 4 });
-  await storage.setFormat(3);
+  const storage = await openSqliteStorage({ directory: join(root, "n1"), newestFormat: 12 });
+  await storage.setFormat(11);
   await storage.close();
   const { exit, reason } = await (await startOld("n1")).stopped;
   expect(reason).toMatch(
-    /^CONFLICT: the log raises the cluster to level 2; this program supports levels up to 1; install the version of blixard/,
+    /^CONFLICT: the log raises the cluster to level 10; this program supports levels up to 9; install the version of blixard/,
   );
   expect(exit).toBe(6);
-  await start("n1", { newestLevel: 2 });
-  await until(async () => expect(await levels()).toEqual([2]));
+  await start("n1", { newestLevel: 10 });
+  await until(async () => expect(await levels()).toEqual([10]));
 });

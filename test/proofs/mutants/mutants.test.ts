@@ -31,7 +31,7 @@ const knownMutants = [
   ['transfer: swap-request `kind: "send-memory"`', "runs twice", "AtMostOneOwnerRunning"],
   ["fill: negate `migration.disk === undefined", "loses data", "InSyncMeansAll"],
   ["step.ts receive: swap-constant `ok: false`", "loses data", "InSyncHasFlushed"],
-  ["isTracked: negate", "loses data", "NoStaleStart"],
+  ["prepareVolume: negate `!hasVolume(vm.spec) || isMade`", "loses data", "NoStaleStart"],
   ["fence: drop-statement `if (addresses.length + others.length > 0)", "runs twice", "OneWriter"],
   ["conclude: drop-condition `failure === null`", "changed without an entry", "NoVmChangeWithoutCommit"],
   ["renewProcess: negate `hasNoDeadline`", "runs twice", "AtMostOneOwnerRunning"],

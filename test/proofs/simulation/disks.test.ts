@@ -7,7 +7,6 @@ import { describe, expect, test } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { checkedRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
 import { volumeWait } from "../../../src/machine/decisions/disks/local-volume.ts";
-import { volumeLevel } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { getVm } from "../../../src/machine/state/query.ts";
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
@@ -25,7 +24,7 @@ const mixes: readonly (readonly FaultKind[])[] = [
   ["loss", "isolate-leader", "one-way"],
   ["crash", "crash-at-point", "guest-ends", "loss"],
 ];
-const options = { ...movingDisks, level: volumeLevel, nodes: 3 };
+const options = { ...movingDisks, nodes: 3 };
 
 test.for(mixes.map((faults, index) => ({ faults, seed: index + 1 })))(
   "no flushed data is lost, seed $seed, faults $faults",

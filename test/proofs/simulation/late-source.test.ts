@@ -5,7 +5,6 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../src/machine/model/commands.ts";
-import { startLevel } from "../../../src/machine/model/level.ts";
 import { expectValidResult } from "./valid-result.ts";
 import { playMove, type MoveOutcome } from "./migration-case.ts";
 import { livePhases, vmName, vmUuid, type Stage } from "./migration-cases.ts";
@@ -65,27 +64,4 @@ test("a VM whose move was given up and that was paused meanwhile keeps its memor
   });
   await expectValidResult(played.result);
   expect(played).toMatchObject({ outcome: "runs at the source", keptMemory: true, left: [] });
-});
-
-test("a VM that is moved while it boots is reported as running by the worker that continues it", async () => {
-  const suspended = livePhases.find(({ name }) => name === "suspended at the source");
-  const played = playMove({
-    live: true,
-    // The VM ended with a lease that the worker has got back. It is being started again, and its record says that it
-    // runs. From `startLevel` on, the record says that it starts, and it does not migrate live.
-    level: startLevel - 1,
-    before({ source: { host } }) {
-      host.trouble.start = "hangs";
-      host.end(vmUuid, "lease-expired");
-    },
-    injectFault(stage) {
-      const vm = stage.record();
-      const process = stage.source.host.processes.get(vmUuid);
-      if (vm === undefined || process === undefined || suspended?.begins(stage, vm) !== true) return false;
-      stage.source.host.reportReady(process);
-      return true;
-    },
-  });
-  await expectValidResult(played.result);
-  expect(played).toMatchObject({ outcome: "runs at the target", left: [] });
 });

@@ -259,8 +259,3 @@ describe("the law holds", () => {
     expect(lines).toEqual([]);
   });
 });
-
-test("below level 8, a suspended machine writes no such line, and is accepted", async () => {
-  const { verdict, lines } = await play(suspendMachine, vm, { level: 7 });
-  expect([verdict.kind, lines]).toEqual(["accepted", []]);
-});

@@ -5,7 +5,7 @@
 
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
 import type { RaftOptions } from "../../../src/raft/state.ts";
-import { levelOf } from "../../../src/machine/model/level.ts";
+import { levelOf, workingLevel } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
 import { plantedPinning } from "../../../src/sim/planted/pinning.ts";
@@ -34,13 +34,11 @@ export interface Conditions {
   /** Learners in addition to the nodes, which take turns. */
   readonly learners?: number;
   readonly raft?: Partial<RaftOptions>;
-  /** The level at which the cluster starts. By default the newest one. */
-  readonly level?: number;
   /** Whether workers hold leases, so that VMs move when these expire. */
   readonly leases?: boolean;
   /** Whether workers also have little room. */
   readonly scarce?: boolean;
-  /** Whether the cluster starts with the first release, is upgraded node by node, and is raised to the next level. */
+  /** Whether the cluster starts with the old program, is upgraded node by node, and is raised to the next level. */
   readonly upgrade?: boolean;
   readonly steps?: readonly ScenarioStep[];
   /** A script that runs in addition to the faults: see `scripts`. */
@@ -169,10 +167,12 @@ function newCommands({ world }: SimulationParts): void {
   }
 }
 
-/** Tries to return to the first release on all nodes when the first node has reached level 2. */
+/** Tries to return to the old program on all nodes when the first node has reached the new level. */
 function goBackOnceRaised({ world }: SimulationParts): void {
   const isRaised = (): boolean =>
-    [...world.nodes.values()].some(({ groupMember }) => groupMember !== null && levelOf(groupMember.machine) > 1);
+    [...world.nodes.values()].some(
+      ({ groupMember }) => groupMember !== null && levelOf(groupMember.machine) > workingLevel,
+    );
   const check = (): void => {
     if (isRaised()) world.upgrade?.goBack();
     else world.scheduler.after(10, check);
@@ -227,7 +227,6 @@ function pausedWithVm(parts: SimulationParts): void {
 const scripts = {
   pausedWithVm,
   pinnedVms,
-  cutOffFromDisk: (parts: SimulationParts) => cutOffWithVm(parts, 64),
   cutOffWithoutDisk: (parts: SimulationParts) => cutOffWithVm(parts, 0),
   replaceTwoAtATime,
   demotedVoterWins,
@@ -391,15 +390,6 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
   "report-of-an-older-generation-believed": { faults: ["pause", "loss", "guest-ends"], vmShare: 0.8, thinkMs: 15 },
   "round-of-an-older-term-echoed": restless,
   "relay-sends-its-whole-log": { learners: 3, faults: ["loss"], vmShare: 0 },
-  // Later levels refuse this move.
-  "vm-moved-away-from-its-disk": {
-    level: 3,
-    leases: true,
-    seconds: 16,
-    faults: [],
-    script: "cutOffFromDisk",
-    vmShare: 0,
-  },
   "vm-outlives-its-lease": { ...failover, faults: [], script: "cutOffWithoutDisk" },
   "vm-adopted-after-its-lease": failover,
   "lease-called-expired-too-early": failover,
@@ -496,7 +486,6 @@ export function run(conditions: Conditions, seed: number, name: string | null): 
     networkShare: conditions.networkShare ?? 0,
     raft,
     ...script,
-    ...(conditions.level === undefined ? {} : { level: conditions.level }),
     ...(conditions.learners === undefined ? {} : { learners: conditions.learners }),
     leases: conditions.leases === true,
     scarce: conditions.scarce === true,

@@ -45,7 +45,7 @@ function greedyOperator(parts: SimulationParts): void {
 }
 
 /** Workers take part in networks only if `networkShare` is above 0, also without clients. */
-export function runWithQuotas(seed: number, faults: readonly FaultKind[] = [], level?: number): SimulationResult {
+export function runWithQuotas(seed: number, faults: readonly FaultKind[] = []): SimulationResult {
   const options = { seed, nodes: 3, seconds, faults, clients: 0, leases: true, networkShare: 1 };
-  return simulate({ ...options, ...(level !== undefined && { level }), script: greedyOperator });
+  return simulate({ ...options, script: greedyOperator });
 }

@@ -1,10 +1,6 @@
 /** Files and pools that go back in time, or are other ones (row D2). `test/system/stamps.test.ts` has real guests. */
 
 import { expect, test } from "vitest";
-import { copyInSync } from "../../../src/machine/state/query.ts";
-import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
-import type { Steps } from "./pinned-vms.ts";
-import { CopyOperator, name, uuid } from "./replicas.ts";
 import { type Cell, cells, changes, isAboutLog, type Outcome, playCell, titleOf } from "./stamp-table.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 
@@ -144,30 +140,3 @@ test.each(["owner", "copy"] as const)(
     await expectValidResult(result);
   },
 );
-
-test("files get no stamp below level 8, and their first one costs no comparison", async () => {
-  let isOver = false;
-  function* steps(ops: CopyOperator): Steps {
-    const notes = (): number => [...ops.world.nodes.values()].filter(({ host }) => host.volumes.notes.has(uuid)).length;
-    yield* ops.createWithCopy();
-    const before = copyInSync(ops.machine!, { uuid });
-    for (const level of [7, 8]) {
-      ops.give({ kind: "cluster-level", level });
-      yield 1_500;
-      expect([notes(), ops.vm(name)?.stamps]).toEqual([0, undefined]);
-      ops.give({ kind: "vm-restart", name, force: false });
-      yield 3_000;
-    }
-    expect([notes(), ops.vm(name)?.stamps?.length, ops.vm(name)?.damages]).toEqual([2, 2, undefined]);
-    expect(copyInSync(ops.machine!, { uuid })).toEqual(before);
-    isOver = true;
-  }
-  const script = (parts: SimulationParts): void => {
-    const ops = new CopyOperator(parts);
-    ops.run(steps(ops));
-  };
-  const usual = { nodes: 3, clients: 0, leases: true, seed: 1, seconds: 60, faults: [] };
-  const result = simulate({ ...usual, level: 7, script, isOver: () => isOver });
-  expect(isOver).toBe(true);
-  await expectValidResult(result);
-});

@@ -1,5 +1,9 @@
 /** Short runs of three workers that together use every command, and write the lines that random runs rarely have. */
 
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { filesOf } from "../../unit/verify/run-files.ts";
+import { recordedStories } from "../verify/blind-spots/honest-runs.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import type { Name, VmRecord, VmSpec } from "../../../src/machine/model/records.ts";
 import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
@@ -85,10 +89,10 @@ class Narrator extends BondOperator {
   }
 }
 
-interface Story {
-  readonly options?: Partial<SimulationOptions>;
-  readonly steps: (narrator: Narrator) => Steps;
-}
+type Story =
+  | { readonly options?: Partial<SimulationOptions>; readonly steps: (narrator: Narrator) => Steps }
+  /** No present worker runs at its levels, so only its recording exists. */
+  | { readonly recorded: string };
 
 function* requests(it: Narrator): Steps {
   yield* it.start();
@@ -169,22 +173,6 @@ function* task(it: Narrator): Steps {
   yield* it.start(program, "starting");
   yield* it.untilVm(({ generation }) => generation === 2, program.name);
   yield 200;
-}
-
-/** The cluster is raised to level 8, its leases become three times as long, and the owner is cut off. */
-function* longLease(it: Narrator): Steps {
-  yield* it.start();
-  yield* it.order({ kind: "cluster-level", level: 7 });
-  yield* it.order({ kind: "cluster-level", level: 8 });
-  yield* it.order({ kind: "cluster-level", level: 9 });
-  yield* it.order({ kind: "failover-set", afterMs: 13_500 });
-  yield* it.until(() => it.machine.leases.get(it.owner.id)?.leaseMs === 9_000);
-  yield 500;
-  const repair = it.isolate(it.owner);
-  yield* it.untilVm((vm) => vm.owner !== it.owner.id && is("running")(vm));
-  repair();
-  yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
-  yield 500;
 }
 
 /** The owner loses its lease twice. First it gets it back, and the second time its VM fails over. */
@@ -323,7 +311,8 @@ export const stories = {
   "fence-test": { steps: fenceTest },
   room: { steps: room },
   task: { steps: task },
-  "long-lease": { steps: longLease, options: { level: 6, raft: { keepEntries: 2 } } },
+  // A cluster is raised from level 6 to 9 while a VM runs. Its leases become three times as long, and the owner is cut off.
+  "long-lease": { recorded: "long-lease" },
   freezes: { steps: freezes, options: { freezes: true } },
   "live-migrations": { steps: liveMigrations },
   copies: { steps: copies },
@@ -343,7 +332,9 @@ export const stories = {
 } as const satisfies Readonly<Record<string, Story>>;
 
 /** Returns the lines until the end of the story, as one file for each node. */
-export function play({ steps, options }: Story): Files {
+export function play(story: Story): Files {
+  if ("recorded" in story) return recordedFiles(join(recordedStories, story.recorded));
+  const { steps, options } = story;
   let files: Files | undefined;
   const script = (parts: SimulationParts): void => {
     const narrator = new Narrator(parts);
@@ -360,4 +351,10 @@ export function play({ steps, options }: Story): Files {
   const { problems } = simulate({ ...usual, ...options, script, isOver: () => files !== undefined });
   if (files === undefined) throw new Error(`the story has not ended: ${problems.join("; ")}`);
   return files;
+}
+
+/** Returns the lines in a directory, as one file for each node. */
+export function recordedFiles(directory: string): Files {
+  const linesOf = (name: string): Line[] => filesOf(join(directory, name)).flatMap(({ lines }) => lines) as Line[];
+  return new Map(readdirSync(directory).map((name) => [name, linesOf(name)]));
 }

@@ -36,15 +36,6 @@ test.each(["refusals", "kills", "long-lease", "ceph-writers"] as const)(
   },
 );
 
-test.each(["kills", "live-migrations"] as const)(
-  "at level 6, the story %s has no line or field of level 7",
-  async (name) => {
-    const files = play({ ...stories[name], options: { level: 6 } });
-    expect(JSON.stringify(linesOf(files))).not.toMatch(/KillVm|"reason"|refusals|leaseTerms|causesSince/);
-    expect(await invariantBrokenBy(files)).toBe("accepted");
-  },
-);
-
 describe("terms of leases", () => {
   test.each([
     ["the former lease", { leaseMs: 3_000, killBudgetMs: 500, failoverAfterMs: 4_250, silentMs: 4_300 }],

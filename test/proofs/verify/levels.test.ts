@@ -4,45 +4,22 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type Files, find, type Line } from "../../conformance/sample-files.ts";
-import { filesOf } from "../../unit/verify/run-files.ts";
-import { play, stories } from "../simulation/stories.ts";
+import { play, recordedFiles, stories } from "../simulation/stories.ts";
 import { invariantBrokenBy } from "./changed-run.ts";
 import { RecordedRun } from "./recorded-run.ts";
 
-/** The stories as `8652f09e`, `31489f4a` and `7072aec3` have recorded them. Never record them again. */
+/** Stories of former levels, from 7 on as their releases have recorded them. Never record them again. */
 const storiesOf = (level: number): string => join(import.meta.dirname, `../../samples/stories-of-level-${level}`);
-const formerStories = [7, 8, 9].flatMap((level) => readdirSync(storiesOf(level)).map((name) => [name, level] as const));
+const formerStories = [6, 7, 8, 9].flatMap((level) =>
+  readdirSync(storiesOf(level)).map((name) => [name, level] as const),
+);
 
 const raised = play(stories["long-lease"]);
 const linesOf = (files: Files): Line[] => [...files.values()].flat();
 
 test.each(formerStories)("the story %s of level %i is accepted", async (name, level) => {
-  const lines = filesOf(join(storiesOf(level), name)).flatMap((file) => file.lines) as Line[];
-  const nodes = new Set(lines.map(({ node }) => node));
-  const files = new Map([...nodes].map((id) => [id, lines.filter(({ node }) => node === id)]));
-  expect(await invariantBrokenBy(files)).toBe("accepted");
+  expect(await invariantBrokenBy(recordedFiles(join(storiesOf(level), name)))).toBe("accepted");
 });
-
-test.each(["kills", "recovery", "members", "without-leases"] as const)(
-  "at level 7, the story %s has no field of level 8",
-  async (name) => {
-    const story = stories[name];
-    const files = play({ ...story, options: { ...("options" in story && story.options), level: 7 } });
-    expect(JSON.stringify(linesOf(files))).not.toMatch(
-      /"level"|evidenceSince|actionsSince|"members"|"former"|withoutLeases/,
-    );
-    expect(await invariantBrokenBy(files)).toBe("accepted");
-  },
-);
-
-test.each(["requests", "live-migrations", "assertion"] as const)(
-  "at level 8, the story %s has no line or field of level 9",
-  async (name) => {
-    const files = play({ ...stories[name], options: { level: 8 } });
-    expect(JSON.stringify(linesOf(files))).not.toMatch(/actionsSince|AskDriver|SetDeadline|ledMs|"level":9/);
-    expect(await invariantBrokenBy(files)).toBe("accepted");
-  },
-);
 
 test.each(["requests", "live-migrations", "copies", "freezes", "ceph-writers", "members", "overdue"] as const)(
   "at level 9, the story %s has no line or field of level 10",

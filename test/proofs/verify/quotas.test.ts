@@ -1,7 +1,6 @@
 /** Quotas of projects and ranges of addresses in traces (`spec/Quotas.tla`). */
 
 import { expect, test } from "vitest";
-import { quotaTraceLevel } from "../../../src/machine/model/level.ts";
 import { redaction } from "../../../src/trace/exports/redaction.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import type { Files, Line } from "../../conformance/sample-files.ts";
@@ -34,15 +33,6 @@ test("a run is accepted from any place on", async () => {
     traces.map((all, at) => withoutFirst(all, Math.floor(all.length * (0.3 + at / 10)))),
   );
   expect(verdict).toMatchObject({ what: expect.stringContaining("are accepted") });
-});
-
-test("a cluster at the level before writes none of these fields", () => {
-  const text = JSON.stringify(runWithQuotas(1, [], quotaTraceLevel - 1).lines);
-  expect(["claims", "quotaChanges", "ranges"].map((field) => text.includes(`"${field}"`))).toEqual([
-    true,
-    false,
-    false,
-  ]);
 });
 
 test("redacted lines have no project and no address, and are accepted", async () => {

@@ -41,11 +41,11 @@ const mebibyte = 1024 * 1024;
 const waitMs = 120_000;
 const boot = { firmware: "bios", machine: "pc-q35-7.2" };
 const pc = { name: "db", driver: "qemu", cpus: 1, memoryMib: 32, diskMib: 1, image: "default", boot } as VmSpec;
-const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work().then(() => true) };
+const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work() };
 let ceph: TestCeph;
 
 const newDriver = (more: Partial<QemuDriverOptions> = {}) =>
-  qemuDriver({ cacheDirectory: join(ceph.directory, "images"), confines: () => true, ...more });
+  qemuDriver({ cacheDirectory: join(ceph.directory, "images"), confines: true, ...more });
 
 class Vm {
   readonly uuid = randomUUID();

@@ -50,7 +50,7 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
   let scripts = 0;
 
   const driver = (options: Partial<QemuDriverOptions> = {}): VmDriver =>
-    qemuDriver({ cacheDirectory: join(root, "images"), confines: () => true, ...options });
+    qemuDriver({ cacheDirectory: join(root, "images"), confines: true, ...options });
   /** Its disk is empty, so the guest costs little. */
   const newVm = (change: Partial<VmSpec> = {}): TestVm =>
     fixture.vm({ memoryMib: 32, diskMib: 1, boot: { firmware: "bios", machine: "pc-q35-7.2" }, ...change });
@@ -123,7 +123,7 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
       expect([pool, iso].filter((path) => hasAcl(path, "access"))).toEqual([]);
       const server = new NbdProcess(join(above, "copy-server"));
       const order = { link: "link", bytes: 4096, host: "127.0.0.1", ports: { first: 7200, last: 7299 } };
-      await server.start({ ...order, confines: () => true }, copy);
+      await server.start({ ...order, confines: true }, copy);
       expectConfined((await server.pid())!);
       await server.end();
       // The marks of a resting disk depend on its ctime.
@@ -256,7 +256,7 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
     const directory = join(root, "copy/server");
     const server = new NbdProcess(directory);
     const order = { link: "link", bytes: 4096, host: "127.0.0.1", ports: { first: 7200, last: 7299 } };
-    await server.start({ ...order, confines: () => true }, path);
+    await server.start({ ...order, confines: true }, path);
     const pid = (await server.pid())!;
     expectConfined(pid);
     // Its command line does not have this name.

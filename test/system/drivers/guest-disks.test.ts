@@ -19,7 +19,7 @@ import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { disksOf } from "../../../src/machine/model/disks/volume-layout.ts";
 import { withRecords } from "../../conformance/vm/disk-records.ts";
 
-const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work().then(() => true) };
+const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work() };
 
 const mebibyte = 1024 * 1024;
 const hasQemu = spawnSync("qemu-system-x86_64", ["--version"]).status === 0;

@@ -53,7 +53,7 @@ describe.skipIf(reason !== null)("the network process", () => {
     const joined = await JoinedNetwork.open(directory, {
       version,
       resolvers: async () => [],
-      confines: () => isConfined,
+      confines: isConfined,
       onEnd: () => undefined,
     });
     await joined.apply(plan);

@@ -34,7 +34,7 @@ const reason = missingProgram("qemu-system-x86_64");
 const { signal } = new AbortController();
 const unlinked = {
   beginMove: async (_since: unknown, begin: () => void) => begin(),
-  enlarge: (_bytes: number, work: () => Promise<void>) => work().then(() => true),
+  enlarge: (_bytes: number, work: () => Promise<void>) => work(),
 };
 
 /** Starts a machine like a PC, which finds nothing to boot. While it is suspended, each time limit passes at once. */

@@ -8,14 +8,16 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
 import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
-import { newestLevel as level } from "../../../src/machine/model/level.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
 import { uriOf } from "../../../src/transport/tls/certificate.ts";
 import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";
 import { skipWithout } from "../../optional-programs.ts";
+import { formWithoutKeys } from "../cluster-level.ts";
+import { Cluster } from "../cluster.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();
+const formerAddresses = new Map<string, string>();
 const connections: Connection[] = [];
 
 beforeEach(() => (root = mkdtempSync(join(tmpdir(), "blixard-keys-"))));
@@ -23,13 +25,14 @@ afterEach(async () => {
   for (const connection of connections.splice(0)) connection.close();
   await Promise.all([...running.values()].map((daemon) => daemon.stop()));
   running.clear();
+  formerAddresses.clear();
   rmSync(root, { recursive: true, force: true });
 });
 
-async function start(name: string, newestLevel = level): Promise<Connection> {
-  const listen = running.get(name)?.address ?? "127.0.0.1:0";
+async function start(name: string): Promise<Connection> {
+  const listen = running.get(name)?.address ?? formerAddresses.get(name) ?? "127.0.0.1:0";
   await running.get(name)?.stop();
-  const daemon = await startDaemon({ name, listen, dataDir: join(root, name), logLevel: "error", newestLevel });
+  const daemon = await startDaemon({ name, listen, dataDir: join(root, name), logLevel: "error" });
   running.set(name, daemon);
   const connection = connectClient(daemon.address, { timeoutMs: 20_000 });
   connections.push(connection);
@@ -44,16 +47,21 @@ async function tokenFor(name: string, at: Connection): Promise<string> {
 
 const addressOf = (name: string): string => running.get(name)!.address;
 
-async function cluster(newestLevel = level): Promise<readonly Connection[]> {
-  const n1 = await start("n1", newestLevel);
+async function cluster(): Promise<readonly Connection[]> {
+  const n1 = await start("n1");
   await n1.cluster.initialize({});
   const others: Connection[] = [];
   for (const name of ["n2", "n3"]) {
-    const joining = await start(name, newestLevel);
+    const joining = await start(name);
     await joining.cluster.joinCluster({ seedAddress: addressOf("n1"), token: await tokenFor(name, n1) });
     others.push(joining);
   }
   return [n1, ...others];
+}
+
+async function clusterWithoutKeys(): Promise<void> {
+  for (const { name, address } of (await formWithoutKeys(new Cluster(root), 3)).nodes)
+    formerAddresses.set(name, address);
 }
 
 async function errorCodeOf(call: Promise<unknown>): Promise<string> {
@@ -138,12 +146,11 @@ test("nodes that stop right after they have joined work together when their cert
 });
 
 test("an older cluster gets keys and another authority, also while one of its nodes is off", async () => {
-  await cluster(3);
-  await Promise.all([...running.values()].map((daemon) => daemon.stop()));
+  await clusterWithoutKeys();
   const n1 = await start("n1");
   await start("n2");
   const until = <T>(work: () => Promise<T>): Promise<T> => vi.waitFor(work, { timeout: 60_000, interval: 100 });
-  expect(await errorCodeOf(n1.cluster.secure({}))).toBe("WRONG_STATE");
+  await until(async () => expect(await errorCodeOf(n1.cluster.secure({}))).toBe("WRONG_STATE"));
   await until(() => n1.cluster.raiseLevel({ without: ["n3"] }));
   expect(await until(() => n1.cluster.secure({}))).toEqual({ without: ["n3"] });
   expect(readdirSync(join(root, "n2", "tls")).sort()).toContain("node.key");
@@ -178,8 +185,7 @@ test("an older cluster gets keys and another authority, also while one of its no
 });
 
 test("the only node that can sign returns after the others have got keys, and does not know that of the leader", async () => {
-  await cluster(3);
-  await Promise.all([...running.values()].map((daemon) => daemon.stop()));
+  await clusterWithoutKeys();
   const until = <T>(work: () => T | Promise<T>): Promise<T> => vi.waitFor(work, { timeout: 60_000, interval: 100 });
   const n1 = await start("n1");
   const n2 = await start("n2");

@@ -31,7 +31,7 @@ const quiet = new Progress({ write: () => true });
 let daemon: Daemon;
 let session: DaemonSession;
 let server: S3Server | undefined;
-let slot: Pick<BackupJob, "key" | "turn"> & { readonly vm: { readonly name: string; readonly uuid: string } };
+let slot: Pick<BackupJob, "key" | "turn" | "level"> & { readonly vm: { readonly name: string; readonly uuid: string } };
 let runMs = 0;
 
 async function admin(topic: string, verb: string, ...words: readonly string[]): Promise<void> {
@@ -61,7 +61,7 @@ beforeAll(async () => {
   const running = async () =>
     (await session.read((client) => client.cluster.listBackups({}))).backups.find(({ state }) => state === "running");
   const { key, turn: index, uuid } = await eventually(running, 60_000, "the worker has the turn");
-  slot = { key, turn: index, vm: { name: "db", uuid } };
+  slot = { level: 9, key, turn: index, vm: { name: "db", uuid } };
   if (withoutS3 === null) server = await startS3Server(root);
 });
 afterAll(async () => {

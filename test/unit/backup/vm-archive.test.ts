@@ -19,7 +19,6 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
-import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { openRunDirectories } from "../../../src/node/host/run-directories.ts";
@@ -52,7 +51,11 @@ let sent = 0;
 let isElsewhere = false;
 /** The connection between the workers breaks at this request for a section. */
 let breaksAt = Number.POSITIVE_INFINITY;
-let level = newestLevel;
+/** Releases before 0.4.0 wrote format 1, as the view of a replica still does. */
+let isSparse = true;
+async function* asSparseAs<View>(opened: AsyncIterable<View>): AsyncIterable<View> {
+  for await (const view of opened) yield { ...view, isSparse };
+}
 /** Number of requests for sections. */
 let sections = 0;
 
@@ -74,7 +77,7 @@ beforeEach(async () => {
   refusal = null;
   created = [];
   isOlder = false;
-  level = newestLevel;
+  isSparse = true;
   sections = 0;
   sent = 0;
   isElsewhere = false;
@@ -98,13 +101,13 @@ beforeEach(async () => {
       },
       holdDisk: ({ node, ...series }, { signal }) =>
         node === ""
-          ? views.openView(vm, { user: "", signal }, series, level)
+          ? asSparseAs(views.openView(vm, { user: "", signal }, series))
           : views.openCopyView(vm, { user: "", signal }),
       readHeldDisk: (request) => {
         isRunning = startsDuringRead;
         sections += 1;
         if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");
-        return views.read(isOlder ? { ...request, sparse: null } : request);
+        return views.read(request);
       },
       receiveDisk: (request, { signal }) => {
         const copies = request.copies && !isOlder;
@@ -218,22 +221,13 @@ test("holes take no room in a backup, and the next one of the stopped VM reads n
   expect(sections).toBe(0);
 });
 
-test("a worker of release 0.4.0 is asked for every chunk", async () => {
-  isOlder = true;
-  writeDisk(sampleBytes(mib), sampleBytes(mib), null, null, null);
-  await backUp();
-  const content = writeDisk(sampleBytes(mib), null, null, sampleBytes(mib), null);
-  expect((await restored((await backUp("--incremental")).file)).equals(content)).toBe(true);
-});
-
-test("below level 7 an archive has the format of former releases, and one of level 7 builds on it", async () => {
+test("an archive of format 2 builds on one in the format of former releases", async () => {
   const formatOf = (file: string): number => JSON.parse(readFileSync(file, "latin1").split("\n")[0]!).format;
   const first = sampleBytes(mib);
   const former = writeDisk(first, null, sampleBytes(mib), null, null);
-  level = 6;
+  isSparse = false;
   const full = await backUp();
-  expect(readdirSync(dirname(diskOf(uuid)))).toEqual(["disk.raw"]);
-  level = 7;
+  isSparse = true;
   const content = writeDisk(first, null, null, null, sampleBytes(mib));
   const { file, base } = await backUp("--incremental");
   expect([formatOf(full.file), formatOf(file), base]).toEqual([1, 2, full.file]);

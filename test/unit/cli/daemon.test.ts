@@ -41,6 +41,7 @@ const handlers = {
       nodeId: "id-1",
       name: "n1",
       address: "127.0.0.1:1",
+      program: { most: 9 },
       groups: [{ group: "meta", role: "follower", appliedIndex: 20, members }],
     }),
     clusterStatus: async () => ({ clusterId: "c", freshness, group: { group: "meta", members } }),

@@ -222,15 +222,6 @@ describe("the disks of a VM", () => {
     const { omitted: fewer } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, { networks });
     expect(fewer).toEqual(omitted.filter(({ what }) => what !== "network default"));
   });
-
-  test("begin at the start of the volume below level 6, where the settings of a PC are listed", async () => {
-    const boot = { firmware: "uefi", machine: "pc-q35-7.2" } as const;
-    const mapping = { networks: new Map(), level: 5 };
-    const { spec, omitted } = specFrom(await read("shop.xml"), { sizesMib: [10, 3], boot }, mapping);
-    expect(spec).toMatchObject({ diskMib: 13, disks: [{ offsetMib: 0 }, { offsetMib: 10 }] });
-    expect(Object.keys(spec).filter((field) => ["nvram", "firmware", "tpm", "diskBus"].includes(field))).toEqual([]);
-    expect(omitted.filter(({ why }) => why.includes("level 6")).map(({ what }) => what)).toContain("disk-bus sata");
-  });
 });
 
 describe("--bridge", () => {

@@ -98,12 +98,6 @@ vga: qxl
     expect(list).toMatch(/names of the network interfaces: .*match each interface by its MAC address/);
   });
 
-  test("a cluster at a former level lists the settings that it cannot have", () => {
-    const { spec, list } = planOf(proxmox(text), { level: 6 });
-    expect(spec).not.toHaveProperty("protect");
-    expect(list).toContain("protect: this setting needs level 7");
-  });
-
   test.for(["boot", "memory", "net0", "scsi0", "startup"])("an option of %s that nobody knows is listed", (key) => {
     expect(planOf(proxmox(text.replace(new RegExp(`^${key}:.*`, "m"), "$&,novelty=1"))).list).toContain("novelty=1");
   });

@@ -49,8 +49,8 @@ test.each([
 
 test("a target of a former level keeps its body, with a warning, until a format is given", () => {
   const log = MachineLog.started(notifyLevel);
-  expect(add(log, teams)).toBe("json");
   const settings = { webhook: teams, everyMs: 1_000 };
+  log.accept({ kind: "notify-set", name: name("ops"), settings });
   for (const later of [{ format: "teams" }, { authorities: ["a"] }] as const)
     expect(log.refuse({ kind: "notify-set", name: name("ops"), settings: { ...settings, ...later } })).toMatch(
       /unknown/,

@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import type { NodeId } from "../../../src/machine/model/records.ts";
-import { reportable } from "../../../src/schedule/job.ts";
 import { type SuccessorFile, vanishedFile } from "../../../src/schedule/vanished-backups.ts";
 
 const settings = { all: true, cluster: false, minutes: [0], zone: "UTC", to: "/mnt", local: false, keep: {} };
@@ -30,9 +29,4 @@ test("a changed target is no loss, and neither is the local folder of another wo
     vanishedFile({ schedule: "nightly", settings: { ...settings, ...changed }, lastGood }, [], node);
   expect(missing({ to: "/other" }, "n1")).toBeNull();
   expect([missing({ local: true }, "n1"), missing({ local: true }, "n2")]).toEqual(["good", null]);
-});
-
-test("only a cluster of level 9 learns the worker of a backup", () => {
-  const nodes = [5, 8, 9].map((level) => reportable({ good: lastGood }, { level }).good?.node);
-  expect(nodes).toEqual([undefined, undefined, "n1"]);
 });

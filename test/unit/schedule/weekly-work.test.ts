@@ -59,11 +59,6 @@ test("only a large chain that was verified this week, up to a reported file, is 
 });
 
 test("a report has no field that the level of its cluster lacks", () => {
-  const good = { file: "f", takenMs: 1, bytes: 1 };
-  const effort = { durationMs: 1, diskReadBytes: 1, targetReadBytes: 1 };
-  const outcome = { good: { ...good, verifiedMs: 1, testedMs: 1 }, effort, note: "n" };
-  expect([{}, { level: 5 }, { level: 6 }].map((job) => reportable(outcome, job))).toEqual([
-    ...[1, 2].map(() => ({ good, note: "n" })),
-    outcome,
-  ]);
+  const outcome = { failure: "no", failedTest: "f" };
+  expect([9, 10].map((level) => reportable(outcome, { level }))).toEqual([{ failure: "no" }, outcome]);
 });

@@ -1,4 +1,4 @@
-/** The receiver of a section learns exactly the sender's content, also from a former release (row D3). */
+/** The receiver of a section learns exactly the sender's content (row D3). */
 
 import { createHash } from "node:crypto";
 import { fc, test as property } from "@fast-check/vitest";
@@ -34,11 +34,6 @@ function senderOf(disk: Disk): AskSection {
   return (request) => sectionOf(source, chunks * 2 ** 20, request);
 }
 
-/** Release 0.4.0 does not know the field `sparse`. */
-function formerSenderOf(disk: Disk): AskSection {
-  return ({ first, hashes }) => senderOf(disk)({ first, hashes });
-}
-
 async function receive(own: Disk, ask: AskSection): Promise<{ content: Disk; hashes: object; sent: number }> {
   const failures = { damaged: () => new Error("damaged"), brokenOff: () => new Error("broken off") };
   const client = new SectionClient(ask, failures);
@@ -67,10 +62,10 @@ const anyDisk = fc.array(run, { maxLength: 3 }).map((runs): Disk => {
   return disk;
 });
 
-property.prop([anyDisk, anyDisk, fc.constantFrom(senderOf, formerSenderOf)], { seed: 1, numRuns: 20 })(
+property.prop([anyDisk, anyDisk], { seed: 1, numRuns: 20 })(
   "exactly the chunks that differ are sent",
-  async (disk, own, sender) => {
-    const { content, hashes, sent } = await receive(own, sender(disk));
+  async (disk, own) => {
+    const { content, hashes, sent } = await receive(own, senderOf(disk));
     expect(hashesOf(content)).toEqual(hashesOf(disk));
     expect(hashes).toEqual(hashesOf(disk));
     const chunkIndexes = [...new Set([...disk.keys(), ...own.keys()])];

@@ -1,5 +1,6 @@
 /** Nodes for tests: a real server on loopback with the transport between peers. */
 
+import { newestLevel } from "../../../src/machine/model/level.ts";
 import { type AddressInfo, type Socket, connect, createServer as createTcpServer } from "node:net";
 import { onTestFinished, vi } from "vitest";
 import { type Entry, makeEntry } from "../../../src/base/entry.ts";
@@ -23,7 +24,9 @@ export function handlersOf(given: {
   readonly [Service in keyof ServiceHandlers]?: Partial<ServiceHandlers[Service]>;
 }): ServiceHandlers {
   const { cluster = {}, image = {}, kv = {}, service = {}, task = {}, vm = {}, worker = {} } = given;
-  return { cluster, image, kv, service, task, vm, worker } as unknown as ServiceHandlers;
+  // Before its first change, a command asks for the release of the daemon.
+  const identify = async () => ({ program: { most: newestLevel } });
+  return { cluster: { identify, ...cluster }, image, kv, service, task, vm, worker } as unknown as ServiceHandlers;
 }
 
 export interface ServerOfTest {

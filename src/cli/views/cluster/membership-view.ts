@@ -146,11 +146,6 @@ export function preferredNode(node: string | undefined, none = false): string {
   return node ?? "";
 }
 
-export function requireRegions({ group }: ClusterStatusResponse): void {
-  if (group?.electionTimeoutMs === 0)
-    throw new UserError("WRONG_STATE", "this daemon does not support regions", { next: "Upgrade it." });
-}
-
 export function preferred({ nodeId, configurationIndex, region }: PreferLeaderResponse): Answer {
   const ofNode = `node ${nodeId} is preferred as leader`;
   const other = region === "" ? "no voter is preferred as leader" : `the voters in ${region} are preferred as leader`;

@@ -21,9 +21,7 @@ export const snapshotListing: Listing<SnapshotView> = {
 };
 
 export function snapshotList(response: SnapshotListResponse, choice: Choice = {}): Answer {
-  const { nodeId, nodeName, unreachable } = response;
-  // A daemon of an earlier release lists only the snapshots on the worker of the VM.
-  const snapshots = response.snapshots.map((one) => (one.nodeId === "" ? { ...one, nodeId, nodeName } : one));
+  const { nodeId, nodeName, snapshots, unreachable } = response;
   const shown = chosenRows(snapshotListing, snapshots, choice);
   const none = snapshots.length === 0 ? "the VM has no snapshot" : "no snapshot matches the filters";
   return {

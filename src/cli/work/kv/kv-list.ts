@@ -2,7 +2,6 @@
 
 import type { Freshness, KvItem } from "../../../transport/messages.generated.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
-import { requireAge } from "../../views/freshness.ts";
 
 export interface KvListOptions {
   readonly prefix: string;
@@ -37,12 +36,7 @@ export async function listKeys(
     const page = await daemon.read((client, options) =>
       client.kv.list({ prefix, limit: limit - items.length, after, read: { consistent, maxAgeMs } }, options),
     );
-    requireAge(page.freshness, maxAgeMs);
     const first = page.items[0];
-    if (after !== "" && first !== undefined && first.key <= after) {
-      const advice = `more keys follow, but the daemon at ${daemon.address} runs an older version, which lists only the first ${items.length}: give a longer prefix, or upgrade the daemon`;
-      return { items, freshness, position, truncated: true, advice };
-    }
     if (after === "") {
       freshness = page.freshness;
       position = page.position || null;

@@ -1,11 +1,9 @@
 /** What commands say about a guest that was killed during its shutdown, or will be. */
 
 import type { ImageManifest } from "../../../machine/model/vms/image-record.ts";
-import { stopTimeoutLevel } from "../../../machine/model/level.ts";
 import type { VmResponse, VmView } from "../../../transport/messages.generated.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 import { exitText } from "../../../client/vms/vm-details.ts";
-import { clusterLevel } from "../../../client/cluster/cluster-level.ts";
 import { importedImages } from "../../../client/disks/imported-images.ts";
 import { listWorkloads } from "../../../client/vms/workload-list.ts";
 import { detailsOf, killWarnings } from "../../../client/vms/stop-time.ts";
@@ -39,8 +37,7 @@ export async function stopTimeoutAdvice(daemon: DaemonSession): Promise<readonly
   const names = vms.filter((vm) => isSystem(vm) && detailsOf(vm).stopTimeoutMs === undefined).map(({ name }) => name);
   if (names.length === 0) return [];
   const more = names.length > mostNamed ? ` and ${names.length - mostNamed} more` : "";
-  const when = (await clusterLevel(daemon)) < stopTimeoutLevel ? `From level ${stopTimeoutLevel} on, give` : "Give";
   return [
-    `a stop kills these VMs after 10 s, which is too short for most operating systems: ${names.slice(0, mostNamed).join(", ")}${more}. ${when} each more time: \`blixard vm set ${names[0]} --stop-timeout 3m\``,
+    `a stop kills these VMs after 10 s, which is too short for most operating systems: ${names.slice(0, mostNamed).join(", ")}${more}. Give each more time: \`blixard vm set ${names[0]} --stop-timeout 3m\``,
   ];
 }

@@ -16,7 +16,7 @@ import { isVolumeMade } from "../../model/disks/volume-record.ts";
 import { dropDrafts } from "../ceph/ceph-rules.ts";
 
 /** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner runs this check. */
-export function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
+function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   const isSame = vm.uuid === uuid && vm.owner === node && vm.desired !== "deleted" && vm.disk !== "given-up";

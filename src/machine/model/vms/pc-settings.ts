@@ -4,9 +4,6 @@
  * snapshot and backup of the disks has them.
  */
 
-/** From this level on, VMs have these settings, and guests get the extras of `qemu-record.ts`. */
-export const pcLevel = 6;
-
 export const firmwares = ["bios", "uefi", "secure"] as const;
 export const diskBuses = ["virtio", "scsi", "sata"] as const;
 export const nicModels = ["virtio", "e1000", "rtl8139", "vmxnet3", "e1000e"] as const;

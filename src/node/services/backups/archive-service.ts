@@ -43,7 +43,6 @@ import { type SnapshotCalls, snapshotHandlers } from "../snapshots/snapshot-serv
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
-import { requireVolumeLevel } from "../disks/volume-service.ts";
 import { needsNvram } from "../../../machine/model/vms/pc-settings.ts";
 import { withStopTimeout } from "../vms/new-vm-stop-timeout.ts";
 import { presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
@@ -114,7 +113,7 @@ async function* openDiskView(
     yield* recordedView(parts, vm, context, async function* () {
       const release = await spare.forReading(vm, context);
       try {
-        yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request, levelOf(parts.groupMember.machine));
+        yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request);
       } finally {
         release();
       }
@@ -183,7 +182,7 @@ async function* receiveDisk(
 ): AsyncGenerator<Init<IncomingDisk>> {
   await readAs(parts, { consistent: true }, context);
   const { bytes } = request;
-  if (bytes > 0) requireVolumeLevel(parts);
+  if (bytes > 0) requireCluster(parts);
   const node = request.replaces ? parts.resolveNode(request.node) : placeFor(parts, request);
   if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
   if (node === parts.self) {

@@ -21,7 +21,6 @@ import {
   withMachineId,
   withOrigin,
 } from "../../../machine/model/vms/guest-identity.ts";
-import { patchLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
@@ -39,7 +38,7 @@ import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
 import type { Handover } from "../../worker/backups/incoming-volumes.ts";
 import { recorded } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import { readAs, requireLevel, timeoutOf, requireUuid } from "../service-parts.ts";
+import { readAs, timeoutOf, requireUuid } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
@@ -75,8 +74,7 @@ export async function replaceDisk(
   const begun = request.polls ? parts.incomingVolumes.handoverOf(request.uuid) : undefined;
   if (begun?.vmUuid === vm.uuid)
     return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(parts, begun, pollMs)) };
-  const { layout, changes } = planReplacement(parts.groupMember.machine, vm, saved);
-  if (Object.keys(changes).length > 0) requireLevel(parts, patchLevel, "a restore can change the disks of a VM");
+  const { layout } = planReplacement(parts.groupMember.machine, vm, saved);
   const keptDisks = disksOnlyIn(layout, saved.spec).map((disk) => disk.name);
   const answer = { nodeId: vm.owner, layout: JSON.stringify(layout), keptDisks };
   if (request.uuid === "") return answer;

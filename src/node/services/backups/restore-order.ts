@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
-import { copyAccessLevel, copyAccessText, projectIdLevel } from "../../../machine/model/level.ts";
+import { copyAccessLevel, copyAccessText } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { RestoreOrder, RestoreWishes } from "../../../schedule/target-task.ts";
 import type { RestoreBackupRequest } from "../../../transport/messages.generated.ts";
@@ -22,8 +22,6 @@ export function orderOf(parts: ServiceParts, asked: RestoreBackupRequest, { call
     });
   const wishes = wishesOf(asked);
   const hasWishes = Object.values(wishes).some((wish) => wish !== undefined);
-  if (hasWishes || isTest)
-    requireLevel(parts, projectIdLevel, "the cluster can test a backup, and change a restored VM");
   if (asked.offline || asked.keepShares) requireLevel(parts, copyAccessLevel, copyAccessText);
   if ([inPlace, isTest, hasWishes].filter(Boolean).length > 1)
     throw new UserError("INVALID_ARGUMENT", "`inPlace`, `isTest` and the settings of a new VM exclude each other", {

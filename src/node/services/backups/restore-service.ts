@@ -1,7 +1,6 @@
 /** Handlers with which workers list and restore the files of schedules. No request names a path. */
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
-import { backupLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -19,7 +18,7 @@ import type { Restore, TargetReadings } from "../../worker/backups/target-readin
 import { forwardCall } from "../forwarded-call.ts";
 import { recordRequest, type RecordOutcome } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import { readAs, requireCluster, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { readAs, requireCluster, type ServiceParts } from "../service-parts.ts";
 import { isOwnFile, mayListFile, requireRestore } from "../projects/backup-rights.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
 import { maySeeSchedule, missingSchedule } from "../projects/schedule-rights.ts";
@@ -85,7 +84,6 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
 
 async function targetOf(parts: Parts, name: string, context: CallContext): Promise<TargetOfSchedule> {
   await readAs(parts, { consistent: true }, context);
-  requireLevel(parts, backupLevel, "there are schedules of backups");
   const schedule = parseName(name, "schedule name");
   const record = parts.groupMember.machine.schedules.get(schedule);
   if (record === undefined) throw missingSchedule(schedule);

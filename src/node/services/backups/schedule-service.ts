@@ -6,16 +6,7 @@ import { UserError } from "../../../base/errors.ts";
 import { either, flag, sentences, withFlags } from "../../../base/flagged-text.ts";
 import { workerFor } from "../../../machine/decisions/backups/backup-slots.ts";
 import { covers, followedVms, isLeftOut } from "../../../machine/decisions/backups/scheduled-vms.ts";
-import {
-  backupLevel,
-  backupLockLevel,
-  catalogueLevel,
-  largeBackupLevel,
-  levelOf,
-  projectIdLevel,
-  scheduleGuardLevel,
-  singleBackupLevel,
-} from "../../../machine/model/level.ts";
+import { catalogueLevel, levelOf, scheduleGuardLevel } from "../../../machine/model/level.ts";
 import { requestOutcomeLevel } from "../../../machine/model/access/request-outcome.ts";
 import { omitted } from "../../../machine/model/access/outside-credential.ts";
 import { parseName } from "../../../machine/model/names.ts";
@@ -34,7 +25,7 @@ import { BackupKey } from "../../../system/backup-key.ts";
 import type { BackupView, ScheduleView, SetScheduleRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { recorded } from "../logins/access-record.ts";
-import { type Asked, executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireCluster, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { uuidOf } from "../vms/vm-service.ts";
 import { versionOf } from "../../../machine/state/versions.ts";
 
@@ -48,7 +39,7 @@ const pageRows = 500;
 export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
   const { groupMember } = parts;
   const execute = async (asked: Asked, command: BackupCommand, context: CallContext) => {
-    requireLevel(parts, backupLevel, "there are schedules of backups");
+    requireCluster(parts);
     const { index, value } = await executeAsked<{ changed?: boolean; runMs?: number; newKeyId?: string }>(
       parts,
       asked,
@@ -65,7 +56,7 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
         await readAs(parts, { consistent: true }, context);
         return groupMember.machine.schedules.get(name);
       };
-      const command = commandOf(parts, asked, needsStoredAccess(asked) ? (await stored())?.settings.s3 : undefined);
+      const command = commandOf(asked, needsStoredAccess(asked) ? (await stored())?.settings.s3 : undefined);
       const { newKeyId, ...answer } = await execute(asked, { ...command, name }, context);
       // If the request is repeated, the key is that of its first attempt.
       const record = await stored();
@@ -89,7 +80,6 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       return { ...answer, ...(before && { schedule: scheduleView(name, before) }) };
     },
     async runSchedule(asked, context) {
-      if (asked.vm !== "") requireLevel(parts, singleBackupLevel, "a schedule can back up one VM alone");
       const alone = asked.vm === "" ? {} : { vm: parseName(asked.vm, "VM name") };
       if (asked.resumes) requireResumption(parts, context);
       const resumes = asked.resumes ? { resumes: true as const } : {};
@@ -181,24 +171,20 @@ function needsStoredAccess({ schedule, key }: SetScheduleRequest): boolean {
   return Boolean(schedule?.endpoint) && !key?.accessKey && !key?.secretKey;
 }
 
-function commandOf(parts: ServiceParts, asked: SetScheduleRequest, stored: S3Access | undefined) {
+function commandOf(asked: SetScheduleRequest, stored: S3Access | undefined) {
   const settings = settingsOf(asked, stored);
   const encryption = offerOf(asked);
-  if ((encryption ?? settings.parallel ?? settings.bandwidthMib ?? settings.test) !== undefined)
-    requireLevel(parts, largeBackupLevel, "schedules of backups can have encryption, limits and tests");
-  if (settings.project !== undefined) requireLevel(parts, projectIdLevel, "a schedule can back up a project");
   const id = uuidOf(asked.request);
-  return { kind: "backup-schedule", id, settings, ...(encryption && { encryption }), ...lockOf(parts, asked) } as const;
+  return { kind: "backup-schedule", id, settings, ...(encryption && { encryption }), ...lockOf(asked) } as const;
 }
 
-function lockOf(parts: ServiceParts, { schedule }: SetScheduleRequest): { readonly lockDays?: number } {
+function lockOf({ schedule }: SetScheduleRequest): { readonly lockDays?: number } {
   const { lockDays = 0, removesLock = false } = schedule ?? {};
-  if (lockDays === 0) return removesLock && levelOf(parts.groupMember.machine) >= backupLockLevel ? { lockDays } : {};
+  if (lockDays === 0) return removesLock ? { lockDays } : {};
   if (removesLock)
     throw new UserError("INVALID_ARGUMENT", "the request both sets and removes the lock", {
       next: "Send either `lock_days` or `removes_lock`.",
     });
-  requireLevel(parts, backupLockLevel, "a schedule can lock its backups");
   return { lockDays };
 }
 

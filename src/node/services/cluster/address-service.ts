@@ -2,7 +2,6 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { nodeSubject } from "../../../machine/model/access/credential-record.ts";
-import { addressLevel } from "../../../machine/model/level.ts";
 import { members } from "../../../raft/configuration.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
 import type { IdentifyResponse, ReaddressRequest, ReaddressResponse } from "../../../transport/messages.generated.ts";
@@ -12,7 +11,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { addressChanges, requireVacated, stillThere } from "../../membership/addresses.ts";
 import type { Membership } from "../../membership/membership.ts";
 import { recorded } from "../logins/access-record.ts";
-import { type ServiceParts, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { type ServiceParts, requireCluster, timeoutOf } from "../service-parts.ts";
 
 export interface AddressParts extends ServiceParts {
   readonly membership: () => Membership;
@@ -51,7 +50,6 @@ export async function readdress(
   const { groupMember, requests, keys } = parts;
   requireCluster(parts);
   await requests.linearize(timeoutOf(context));
-  requireLevel(parts, addressLevel, "the address of a member can change while the cluster runs");
   const { configuration, index } = committedConfiguration(groupMember.raft);
   const changes = addressChanges(members(configuration), addresses, keys.own !== null);
   const nameOf = (id: string): string => parts.membership().resolve(id).name;

@@ -25,13 +25,12 @@ import type { DuplicateCheck } from "../../membership/duplicate-check.ts";
 import type { Levels } from "../../membership/levels.ts";
 import type { Membership } from "../../membership/membership.ts";
 import type { Command, Envelope } from "../../../machine/model/commands.ts";
-import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { isCheckUnchosen } from "../../../machine/decisions/cluster/trace.ts";
 import { recorded, recordedStream } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
-import { executeAsked, hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import { backUp, type BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
 import { confirmedTransfer } from "./leader-transfer.ts";
@@ -152,7 +151,6 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     },
     async removeMember({ node, keepDisks }, context) {
       requireCluster(parts);
-      if (keepDisks) requireLevel(parts, formerDiskLevel, "a removed node can bring its disks back");
       const { changes } = parts.membership();
       const access = { what: "cluster-remove", subject: node, endsDaemon: () => changes.hasLeft };
       const { id, index } = await recorded(parts, context, access, () =>
@@ -364,7 +362,6 @@ async function statusOfMember(
 function votersOf({
   groupMember: { machine },
 }: ClusterServiceParts): Pick<ClusterStatusResponse, "wantedVoters" | "votersHeld"> {
-  if (levelOf(machine) < voterLevel) return { wantedVoters: 0, votersHeld: false };
   const { count, isHeld } = wantedVoters(machine);
   return { wantedVoters: count, votersHeld: isHeld };
 }
@@ -402,7 +399,7 @@ function memberChanges(
       return { nodeId: id, configurationIndex: index };
     },
     async setVoters(asked, context) {
-      requireLevel(parts, voterLevel, "it limits the number of voters");
+      requireCluster(parts);
       const { count: present } = wantedVoters(parts.groupMember.machine);
       const count = asked.count === 0 ? present : asked.count;
       const command = { kind: "voters-set", count, isHeld: asked.hold } as const;
@@ -410,7 +407,7 @@ function memberChanges(
       return { count };
     },
     async setTreeLimit(asked, context) {
-      requireLevel(parts, treeLimitLevel, "its keys can have a limit");
+      requireCluster(parts);
       const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
       await executeAsked(parts, asked, command, context);
       return { tree: wholeTreeOf(parts.groupMember.machine) };

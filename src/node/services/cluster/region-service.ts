@@ -2,13 +2,12 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { preferredRegionOf, regionLabel, regionOf } from "../../../machine/decisions/cluster/region.ts";
-import { regionLevel } from "../../../machine/model/level.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
 import type { PreferLeaderRequest, PreferLeaderResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { MemberChanges } from "../../membership/member-changes.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import { requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 export async function preferLeader(
   parts: ServiceParts,
@@ -28,7 +27,7 @@ export async function preferLeader(
     return { nodeId: changed.id ?? "", configurationIndex: changed.index, region };
   }
   if (node !== "") throw new UserError("INVALID_ARGUMENT", "a node and a region cannot be combined");
-  requireLevel(parts, regionLevel, "a region can be preferred");
+  requireCluster(parts);
   await requests.linearize(timeoutMs);
   const { configuration, index } = committedConfiguration(groupMember.raft);
   if (!configuration.voters.some(({ id }) => regionOf(groupMember.machine, id) === region))

@@ -1,13 +1,12 @@
 /** Handlers for the shutdown and the startup of the whole cluster. */
 
 import { shutdownStatus } from "../../../machine/decisions/cluster/shutdown-status.ts";
-import { shutdownLevel } from "../../../machine/model/level.ts";
 import type { Name, NodeId } from "../../../machine/model/records.ts";
 import type { ClusterShutdownCommand } from "../../../machine/model/cluster/shutdown-record.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { presentBoot } from "../../../vm/present-boot.ts";
 import { surveyMembers, type SurveyParts } from "./member-survey.ts";
-import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, type ServiceParts } from "../service-parts.ts";
 
 export type ShutdownHandlers = Pick<ServiceHandlers["cluster"], "beginShutdown" | "beginStartup" | "getShutdown">;
 
@@ -16,7 +15,6 @@ export function shutdownHandlers(
 ): ShutdownHandlers {
   const prepare = async (context: CallContext): Promise<void> => {
     await readAs(parts, { consistent: true }, context);
-    requireLevel(parts, shutdownLevel, "the whole cluster can shut down and start");
   };
   const execute = async (asked: Asked, command: ClusterShutdownCommand, context: CallContext) => {
     await executeAsked(parts, asked, command, context);

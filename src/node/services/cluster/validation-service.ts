@@ -1,13 +1,12 @@
 /** Handlers for the runs of `cluster validate` (`machine/model/cluster/validation-record.ts`). */
 
-import { freezeLevel, incompleteValidationLevel, levelOf, validationLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { ValidationCommand, ValidationOutcome } from "../../../machine/model/cluster/validation-record.ts";
 import { leftTestGuests, validationOf } from "../../../machine/state/validation.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { type Asked, hashedEnvelope, readAs, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { probeNode, type ProbeParts } from "./node-probe.ts";
 
 export type ValidationHandlers = Pick<
@@ -20,7 +19,7 @@ export function validationHandlers(
 ): ValidationHandlers {
   /** Without `asked`, the entry has no author, and so no event. */
   const execute = <Value>(asked: Asked | null, command: ValidationCommand, context: CallContext) => {
-    requireLevel(parts, validationLevel, "a cluster can be validated");
+    requireCluster(parts);
     const envelope = asked === null ? oneTimeEnvelope(command) : hashedEnvelope(parts, asked, command, context);
     return parts.requests.execute<Value>(envelope, timeoutOf(context));
   };
@@ -37,7 +36,6 @@ export function validationHandlers(
       return (await execute<{ network: string }>(asked, command, context)).value;
     },
     async continueValidation({ run, fencedUuid: uuid, freezes }, context) {
-      if (freezes) requireLevel(parts, freezeLevel, "guests can be frozen at the end of their lease");
       await execute(
         null,
         uuid === ""
@@ -48,8 +46,7 @@ export function validationHandlers(
       return {};
     },
     async endValidation(asked, context) {
-      const { run, outcome, summary } = asked;
-      const isIncomplete = asked.isIncomplete && levelOf(parts.groupMember.machine) >= incompleteValidationLevel;
+      const { run, outcome, summary, isIncomplete } = asked;
       const end = { kind: "validation-end", run, outcome: outcome as ValidationOutcome, summary } as const;
       await execute(asked, { ...end, ...(isIncomplete && { isIncomplete }) }, context);
       return {};

@@ -3,13 +3,12 @@
 import { UserError } from "../../../base/errors.ts";
 import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { VmAnswered } from "../../../machine/model/commands.ts";
-import { damageLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { damageViews } from "./damage-view.ts";
-import { executeAsked, readAs, requireLevel } from "../service-parts.ts";
+import { executeAsked, readAs } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
 
@@ -28,7 +27,6 @@ export function damageHandlers(
 
 async function acknowledge(parts: VmServiceParts, request: VmNameRequest, context: CallContext) {
   await readAs(parts, { consistent: true }, context);
-  requireLevel(parts, damageLevel, "the cluster records damaged disks");
   const name = parseWorkload("vm", request.name);
   const damages = damageViews(parts.groupMember.machine, vmNamed(parts, name));
   const { index } = await executeAsked<VmAnswered>(parts, request, { kind: "volume-acknowledge", name }, context);
@@ -47,7 +45,7 @@ export async function salvageAtOwner(parts: VmServiceParts, vm: VmRecord, contex
     return (await callOwner(parts, vm, context, (owner) => owner.vm.salvageDisk({ name: vm.spec.name }))).dataNote;
   } catch (error) {
     // Treat the file as intact. The caller then refuses the data loss while the worker has its lease.
-    if (error instanceof UserError && ["NOT_IMPLEMENTED", "UNREACHABLE"].includes(error.code)) return "";
+    if (error instanceof UserError && error.code === "UNREACHABLE") return "";
     throw error;
   }
 }

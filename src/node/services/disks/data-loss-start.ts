@@ -3,9 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { chooseSource } from "../../../machine/decisions/disks/data-loss.ts";
 import { isExpired } from "../../../machine/decisions/failover/lease.ts";
-import { placeAtCopy } from "../../../machine/decisions/placement/placement.ts";
 import { isRefusal } from "../../../machine/model/decision.ts";
-import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
@@ -17,9 +15,8 @@ import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { callRoll } from "../../membership/roll-call.ts";
 import { salvageAtOwner } from "./damage-service.ts";
-import { executeStep, memberTimeOf, readAs, requireUuid } from "../service-parts.ts";
+import { executeStep, memberTimeOf, readAs, requireCluster, requireUuid } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
-import { requireVolumeLevel } from "./volume-service.ts";
 
 /** Returns a sentence about the data with which the VM starts; "" if it keeps its volume. */
 export async function giveUpVolume(
@@ -28,7 +25,7 @@ export async function giveUpVolume(
   context: CallContext,
 ): Promise<string> {
   await readAs(parts, { consistent: true }, context);
-  requireVolumeLevel(parts);
+  requireCluster(parts);
   const { machine } = parts.groupMember;
   const vm = getVm(machine, parseWorkload("vm", request.name));
   requireUuid(parts, request.name, request.expected?.uuid);
@@ -46,7 +43,7 @@ export async function giveUpVolume(
   // The state machine refuses a VM whose worker has a lease.
   const from = isLost ? sourceOf(machine, vm, request.from === "" ? undefined : parts.resolveNode(request.from)) : null;
   if (from !== null) await requireAnswer(parts, vm, from, context);
-  const named = from !== null && levelOf(machine) >= copyOrderLevel ? { from } : {};
+  const named = from === null ? {} : { from };
   await executeStep(parts, request, { kind: "volume-give-up", name, ...named }, context);
   const source = from === null ? "with an empty disk" : `from the copy on ${workerName(machine, from)}`;
   return `VM ${name} starts ${source}; its disk on ${workerName(machine, vm.owner)} is kept`;
@@ -76,41 +73,7 @@ async function chooseAfterRecovery(
 function sourceOf(machine: MachineState, vm: VmRecord, from: NodeId | undefined): NodeId | null {
   const source = chooseSource(machine, vm, from);
   if (isRefusal(source)) throw phrasedError(source.code, source.message);
-  const node = source.copy?.node ?? null;
-  if (levelOf(machine) < copyOrderLevel) requireOwnChoice(machine, vm, node);
-  return node;
-}
-
-/** Below level 7, the command cannot name a copy, and the state machine chooses by its own rule. */
-function requireOwnChoice(machine: MachineState, vm: VmRecord, wanted: NodeId | null): void {
-  const { name } = vm.spec;
-  const below = `below level ${copyOrderLevel}`;
-  const upgrade = "Or raise the level: `blixard cluster upgrade` says how.";
-  const inSync = copyInSync(machine, vm);
-  if (inSync !== undefined) {
-    const worker = workerName(machine, inSync.node);
-    throw new UserError(
-      "WRONG_STATE",
-      `${below}, VM ${name} waits for its copy in sync on ${worker}, which has failed`,
-      {
-        next: `Start ${worker}. If it is lost for good, remove it with \`blixard worker remove ${worker}\`. ${upgrade}`,
-      },
-    );
-  }
-  const placed = placeAtCopy(machine, { ...vm, desired: "running" });
-  const resting = placeAtCopy(machine, vm);
-  const [other] = [placed, resting].flatMap((one) =>
-    one === null || isRefusal(one) || one.placement.node === wanted ? [] : [one.placement.node],
-  );
-  if (other === undefined || wanted === null) return;
-  const worker = workerName(machine, wanted);
-  throw new UserError(
-    "WRONG_STATE",
-    `${below}, VM ${name} can start only from the copy on ${workerName(machine, other)}`,
-    {
-      next: `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with the copy on ${worker}. ${upgrade}`,
-    },
-  );
+  return source.copy?.node ?? null;
 }
 
 /** Throws unless the worker answers now. Its lease proves nothing, because it may have just died. */

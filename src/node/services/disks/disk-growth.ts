@@ -6,10 +6,9 @@ import type { GrowDiskRequest, GrowDiskResponse } from "../../../transport/messa
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { disksOf } from "../../../machine/model/disks/volume-layout.ts";
-import { executeAsked, readAs } from "../service-parts.ts";
+import { executeAsked, readAs, requireCluster } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { fitDisks, fitHere } from "./guest-disks.ts";
-import { requireVolumeLevel } from "./volume-service.ts";
 
 export function growthHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], "growDisk" | "extendDisk"> {
   return {
@@ -27,7 +26,7 @@ async function growDisk(
   request: GrowDiskRequest,
   context: CallContext,
 ): Promise<Init<GrowDiskResponse>> {
-  requireVolumeLevel(parts);
+  requireCluster(parts);
   const name = parseWorkload("vm", request.name);
   const disk = request.disk === "" ? {} : { disk: request.disk };
   const command = { kind: "volume-grow", name, diskMib: request.diskMib, ...disk } as const;

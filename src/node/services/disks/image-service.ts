@@ -15,7 +15,6 @@ import {
   manifestProblem,
 } from "../../../machine/model/vms/image-record.ts";
 import { usersOfImages } from "../../../machine/decisions/vms/image.ts";
-import { levelOf, originLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { getImage, listImages, listVms, listWorkers } from "../../../machine/state/query.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
@@ -90,7 +89,7 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
           manifest,
           node: parts.self,
           ...(request.newVersion ? { isNewVersion: true } : {}),
-          ...originOf(parts, request),
+          ...originOf(request),
         },
         context,
       );
@@ -148,9 +147,8 @@ async function* fetchFromHolder(
   throw failure;
 }
 
-/** An import works at every level, so a cluster that cannot store the origin does not refuse it. */
-function originOf({ groupMember }: ImageServiceParts, { origin }: ImageAddRequest): Pick<ImageRecord, "origin"> {
-  if (origin === null || levelOf(groupMember.machine) < originLevel) return {};
+function originOf({ origin }: ImageAddRequest): Pick<ImageRecord, "origin"> {
+  if (origin === null) return {};
   return { origin: { ...(origin.url !== "" && { url: origin.url }), sha256: origin.sha256 } };
 }
 

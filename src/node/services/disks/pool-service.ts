@@ -3,7 +3,6 @@
 import { atNode, UserError } from "../../../base/errors.ts";
 import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { poolUsers } from "../../../machine/decisions/placement/pool-capacity.ts";
-import { storageLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { addedPools, defaultPool, mostPools, poolOn } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
@@ -13,7 +12,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty, SubmitReport } from "../../worker/disks/pool-duty.ts";
 import { forwardCall } from "../forwarded-call.ts";
-import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { readAs, timeoutOf } from "../service-parts.ts";
 import { addCephPool, type CephParts, changeCephPool, tryCeph } from "./ceph-pool-service.ts";
 import { addLocalPool, type AdditionParts } from "./pool-addition.ts";
 import { poolView, poolViews } from "./pool-view.ts";
@@ -102,7 +101,6 @@ async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallC
 
 async function nameAskedFor(parts: Parts, asked: { readonly name: string }, context: CallContext): Promise<Name> {
   await readAs(parts, { consistent: true }, context);
-  requireLevel(parts, storageLevel, "workers have storage pools");
   const name = parseName(asked.name, "pool name");
   if (name === defaultPool)
     throw new UserError("INVALID_ARGUMENT", "the pool default is the data directory, which every worker has", {

@@ -8,7 +8,6 @@ import { chooseSource, placeWithoutVolume } from "../../../machine/decisions/dis
 import { placeBeside } from "../../../machine/decisions/placement/placement.ts";
 import { decideRescue, rescueOf } from "../../../machine/decisions/failover/rescue.ts";
 import { isRefusal } from "../../../machine/model/decision.ts";
-import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { type DiskFault, hasVolume, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { isStartBlocked } from "../../../machine/state/former-disks.ts";
@@ -26,7 +25,7 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
     return adviceOnFounder(machine, vm, brought);
   if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
   if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForPinned(machine, vm);
-  if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
+  if (!hasVolume(vm.spec)) return "";
   const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
   const copy = copyInSync(machine, vm);
   if (vm.disk === "given-up" && isExpired(machine, vm.owner)) {
@@ -45,14 +44,10 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
 export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): Text {
   const { name } = vm.spec;
   const worker = workerName(machine, vm.owner);
-  const level = levelOf(machine);
   const command = rescueOf(machine, vm, fault);
   const decision = decideRescue(machine, command, 0);
   const to = `its replica on ${workerName(machine, command.to ?? "")}`;
-  if (decision.accepted)
-    return level < rescueLevel
-      ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
-      : `it restarts from ${to} by itself`;
+  if (decision.accepted) return `it restarts from ${to} by itself`;
   if (vm.migration !== undefined) return "";
   const why = wantsReplica(vm.spec) ? decision.message : "";
   if (fault === "full") return phrase("clauses", why, `free up space on ${worker}, and the guest continues by itself`);

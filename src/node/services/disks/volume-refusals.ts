@@ -18,7 +18,7 @@ import {
 } from "../../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
+import { levelOf } from "../../../machine/model/level.ts";
 import { hasVolume, type CopyRecord, containsData, wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { errorOf } from "../../membership/guarded-copies.ts";
@@ -173,6 +173,6 @@ async function hasDataAtOwner(parts: RefusalParts, vm: VmRecord): Promise<boolea
   const { name, driver, diskMib } = vm.spec;
   if (kindOf(name) !== "vm" || (diskMib === 0 && driver !== "runner")) return false;
   // The volume moves with its VM.
-  if (levelOf(parts.groupMember.machine) >= volumeLevel && hasVolume(vm.spec)) return false;
+  if (hasVolume(vm.spec)) return false;
   return (await parts.askOwner(vm)).hasData ?? mayHaveData(vm);
 }

@@ -2,7 +2,6 @@
 
 import { UserError } from "../../../base/errors.ts";
 import type { VmAnswered, VolumeCommand } from "../../../machine/model/commands.ts";
-import { volumeLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
@@ -29,7 +28,7 @@ import { refuseLostSnapshots } from "../snapshots/snapshot-move.ts";
 import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
-import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, requireCluster } from "../service-parts.ts";
 import { copySizeMib } from "./replica-view.ts";
 import { slicesOf } from "../slices.ts";
 import { workerNames } from "../views.ts";
@@ -131,7 +130,7 @@ async function forgetVolume(
   context: CallContext,
 ): Promise<Init<VolumeForgetResponse>> {
   await readAs(parts, { consistent: true }, context);
-  requireVolumeLevel(parts);
+  requireCluster(parts);
   const vm = parseWorkload("vm", request.vm);
   const node = parts.resolveNode(request.node);
   const copies = listCopies(parts.groupMember.machine).filter((copy) => copy.vm === vm && copy.node === node);
@@ -154,7 +153,7 @@ async function createVolume(
   request: VolumeCreateRequest,
   context: CallContext,
 ): Promise<Init<VolumeCreateResponse>> {
-  requireVolumeLevel(parts);
+  requireCluster(parts);
   const name = parseWorkload("vm", request.vm);
   const { name: disk = "", diskMib = 0 } = request.disk ?? {};
   const { index } = await execute(parts, request, { kind: "volume-add", name, disk: { name: disk, diskMib } }, context);
@@ -169,7 +168,7 @@ async function attachVolume(
   isAttached: boolean,
   context: CallContext,
 ): Promise<Init<VolumeChangeResponse>> {
-  requireVolumeLevel(parts);
+  requireCluster(parts);
   const name = parseWorkload("vm", request.vm);
   const command = { kind: "volume-attach", name, disk: request.disk, isAttached } as const;
   const { index, value } = await execute(parts, request, command, context);
@@ -187,7 +186,7 @@ async function deleteVolume(
   context: CallContext,
 ): Promise<Init<VolumeChangeResponse>> {
   await readAs(parts, { consistent: true }, context);
-  requireVolumeLevel(parts);
+  requireCluster(parts);
   const name = parseWorkload("vm", request.vm);
   const { disk } = request;
   const vm = vmNamed(parts, name);
@@ -210,9 +209,4 @@ async function execute(
   context: CallContext,
 ): Promise<{ readonly index: number; readonly value: Pick<VmAnswered, "changed"> }> {
   return executeAsked<VmAnswered>(parts, asked, command, context);
-}
-
-/** Throws if the state of this cluster does not record where volumes are. */
-export function requireVolumeLevel(parts: VmServiceParts): void {
-  requireLevel(parts, volumeLevel, "disks can be moved, restored and enlarged");
 }

@@ -1,7 +1,6 @@
 /** Handlers of the calls that set up and recover shards. */
 
 import { UserError } from "../../../base/errors.ts";
-import { shardLevel } from "../../../machine/model/level.ts";
 import { shardName } from "../../../machine/model/kv/shard-layout.ts";
 import type { ShardRecord } from "../../../machine/model/kv/shard-record.ts";
 import { listShards, wantedLayout } from "../../../machine/state/shards.ts";
@@ -15,7 +14,7 @@ import {
   executeAsked,
   hashedEnvelope,
   memberTimeOf,
-  requireLevel,
+  requireCluster,
   type ServiceParts,
   timeoutOf,
 } from "../service-parts.ts";
@@ -26,7 +25,7 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
   const { groupMember, requests, shards } = parts;
   return {
     async setShards(asked, context) {
-      requireLevel(parts, shardLevel, "its keys can be in shards");
+      requireCluster(parts);
       const { count, depth, voters } = asked;
       const more = { ...(depth === null ? {} : { depth }), ...(voters === null ? {} : { voters }) };
       await executeAsked(parts, asked, { kind: "shards-set", count, ...more }, context);
@@ -34,7 +33,7 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
     },
 
     async recoverShard(asked, context) {
-      requireLevel(parts, shardLevel, "its keys can be in shards");
+      requireCluster(parts);
       await requests.linearize(timeoutOf(context));
       const record = shardNamed(groupMember.machine, asked.group);
       const survivors = await shards.survivors(record, memberTimeOf(context));

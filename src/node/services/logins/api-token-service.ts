@@ -8,13 +8,12 @@ import {
   longestApiTokenMs,
 } from "../../../machine/model/access/api-token.ts";
 import type { Command } from "../../../machine/model/commands.ts";
-import { apiTokenLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { CreateApiTokenRequest, CreateApiTokenResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { createSecret, hashOfSecret } from "../../../transport/tls/login-token.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
-import { executeAsked, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { roleOf } from "./user-service.ts";
 import { askedProjects } from "../projects/asked-projects.ts";
 
@@ -26,7 +25,7 @@ export function apiTokenHandlers(parts: ServiceParts): ApiTokenHandlers {
   return {
     createApiToken: (asked, context) => createToken(parts, asked, context),
     async revokeApiToken(asked, context) {
-      requireLevel(parts, apiTokenLevel, "users can have API tokens");
+      requireCluster(parts);
       const name = parseName(asked.name, "user name");
       const id = parseName(asked.id, "token id");
       const { index } = await executeAsked(parts, asked, { kind: "api-token-revoke", name, id }, context);
@@ -40,7 +39,7 @@ async function createToken(
   asked: CreateApiTokenRequest,
   context: CallContext,
 ): Promise<CreateApiTokenResponse> {
-  requireLevel(parts, apiTokenLevel, "users can have API tokens");
+  requireCluster(parts);
   const name = parseName(asked.name, "user name");
   const ttlMs = (asked.ttlSeconds || defaultTtlSeconds) * 1000;
   if (ttlMs > longestApiTokenMs)
@@ -55,7 +54,7 @@ async function createToken(
     ttlMs,
     ...(asked.role === "" ? {} : { role: roleOf(asked.role) }),
     ...(asked.label === "" ? {} : { label: parseName(asked.label, "label") }),
-    ...askedProjects(parts, asked.projects),
+    ...askedProjects(asked.projects),
   };
   const { requests } = parts;
   const first = await executeAsked<ApiToken>(parts, asked, command, context);

@@ -10,7 +10,6 @@ import {
   type TokenIssued,
   nodeSubject,
 } from "../../../machine/model/access/credential-record.ts";
-import { levelOf, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { clientOfUser } from "../../../machine/model/access/requester.ts";
 import { type Role, roles } from "../../../machine/model/access/role.ts";
@@ -51,7 +50,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     addUser(asked, context) {
       const name = nameOf(asked.name);
       const role = roleOf(asked.role);
-      const projects = askedProjects(parts, asked.projects);
+      const projects = askedProjects(asked.projects);
       return issueToken(parts, asked, context, (token) => ({ kind: "user-add", name, role, ...projects, ...token }));
     },
     createUserToken(asked, context) {
@@ -79,7 +78,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
         kind: "user-role",
         name: nameOf(asked.name),
         role: roleOf(asked.role),
-        ...newProjects(parts, asked),
+        ...newProjects(asked),
       };
       const { index, value } = await executeAsked<CredentialAnswered>(parts, asked, command, context);
       return { index, changed: value.changed };
@@ -94,10 +93,9 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
   };
 }
 
-/** Below the level of projects, every user has the whole cluster already. */
-function newProjects(parts: ServiceParts, { projects, allProjects }: SetUserRoleRequest) {
-  if (!allProjects) return askedProjects(parts, projects);
-  if (projects.length === 0) return levelOf(parts.groupMember.machine) < projectRightsLevel ? {} : { projects: null };
+function newProjects({ projects, allProjects }: SetUserRoleRequest) {
+  if (!allProjects) return askedProjects(projects);
+  if (projects.length === 0) return { projects: null };
   throw new UserError("INVALID_ARGUMENT", "the request asks for some projects and for all of them", {
     next: "Leave out one of the two.",
   });

@@ -6,7 +6,6 @@ import { UserError } from "../../../base/errors.ts";
 import { flag, withFlags } from "../../../base/flagged-text.ts";
 import type { Phrase } from "../../../base/phrase.ts";
 import { isLoopback } from "../../../base/loopback-address.ts";
-import { webLevel } from "../../../machine/model/level.ts";
 import { roles } from "../../../machine/model/access/role.ts";
 import { type OidcSettings, type WebSettings, webKey } from "../../../machine/model/access/web-record.ts";
 import { webSettingsOf } from "../../../machine/state/logins.ts";
@@ -21,15 +20,7 @@ import { tryCall } from "../../host/member-call.ts";
 import { certificateOf, type Certificates } from "../../membership/certificates.ts";
 import type { WebDuty } from "../../membership/web-duty.ts";
 import { OidcProvider } from "./oidc-provider.ts";
-import {
-  executeAsked,
-  memberTimeOf,
-  readAs,
-  requireCluster,
-  requireLevel,
-  type ServiceParts,
-  timeoutOf,
-} from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { sortedProjects } from "../../../machine/model/access/project-rights.ts";
 import { askedProjects } from "../projects/asked-projects.ts";
 
@@ -47,8 +38,7 @@ export function webHandlers(parts: WebParts): WebHandlers {
     getWeb: async (_asked, context) => (requireCluster(parts), statusOf(parts, context)),
     async setWeb(asked, context) {
       await readAs(parts, { consistent: true }, context);
-      requireLevel(parts, webLevel, "voters serve the web console");
-      for (const { projects } of asked.oidc?.roles ?? []) askedProjects(parts, projects);
+      for (const { projects } of asked.oidc?.roles ?? []) askedProjects(projects);
       const { oidc } = changedSettings(webSettingsOf(groupMember.machine), asked);
       if (asked.oidc !== null && oidc !== undefined) await new OidcProvider().check(oidc);
       if (asked.isOn === true) await certificates.settle(timeoutOf(context));

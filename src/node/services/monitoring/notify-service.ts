@@ -6,7 +6,6 @@ import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
 import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/cluster/incident-record.ts";
 import { mostAuthorities } from "../../../machine/model/cluster/incident-record.ts";
-import { levelOf, notifyLevel, targetOptionLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { changesAfter } from "../../../machine/state/incidents.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -18,7 +17,14 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { DaemonConfig } from "../../host/config.ts";
 import { deliverBy } from "../../host/notify-process.ts";
 import { recorded } from "../logins/access-record.ts";
-import { type Asked, executeAsked, readAs, requireLevel, requireVersion, type ServiceParts } from "../service-parts.ts";
+import {
+  type Asked,
+  executeAsked,
+  readAs,
+  requireCluster,
+  requireVersion,
+  type ServiceParts,
+} from "../service-parts.ts";
 import { versionOf } from "../../../machine/state/versions.ts";
 
 export type NotifyHandlers = Pick<
@@ -37,7 +43,7 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
   const { groupMember, config } = parts;
   const nameOf = ({ name }: { readonly name: string }) => parseName(name, "target name");
   const execute = async (asked: Asked, command: NotifyCommand, context: CallContext) => {
-    requireLevel(parts, notifyLevel, "there are notifications");
+    requireCluster(parts);
     const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
     return { index, changed: value.changed };
   };
@@ -47,8 +53,6 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
       // The default format depends on the present settings.
       await readAs(parts, { consistent: true }, context);
       const settings = settingsOf(groupMember.machine, asked);
-      if (settings.format !== undefined || settings.authorities !== undefined)
-        requireLevel(parts, targetOptionLevel, "a target can have a format and certificate authorities");
       const before = groupMember.machine.targets.get(name)?.settings;
       const answer = await execute(asked, { kind: "notify-set", name, settings }, context);
       // A repeated request finds the settings of its first attempt.
@@ -98,8 +102,7 @@ export function settingsOf(machine: MachineState, asked: SetNotifyTargetRequest)
     everyMs: everyMs || 60_000,
   };
   checkTarget(settings);
-  const mayChoose = webhook !== "" && levelOf(machine) >= targetOptionLevel;
-  const usual = mayChoose ? defaultFormat(webhook, machine.targets.get(asked.name)?.settings) : "json";
+  const usual = webhook !== "" ? defaultFormat(webhook, machine.targets.get(asked.name)?.settings) : "json";
   const format = asked.format === "" ? usual : parseFormat(asked.format, settings);
   return format === "json" ? settings : { ...settings, format };
 }

@@ -99,7 +99,6 @@ function reasonOf(error: unknown, worker: string): string {
   if ((error as NodeJS.ErrnoException).syscall !== undefined)
     return `${worker} cannot read its samples: ${(error as Error).message}`;
   if (!(error instanceof UserError)) throw error;
-  if (error.code === "NOT_IMPLEMENTED") return `${worker} takes no samples until its daemon is upgraded`;
   if (error.code === "UNREACHABLE" || error.code === "TIMEOUT") return `${worker} has the samples and does not answer`;
   return `${worker} does not send its samples: ${error.message}`;
 }

@@ -1,7 +1,7 @@
 /** Handlers for networks. */
 
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
-import { levelOf, overlayLevel } from "../../../machine/model/level.ts";
+import { levelOf } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import {
   type NetworkCommand,
@@ -15,7 +15,7 @@ import { textOf } from "../../../machine/texts/wording.ts";
 import type { NetworkRequest, NetworkSettings, NetworkView } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { executeAsked, readAs, requireCluster, type ServiceParts } from "../service-parts.ts";
 import { type ClaimParts, knownNodes, refuseNodeInPool } from "../vms/node-claims.ts";
 import { versionOf } from "../../../machine/state/versions.ts";
 
@@ -24,7 +24,7 @@ export type NetworkHandlers = Pick<ServiceHandlers["cluster"], "createNetwork" |
 export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandlers {
   const { groupMember } = parts;
   const change = (kind: NetworkCommand["kind"]) => async (asked: NetworkRequest, context: CallContext) => {
-    requireLevel(parts, overlayLevel, "there are networks");
+    requireCluster(parts);
     const name = parseName(asked.name, "network name");
     const settings = kind === "network-create" && asked.settings !== null ? settingsOf(asked.settings) : {};
     if (kind === "network-create" && asked.settings?.poolFirst)

@@ -1,7 +1,7 @@
 /** The state of a private network: each of its workers checks its part, and probes the ways to the others. */
 
 import { UserError } from "../../../base/errors.ts";
-import { levelOf, overlayLevel } from "../../../machine/model/level.ts";
+import { levelOf } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { ClosedPort, NetworkMember } from "../../../machine/model/networks/network-plan.ts";
 import { type NetworkRecord, overlayProblem } from "../../../machine/model/networks/network-record.ts";
@@ -21,7 +21,7 @@ import { daemonPortError, membersOf, tunnelPort, vmsIn } from "../../../worker/n
 import type { DialNode } from "../../host/connections.ts";
 import type { Encryption } from "../../worker/networks/encryption.ts";
 import type { LocalNetworks, NetworkHere } from "../../worker/networks/local-networks.ts";
-import { memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 export interface NetworkStatusParts extends ServiceParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -43,7 +43,7 @@ export async function networkStatus(
   asked: NetworkStatusRequest,
   context: CallContext,
 ): Promise<Init<NetworkStatusResponse>> {
-  requireLevel(parts, overlayLevel, "there are networks");
+  requireCluster(parts);
   const name = parseName(asked.name, "network name");
   const isKnown = parts.groupMember.machine.networks.get(name) !== undefined;
   await parts.requests

@@ -69,7 +69,6 @@ export class ProjectScope {
     return this.machine.vms.has(name) && !this.hasName(name);
   }
 
-  /** The ids of the projects. There are none below level 8. */
   get projectIds(): readonly string[] {
     return this.projects.map((name) => projectIdOf(this.machine, name)).filter((id) => id !== "");
   }

@@ -4,7 +4,6 @@
  */
 
 import type { Envelope, Reply } from "../../../machine/model/commands.ts";
-import { levelOf, refusalLevel } from "../../../machine/model/level.ts";
 import { requesterOf } from "../../../machine/model/access/requester.ts";
 import { subjectOfCommand } from "../../../machine/state/author.ts";
 import type { GroupMember } from "../../../member/group-member.ts";
@@ -29,8 +28,8 @@ export class LogRefusals {
 
   /** Submits the envelope with `send`. */
   submit(envelope: Envelope, send: (envelope: Envelope) => Promise<Reply>): Promise<Reply> {
-    const { groupMember, clock } = this.#parts;
-    if (!hasEvents(envelope) || levelOf(groupMember.machine) < refusalLevel) return send(envelope);
+    const { clock } = this.#parts;
+    if (!hasEvents(envelope)) return send(envelope);
     const requester = requesterOf(envelope.client);
     if (requester.kind !== "user") return send(envelope);
     const budget = this.#budgets.get(requester.number) ?? fullBudget(clock());

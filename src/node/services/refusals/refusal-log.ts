@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { ownCommitMs, settlesWithin } from "../../../base/time-limits.ts";
 import type { Envelope } from "../../../machine/model/commands.ts";
-import { levelOf, refusalLevel } from "../../../machine/model/level.ts";
+import { levelOf, workingLevel } from "../../../machine/model/level.ts";
 import { clientOfUser } from "../../../machine/model/access/requester.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import type { Log } from "../../host/log.ts";
@@ -37,7 +37,7 @@ export class RefusalLog {
 
   add(refusal: Refusal | null): void {
     const { groupMember, clock } = this.#parts;
-    if (refusal === null || levelOf(groupMember.machine) < refusalLevel) return;
+    if (refusal === null || levelOf(groupMember.machine) < workingLevel) return;
     this.#counts.add(refusal, clock());
     this.maintain();
   }

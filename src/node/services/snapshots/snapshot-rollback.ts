@@ -4,7 +4,6 @@ import { UserError } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { isRefusal } from "../../../machine/model/decision.ts";
 import type { Command } from "../../../machine/model/commands.ts";
-import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import {
   disksOnlyIn,
@@ -33,12 +32,12 @@ import { withDisks } from "../../../machine/decisions/disks/disk-addition.ts";
 
 /**
  * Returns the disks of a snapshot, with their names after a rollback. Deleted disks cannot be restored without a
- * description, or below `patchLevel`. Below `revivalLevel`, a restored disk is identified only by its name.
+ * description.
  */
-function savedLayout(machine: MachineState, vm: VmRecord, snapshot: VolumeSnapshot): Volume {
+function savedLayout(vm: VmRecord, snapshot: VolumeSnapshot): Volume {
   const { layout, bytes = snapshot.bytes } = contentOfSnapshot(snapshot) ?? {};
-  if (layout === undefined || levelOf(machine) < patchLevel) return disksWithin(vm.spec, bytes / 2 ** 20);
-  return levelOf(machine) < revivalLevel ? layout : withPresentNames(vm, layout);
+  if (layout === undefined) return disksWithin(vm.spec, bytes / 2 ** 20);
+  return withPresentNames(vm, layout);
 }
 
 /** Throws if the disks of the VM cannot grow from those of the snapshot, because the log has lost their history. */
@@ -56,12 +55,11 @@ function requireSameHistory(machine: MachineState, vm: VmRecord, snapshot: Volum
 
 /** Returns the disks that a rollback creates again, and those that it leaves as they are. */
 export function rollbackEffects(
-  machine: MachineState,
   vm: VmRecord,
   snapshot: VolumeSnapshot,
 ): Pick<SnapshotView, "deletedDisks" | "restoredNames" | "newerDisks"> {
   const { spec } = vm;
-  const saved = savedLayout(machine, vm, snapshot);
+  const saved = savedLayout(vm, snapshot);
   const deleted = disksOnlyIn(saved, spec);
   const original = disksOf(snapshot.description?.layout ?? spec);
   return {
@@ -85,7 +83,7 @@ export async function rollBack(
   const snapshot = withTime(chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label), expectedCreatedMs);
   requireWholeSnapshot(snapshot);
   const present = unchangedVm(parts, vm);
-  const saved = savedLayout(parts.groupMember.machine, present, snapshot);
+  const saved = savedLayout(present, snapshot);
   requireSameHistory(parts.groupMember.machine, present, snapshot, saved);
   const savedBytes = contentOfSnapshot(snapshot)?.bytes ?? snapshot.bytes;
   const former = datedName("before");
@@ -117,9 +115,8 @@ async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, cont
   const deleted = disksOnlyIn(saved, vm.spec);
   const detached = deleted.filter(({ isDetached }) => isDetached === true);
   const revived = deleted.map((disk) => ({ name: disk.name, originMib: originOf(vm, disk) }));
-  const origins = levelOf(parts.groupMember.machine) < revivalLevel ? {} : { revived };
   const commands: readonly Command[] = [
-    ...(volumes.length === 0 ? [] : [{ kind: "vm-set", name, volumes, ...origins } as const]),
+    ...(volumes.length === 0 ? [] : [{ kind: "vm-set", name, volumes, revived } as const]),
     ...detached.map((disk) => ({ kind: "volume-attach", name, disk: disk.name, isAttached: false }) as const),
   ];
   for (const command of commands) await parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context));

@@ -10,7 +10,6 @@ import { isSameSnapshot } from "../../../vm/snapshots/volume-snapshots.ts";
 import { type PlacedSnapshot, RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
 import { memberTimeOf } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
-import { callOwner } from "../consoles/vm-streams.ts";
 import { phrase, phrasedError } from "../../../machine/texts/wording.ts";
 import { readAgainAdvice } from "../../../machine/model/expectation.ts";
 
@@ -56,23 +55,7 @@ async function listAt(
 ): Promise<readonly PlacedSnapshot[]> {
   const { uuid } = vm;
   if (node === parts.self) return (await parts.snapshots.list(uuid)).map((one) => ({ ...one, uuid, node }));
-  try {
-    return await new RemoteSnapshots(parts.dialNode).list(node, uuid, memberTimeOf(context));
-  } catch (error) {
-    if (!(error instanceof UserError) || error.code !== "NOT_IMPLEMENTED" || node !== vm.owner) throw error;
-    // A daemon of an earlier release lists only the snapshots of its own VMs.
-    const { snapshots } = await callOwner(parts, vm, context, (owner) =>
-      owner.vm.listSnapshots({ name: vm.spec.name }),
-    );
-    return snapshots.map(({ snapshot: name, createdMs, bytes, usedBytes }) => ({
-      createdMs,
-      bytes,
-      usedBytes,
-      name,
-      uuid,
-      node,
-    }));
-  }
+  return new RemoteSnapshots(parts.dialNode).list(node, uuid, memberTimeOf(context));
 }
 
 /**

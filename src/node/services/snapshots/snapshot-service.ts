@@ -99,7 +99,7 @@ async function listSnapshots(
     nodeName: machine.workers.get(vm.owner)?.name ?? vm.owner,
     snapshots: withLabels(found, vm.owner).map(([snapshot, one]) => {
       const { createdMs, bytes, usedBytes, node: nodeId, nodeName } = one;
-      return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, ...rollbackEffects(machine, vm, one) };
+      return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, ...rollbackEffects(vm, one) };
     }),
     unreachable: unreachable.map(({ node, nodeName, error }) => {
       const reported = storedSnapshots(machine, node).filter(({ uuid }) => uuid === vm.uuid);

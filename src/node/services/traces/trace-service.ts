@@ -4,7 +4,6 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { checkLevel, traceLevel } from "../../../machine/model/level.ts";
 import type { CheckpointPiece, CheckpointStore } from "../../../trace/checkpoint-files.ts";
 import type {
   RecordCheckpointRequest,
@@ -13,14 +12,14 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Requests } from "../../requests/requests.ts";
-import { executeAsked, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { executeAsked, requireCluster, type ServiceParts } from "../service-parts.ts";
 
 export async function recordCheckpoint(
   parts: ServiceParts & { readonly requests: Requests },
   asked: RecordCheckpointRequest,
   context: CallContext,
 ): Promise<{ readonly index: number }> {
-  requireLevel(parts, traceLevel, "it records checkpoints of traces");
+  requireCluster(parts);
   const { hash, nodes } = asked;
   const { index } = await executeAsked(parts, asked, { kind: "trace-checkpoint", hash, nodes }, context);
   return { index };
@@ -37,6 +36,6 @@ export async function setCheck(
   asked: SetCheckRequest,
   context: CallContext,
 ): Promise<SetCheckResponse> {
-  requireLevel(parts, checkLevel, "its members check the traces");
+  requireCluster(parts);
   return (await executeAsked<SetCheckResponse>(parts, asked, { kind: "check-set", isOn: asked.on }, context)).value;
 }

@@ -1,7 +1,6 @@
 /** Takes reports of violations in the traces of nodes, and their acknowledgements. */
 
 import { UserError } from "../../../base/errors.ts";
-import { acknowledgeLevel, traceLevel } from "../../../machine/model/level.ts";
 import type { AcknowledgementRecord, ViolationAnswered } from "../../../machine/model/cluster/violation-record.ts";
 import { localAdministrator } from "../../../machine/state/author.ts";
 import type {
@@ -11,14 +10,14 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { executeAsked, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { executeAsked, requireCluster, type ServiceParts } from "../service-parts.ts";
 
 export async function reportViolation(
   parts: ServiceParts,
   request: ReportViolationRequest,
   context: CallContext,
 ): Promise<Init<ReportViolationResponse>> {
-  requireLevel(parts, traceLevel, "it records violations in traces");
+  requireCluster(parts);
   const { nodeId: node, seq, law, detail } = request;
   const { index, value } = await executeAsked<ViolationAnswered>(
     parts,
@@ -34,7 +33,7 @@ export async function acknowledgeViolation(
   request: AcknowledgeViolationRequest,
   context: CallContext,
 ): Promise<AcknowledgementRecord> {
-  requireLevel(parts, acknowledgeLevel, "violations in traces can be acknowledged");
+  requireCluster(parts);
   const { lines, text } = request;
   if (text.trim() === "") {
     throw new UserError("INVALID_ARGUMENT", "the acknowledgement has no text", {

@@ -9,7 +9,6 @@ import {
   lastingObstacle,
   obstructingJob,
 } from "../../../machine/decisions/migrations/planned-move.ts";
-import { levelOf, processorLevel } from "../../../machine/model/level.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
 
@@ -28,7 +27,6 @@ export async function guestField(
   name: string,
   adoptionTimeoutMs = 3_000,
 ): Promise<{ readonly guest?: Guest }> {
-  if (levelOf(groupMember.machine) < processorLevel) return {};
   const vm = getVm(groupMember.machine, name);
   if (vm?.spec.driver !== "qemu" || vm.observed !== "running" || vm.observedGeneration !== vm.generation)
     return { guest: null };

@@ -2,7 +2,6 @@
 
 import { bootOf } from "../../../machine/decisions/vms/pc.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { levelOf, stopTimeoutLevel } from "../../../machine/model/level.ts";
 import { systemStopTimeoutMs } from "../../../machine/model/vms/stop-timeout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 
@@ -11,7 +10,7 @@ type Create = Extract<VmCommand, { kind: "vm-create" }>;
 /** Gives a whole operating system time to shut down. */
 export function withStopTimeout(state: MachineState, command: Create): Create {
   const { spec } = command;
-  if (spec.stopTimeoutMs !== undefined || levelOf(state) < stopTimeoutLevel) return command;
+  if (spec.stopTimeoutMs !== undefined) return command;
   if (bootOf(state, spec) === undefined) return command;
   return { ...command, spec: { ...spec, stopTimeoutMs: systemStopTimeoutMs } };
 }

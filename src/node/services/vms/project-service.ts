@@ -3,14 +3,13 @@
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
 import { parsePortRanges } from "../../../machine/model/networks/port-ranges.ts";
-import { levelOf, projectIdLevel, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { type ProjectCommand, resources } from "../../../machine/model/access/project-record.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { noUsage } from "../../../machine/state/views.ts";
 import type { ProjectRequest, ProjectResource, ProjectView } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
-import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { executeAsked, readAs, requireCluster, type ServiceParts } from "../service-parts.ts";
 import { versionOf } from "../../../machine/state/versions.ts";
 
 export type ProjectHandlers = Pick<
@@ -21,12 +20,12 @@ export type ProjectHandlers = Pick<
 export function projectHandlers(parts: ServiceParts): ProjectHandlers {
   const { groupMember } = parts;
   const change = (kind: ProjectCommand["kind"]) => async (asked: ProjectRequest, context: CallContext) => {
-    requireLevel(parts, projectLevel, "there are projects");
+    requireCluster(parts);
     const name = parseName(asked.name, "project name");
     const command =
       kind === "project-delete"
         ? { kind, name }
-        : { kind, name, limits: limitsOf(asked.limits), ...portsOf(parts, asked), ...storageLimitsOf(parts, asked) };
+        : { kind, name, limits: limitsOf(asked.limits), ...portsOf(asked), ...storageLimitsOf(asked) };
     const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
     const { machine } = groupMember;
     const project = machine.projects.has(name) ? viewOf(machine, name) : null;
@@ -53,19 +52,11 @@ function limitsOf(asked: readonly ProjectResource[]): Readonly<Record<string, nu
   return Object.fromEntries(asked.map(({ resource, isLimited, limit }) => [resource, isLimited ? limit : null]));
 }
 
-/** Below the level of such ports, no project has any that could be removed. */
-function portsOf(parts: ServiceParts, { ports }: ProjectRequest): { readonly ports?: string | null } {
-  if (ports === null) return {};
-  if (ports === "") return levelOf(parts.groupMember.machine) < projectRightsLevel ? {} : { ports: null };
-  requireLevel(parts, projectRightsLevel, "projects can have ports");
-  return { ports: parsePortRanges(ports) };
+function portsOf({ ports }: ProjectRequest): { readonly ports?: string | null } {
+  return ports === null ? {} : { ports: ports === "" ? null : parsePortRanges(ports) };
 }
 
-/** Below the level of these limits, no project has any that could be removed. */
-function storageLimitsOf(parts: ServiceParts, { snapshots, pools }: ProjectRequest) {
-  if (snapshots?.isLimited === true || Boolean(pools))
-    requireLevel(parts, projectIdLevel, "projects can have limits for snapshots and pools");
-  if (levelOf(parts.groupMember.machine) < projectIdLevel) return {};
+function storageLimitsOf({ snapshots, pools }: ProjectRequest) {
   const names = pools ? pools.split(",").map((pool) => parseName(pool.trim(), "pool name")) : null;
   return {
     ...(snapshots !== null && { snapshotMib: snapshots.isLimited ? snapshots.limit : null }),

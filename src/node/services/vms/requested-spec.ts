@@ -6,7 +6,7 @@ import { nicsOf } from "../../../machine/model/networks/nic.ts";
 import { UserError } from "../../../base/errors.ts";
 import { isWholeSshKey } from "./ssh-key.ts";
 import type { CloudInit } from "../../../machine/model/vms/cloud-init.ts";
-import { levelOf, laterFields, lastLevel, overlayLevel } from "../../../machine/model/level.ts";
+import { levelOf, laterFields, lastLevel } from "../../../machine/model/level.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
 import type {
   HealthCheck,
@@ -91,7 +91,6 @@ function requireWholeKeys({ groupMember }: ServiceParts, { name, cloudInit }: Vm
 
 /** Throws if the cluster is below the level that has introduced a setting of the specification. */
 export function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
-  if (spec.nics?.some(({ network }) => network !== undefined)) requireLevel(parts, overlayLevel, "there are networks");
   for (let level = lastLevel; level > levelOf(parts.groupMember.machine); level -= 1) {
     const added = laterFields(level - 1, "vm-create");
     const setting = plainSettings.find(({ field }) => spec[field] !== undefined && added.includes(`spec.${field}`));

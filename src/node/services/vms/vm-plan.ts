@@ -12,7 +12,7 @@ import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
 import { type Difference, differencesOf } from "../../../machine/decisions/vms/vm-difference.ts";
 import { isRefusal } from "../../../machine/model/decision.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { levelOf, patchLevel } from "../../../machine/model/level.ts";
+import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { withNewDisk } from "../../../machine/model/disks/vm-disks.ts";
 import { pendingSettings } from "../../../machine/model/vms/vm-size.ts";
@@ -22,7 +22,7 @@ import type { SettingName } from "../../../machine/model/vms/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { type ConfirmationParts, refuseLostFailover } from "../disks/volume-refusals.ts";
-import { memberTimeOf, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { memberTimeOf, type ServiceParts } from "../service-parts.ts";
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
 import { withAddresses } from "../../../machine/decisions/networks/network-addresses.ts";
@@ -121,8 +121,6 @@ async function outcomeOf(
     wanted,
   );
   try {
-    const later = differences.find(({ changeable, needs }) => !changeable && needs !== "new-vm");
-    if (later !== undefined) requireLevel(parts, patchLevel, `${later.setting} can be changed`);
     const command = withPinChange(machine, { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) });
     await refuseLostFailover(parts, command, memberTimeOf(context));
     const decision = decideSet(machine, command, 0);

@@ -5,11 +5,9 @@ import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { randomUUID } from "node:crypto";
 import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { VmAnswered, VmCommand } from "../../../machine/model/commands.ts";
-import { deletionLevel, levelOf, storageLevel, volumeLevel } from "../../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../../machine/decisions/failover/lease.ts";
 import { type MigrationPlan, planMigration } from "../../../machine/decisions/migrations/migration-plan.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
-import { pcLevel } from "../../../machine/model/vms/pc-settings.ts";
 import { getVm, listVms } from "../../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -44,15 +42,7 @@ import type { JobsHere } from "../../worker/jobs-here.ts";
 import { jobViews } from "./vm-jobs.ts";
 import { guestField, movableGuest } from "./guest-machine.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import {
-  executeAsked,
-  memberTimeOf,
-  readAs,
-  requireCluster,
-  requireLevel,
-  timeoutOf,
-  executeStep,
-} from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireCluster, timeoutOf, executeStep } from "../service-parts.ts";
 import type { Asked } from "../service-parts.ts";
 import { slicesOf } from "../slices.ts";
 import type { VmHere } from "../../peers.ts";
@@ -64,7 +54,7 @@ import { knownProcesses, vmNamed, type VmServiceParts } from "./vm-service-parts
 import { damageHandlers } from "../disks/damage-service.ts";
 import { giveUpVolume } from "../disks/data-loss-start.ts";
 import { volumeHandlers } from "../disks/volume-service.ts";
-import { pinNotes, refuseTooSmall, setVm, settingsLevel } from "./vm-settings.ts";
+import { pinNotes, refuseTooSmall, setVm } from "./vm-settings.ts";
 import { execOf, typeAt } from "../consoles/vm-streams.ts";
 import { planOf } from "./vm-plan.ts";
 import { vmSpecOf } from "./requested-spec.ts";
@@ -212,7 +202,6 @@ async function migrateVm(
   const place = placeAskedFor(parts, "to", request.to);
   const name = parseWorkload("vm", request.name);
   const pool = request.storage === "" ? undefined : { storage: parseName(request.storage, "pool name") };
-  if (pool !== undefined) requireLevel(parts, storageLevel, "disks can move to another pool");
   const [first, last] =
     (pool && localMoveOf(parts.groupMember.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ??
     [];
@@ -225,14 +214,13 @@ async function migrateVm(
     return { ...moved, notes: pinNotes(parts.groupMember.machine, before, vmNamed(parts, name)) };
   }
   await refuseMigrationFromVolume(parts, name, place.to);
-  const disk = levelOf(parts.groupMember.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
     ? {
         kind: "vm-carry",
         name,
         ...place,
         ...pool,
-        ...disk,
+        disk: true,
         ...(await movableGuest(parts, name, timeoutOf(context) / 2)),
       }
     : { kind: "vm-migrate", name, ...place, ...pool };
@@ -262,7 +250,7 @@ async function renameVm(
   request: VmRenameRequest,
   context: CallContext,
 ): Promise<Init<VmResponse>> {
-  requireLevel(parts, settingsLevel, "VMs can be renamed");
+  requireCluster(parts);
   const [name, newName] = [request.name, request.newName].map((it) => parseWorkload("vm", it)) as [Name, Name];
   return changeVm(parts, request, { kind: "vm-rename", name, newName }, context);
 }
@@ -274,7 +262,6 @@ async function deleteVm(
 ): Promise<Init<VmResponse>> {
   const name = parseWorkload("vm", request.name);
   const uuid = request.uuid;
-  if (uuid !== "") requireLevel(parts, deletionLevel, "VMs can be deleted by their uuid");
   await refuseForeignFile(parts, name, memberTimeOf(context));
   return changeVm(parts, request, { kind: "vm-delete", name, ...(uuid && { uuid }) }, context);
 }
@@ -412,7 +399,7 @@ function respond(
 /** Lets a VM that boots by UEFI keep its variables. Existing and restored VMs keep the machine that they have. */
 export function withKeptVariables(state: MachineState, command: Create): Create {
   const { spec } = command;
-  if (spec.firmware !== undefined || spec.driver !== "qemu" || levelOf(state) < pcLevel) return command;
+  if (spec.firmware !== undefined || spec.driver !== "qemu") return command;
   const { boot, disk } = findImage(state, spec.image, spec.imageDigest)?.manifest ?? {};
   const hasDisk = spec.diskMib > 0 || disk !== undefined;
   return boot?.firmware === "uefi" && hasDisk ? { ...command, spec: { ...spec, firmware: "uefi" } } : command;

@@ -14,7 +14,7 @@ import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
 import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guests/guest-image.ts";
 import { fitDisks } from "../disks/guest-disks.ts";
 import { refuseLostFailover } from "../disks/volume-refusals.ts";
-import { executeAsked, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import { accessSettings, type NotInForce, verdictOn } from "../../../machine/model/vms/not-in-force.ts";
 import { notInForceIn } from "../views.ts";
 import { awaitAccess } from "./access-wait.ts";
@@ -25,7 +25,7 @@ import { Affinity } from "../../../machine/decisions/placement/affinity.ts";
 import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { CloudInit } from "../../../machine/model/vms/cloud-init.ts";
 import { originOf, withIdentityOf } from "../../../machine/model/vms/guest-identity.ts";
-import { firstBootLevel, levelOf, patchLevel } from "../../../machine/model/level.ts";
+import { levelOf } from "../../../machine/model/level.ts";
 import { withNewDisk } from "../../../machine/model/disks/vm-disks.ts";
 import { pendingSettings, withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
@@ -50,15 +50,12 @@ import { wantsReplica } from "../../../machine/model/disks/volume-record.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 import type { Text } from "../../../machine/texts/phrase.ts";
 
-/** The level of `vm set` and `vm rename`. */
-export const settingsLevel = 4;
-
 export async function setVm(
   parts: VmServiceParts,
   request: VmSetRequest,
   context: CallContext,
 ): Promise<Init<VmSetResponse>> {
-  requireLevel(parts, settingsLevel, "settings of VMs can be changed");
+  requireCluster(parts);
   const endMs = performance.now() + timeoutOf(context);
   const name = parseWorkload(request.isService ? "service" : "vm", request.name);
   const { cpus, memoryMib, diskMib, labels, clearLabels, restart, restartLimit, restartBackoffMs } = request;
@@ -144,7 +141,6 @@ async function requestedPatch(
     });
   }
   const names = settings.filter(isSettingName);
-  requireLevel(parts, patchLevel, `${names.join(", ")} can be changed`);
   await readAs(parts, { consistent: true }, context);
   const vm = vmNamed(parts, name);
   const { driver, image, imageDigest = "", run } = withNextSettings(vm).spec;
@@ -215,8 +211,6 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
   // A restored VM counts as booted, because its disk comes from the original VM.
   const mayHaveBooted = after.generation > 1 || after.desired === "running" || originOf(spec.cloudInit) !== undefined;
   if (late.length > 0 && mayHaveBooted) notes.push(phrase("first-boot-only", title, ...late));
-  if (late.length > 0 && after.next?.settings?.cloudInit !== undefined && levelOf(state) < firstBootLevel)
-    notes.push(`until the cluster is at level ${firstBootLevel}, ${title} cannot migrate live before its next start`);
   if (changed.includes("network") && hasAddresses && isSystem && mayHaveBooted)
     notes.push(`cloud-init sets up network at the first boot; if ${title} has booted, change it in the guest, too`);
   if (changed.includes("allow") || changed.includes("publish")) notes.push(...closedPortNotes(spec));

@@ -8,13 +8,12 @@ import {
   usualLeaseMs,
 } from "../../../machine/decisions/failover/lease-terms.ts";
 import { failoverLimits, leaseLossActions } from "../../../machine/model/cluster/cluster-settings.ts";
-import { freezeLevel, levelOf, termsLevel } from "../../../machine/model/level.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { FailoverTimes } from "../../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { executeAsked, readAs, type ServiceParts } from "../service-parts.ts";
 
 export type FailoverHandlers = Pick<ServiceHandlers["cluster"], "getFailover" | "setFailover">;
 
@@ -33,7 +32,6 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
             next: "Change one setting with each request.",
           });
         await readAs(parts, { consistent: true }, context);
-        requireLevel(parts, freezeLevel, "guests can be frozen at the end of their lease");
         await executeAsked(parts, asked, { kind: "freeze-set", action }, context);
         return timesOf(parts.groupMember.machine);
       }
@@ -42,7 +40,6 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
           next: "Choose one from 5s to 1h.",
         });
       await readAs(parts, { consistent: true }, context);
-      requireLevel(parts, termsLevel, "the failover time can change while VMs run");
       const command = { kind: "failover-set", afterMs } as const;
       await executeAsked(parts, asked, command, context);
       return timesOf(parts.groupMember.machine);
@@ -59,11 +56,10 @@ function timesOf(state: MachineState): Init<FailoverTimes> {
     const { leaseMs, killBudgetMs } = lease;
     return [{ name, leaseMs, killBudgetMs, isSettled: leaseMs === (wanted?.leaseMs ?? usualLeaseMs(lease)) }];
   });
-  const onLeaseLoss = levelOf(state) < freezeLevel ? "" : onLeaseLossOf(state);
   return {
     afterMs: afterMs ?? 0,
     ...wanted,
-    onLeaseLoss,
+    onLeaseLoss: onLeaseLossOf(state),
     workers: workers.sort((one, other) => (one.name < other.name ? -1 : 1)),
   };
 }

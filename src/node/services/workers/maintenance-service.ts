@@ -7,7 +7,6 @@ import { versionOf } from "../../../machine/state/versions.ts";
 import { planDrain, type WorkloadPlan } from "../../../machine/decisions/migrations/drain-plan.ts";
 import { isUp } from "../../../machine/decisions/migrations/planned-move.ts";
 import { drainOf, isEmptied } from "../../../machine/model/placement/drain-record.ts";
-import { maintenanceLevel } from "../../../machine/model/level.ts";
 import type { Name, NodeId } from "../../../machine/model/records.ts";
 import { machineName, roundKey, runningRound } from "../../../machine/model/cluster/round-record.ts";
 import type { RoundCommand, RoundMachine, RoundSettings } from "../../../machine/model/cluster/round-record.ts";
@@ -21,7 +20,7 @@ import { needsSurvey, pendingMachines, roundWait } from "../../../worker/duties/
 import { settingProblem } from "../../../worker/maintenance-slot.ts";
 import { type SurveyedMember, surveyMembers, type SurveyParts } from "../cluster/member-survey.ts";
 import { movePlanView, planned, type PlanParts } from "./move-plans.ts";
-import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, type ServiceParts } from "../service-parts.ts";
 import type { Text } from "../../../machine/texts/phrase.ts";
 import { phraseField } from "../../../base/phrase.ts";
 
@@ -38,7 +37,6 @@ const namedLimit = 20;
 export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
   const prepare = async (context: CallContext): Promise<void> => {
     await readAs(parts, { consistent: true }, context);
-    requireLevel(parts, maintenanceLevel, "there are rounds of maintenance");
   };
   const execute = async (asked: Asked, command: RoundCommand, context: CallContext) => {
     await executeAsked(parts, asked, command, context);

@@ -7,7 +7,6 @@ import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { cpuLimit } from "../../../machine/decisions/vms/vm-spec.ts";
 import { drainObstacles, isDrainStuck } from "../../../machine/decisions/migrations/drain.ts";
 import { planDrain } from "../../../machine/decisions/migrations/drain-plan.ts";
-import { levelOf, maintenanceLevel, processorLevel } from "../../../machine/model/level.ts";
 import type { Command, LeaseGranted } from "../../../machine/model/commands.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { getWorker, listReservations, listWorkers, type WorkerView as Worker } from "../../../machine/state/query.ts";
@@ -40,7 +39,7 @@ import type { VmHere } from "../../peers.ts";
 import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
 import type { LocalOverlay } from "../../worker/networks/local-overlay.ts";
 import type { LocalQemu } from "../../worker/local-qemu.ts";
-import { executeAsked, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import type { Asked, ServiceParts } from "../service-parts.ts";
 import { reservationView, workerNames, workerView } from "../views.ts";
 import { healthByNode, type HealthParts } from "./worker-health.ts";
@@ -94,7 +93,6 @@ export function workerService(
     },
     async planBalance({ mostMoves }, context) {
       await readAs(parts, { consistent: true }, context);
-      requireLevel(parts, processorLevel, "the use of memory can be balanced");
       return balanceView(parts, mostMoves);
     },
     async remove(asked, context) {
@@ -150,12 +148,10 @@ async function setAdmin(
   await readAs(parts, { consistent: true }, context);
   const node = workerNamed(parts, asked.node);
   if (admin === "active") {
-    if (returnVms) requireLevel(parts, maintenanceLevel, "VMs return after a drain");
     return changed(parts, asked, { kind: "worker-admin", node, admin, ...(returnVms && { returns: true }) }, context);
   }
   await refuseDrain(parts, node, context);
-  const isLive = live && levelOf(parts.groupMember.machine) >= maintenanceLevel;
-  return changed(parts, asked, { kind: "worker-admin", node, admin, ...(isLive && { live: true }) }, context);
+  return changed(parts, asked, { kind: "worker-admin", node, admin, ...(live && { live }) }, context);
 }
 
 async function refuseDrain(parts: WorkerServiceParts, node: NodeId, context: CallContext): Promise<void> {

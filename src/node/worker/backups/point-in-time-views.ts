@@ -8,7 +8,6 @@ import { dirname } from "node:path";
 import { atNode, UserError } from "../../../base/errors.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
-import { persistentBitmapsLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
 import { hasVolume, isVolumeMade } from "../../../machine/model/disks/volume-record.ts";
@@ -66,12 +65,10 @@ export class PointInTimeViews {
     vm: VmRecord,
     client: Reader,
     { series, since }: Series = { series: "", since: "" },
-    level = 1,
   ): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
-    const lasts = level >= persistentBitmapsLevel;
-    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec), isSparse: lasts };
+    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec), isSparse: true };
     if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
     if (!/^[\w-]{0,64}$/.test(series))
       throw new UserError("INVALID_ARGUMENT", "a series of backups has at most 64 letters, digits, '_' and '-'");
@@ -80,7 +77,7 @@ export class PointInTimeViews {
       ? await this.#vms.beginJob(vm.uuid, "backup", client)
       : { ...(await this.#vms.beginJob(vm.uuid, "read", client)), handle: undefined };
     try {
-      const tracking = series === "" ? undefined : { series, id, since, lasts };
+      const tracking = series === "" ? undefined : { series, id, since, lasts: true };
       const volume = await this.open(vm, grant, tracking);
       const { changed } = volume;
       const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };

@@ -6,7 +6,6 @@ import { briefMs } from "../../../base/time-limits.ts";
 import { GrowingPauses } from "../../../base/backoff.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { snapshotsInDrain, type StoredSnapshot } from "../../../machine/decisions/migrations/snapshot-drain.ts";
-import { levelOf, snapshotLevel } from "../../../machine/model/level.ts";
 import { isName } from "../../../machine/model/names.ts";
 import { isSameSnapshots, type ReportedSnapshot, summaryOf } from "../../../machine/model/disks/snapshot-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
@@ -83,7 +82,7 @@ export class SnapshotDuty {
 
   #isActive(): boolean {
     const { machine, self } = this.#options;
-    return !this.#stopped.signal.aborted && levelOf(machine()) >= snapshotLevel && machine().workers.has(self);
+    return !this.#stopped.signal.aborted && machine().workers.has(self);
   }
 
   #reportSerially(changed?: string): Promise<void> {

@@ -5,7 +5,6 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 import { UserError } from "../../../base/errors.ts";
-import { levelOf, localCephLevel } from "../../../machine/model/level.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { CephPoolSettings } from "../../../machine/model/disks/ceph-pool-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
@@ -57,11 +56,6 @@ export class CephPools {
     const state = this.#options.machine();
     const pool = cephVolumeOf(state, getVmByUuid(state, uuid))?.pool;
     return pool === undefined || hasServerHere(this.runner(pool));
-  }
-
-  /** Below `localCephLevel`, the worker may be downgraded to a release whose firewall blocks local Ceph servers. */
-  get passesFilter(): boolean {
-    return levelOf(this.#options.machine()) >= localCephLevel;
   }
 
   watch(name: string): CephWatch | undefined {

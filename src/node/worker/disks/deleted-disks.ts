@@ -7,7 +7,6 @@
 import { GrowingPauses } from "../../../base/backoff.ts";
 import { withAdvice } from "../../../base/errors.ts";
 import { briefMs, settlesWithin } from "../../../base/time-limits.ts";
-import { freedCopyLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { gapsOf } from "../../../machine/model/disks/volume-layout.ts";
 import { copyInSync, getVmByUuid, listVms } from "../../../machine/state/query.ts";
@@ -78,7 +77,7 @@ export class DeletedDisks {
     if (vm?.spec.disks === undefined || vm.disk !== "made" || vm.desired === "deleted") return null;
     const gaps = gapsOf(vm.spec);
     if (gaps.length === 0 || vm.migration !== undefined) return null;
-    const copy = levelOf(machine()) < freedCopyLevel ? undefined : copyInSync(machine(), vm);
+    const copy = copyInSync(machine(), vm);
     if (vm.owner !== self && copy?.node !== self) return null;
     return JSON.stringify([gaps, vm.owner, vm.owner === self ? 0 : copy?.sinceIndex]);
   }

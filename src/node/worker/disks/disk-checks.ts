@@ -9,7 +9,6 @@ import { stat } from "node:fs/promises";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { briefMs, hangMs } from "../../../base/time-limits.ts";
 import { type Damage, type DamageEffects, hasDamage } from "../../../machine/model/disks/damage-record.ts";
-import { damageLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { clientOfNode } from "../../../machine/model/access/requester.ts";
 import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
@@ -54,7 +53,7 @@ import { closeAfterCrash, readNoteIn } from "../../../vm/replicas/stamp-file.ts"
 import { containsData } from "../../../machine/model/disks/volume-record.ts";
 import { isSameLayout } from "../../../machine/model/disks/layout-lineage.ts";
 
-export type DiskCheckOptions = StampOptions & Pick<ExecutorOptions, "log">;
+export type DiskCheckOptions = StampOptions & Pick<ExecutorOptions, "log" | "mayFollowSizelessRelease">;
 
 export interface DiskUsers {
   /** Whether a process here may write the volume. */
@@ -238,10 +237,6 @@ export class DiskChecks {
     const damage = (await inspectVolume(runs.of(uuid), false)) ?? (await promiseOf(this.stamps.own.check(uuid)));
     if (damage === null) return;
     const hasCopies = listCopies(machine(), uuid).some(containsData);
-    if (hasCopies && levelOf(machine()) < damageLevel)
-      throw new UserError("WRONG_STATE", `${damage.detail}, and a resync could overwrite a better copy`, {
-        next: "Save that copy first with `blixard vm clone --from WORKER`, and raise the level: `blixard cluster upgrade` says how.",
-      });
     if (hasCopies) await this.report(uuid, damage, { keepsCopies: true });
   }
 
@@ -382,11 +377,11 @@ export class DiskChecks {
   async adopt(uuid: string): Promise<void> {
     const { runs, machine } = this.#options;
     const dir = runs.of(uuid);
-    if (await mayRecordBeOutdated(dir).catch(fallBack(false, "POOL_UNAVAILABLE", "absent"))) {
-      await this.#options.requests.linearize(hangMs);
-      // Release 0.3.0 runs only below this level.
-      if (levelOf(machine()) < damageLevel) await removeSizeRecord(dir);
-    }
+    if (
+      this.#options.mayFollowSizelessRelease &&
+      (await mayRecordBeOutdated(dir).catch(fallBack(false, "POOL_UNAVAILABLE", "absent")))
+    )
+      await removeSizeRecord(dir);
     if (!this.#users.isRunning(uuid)) await inspectVolume(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
     await closeAfterCrash(dir);
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
@@ -411,7 +406,7 @@ export class DiskChecks {
     return true;
   }
 
-  /** Resolves when the log has the damage. Below level 7, only the log of the daemon gets it. */
+  /** Resolves when the log has the damage. */
   async report(uuid: string, damage: Damage, effects: DamageEffects = {}): Promise<void> {
     const { machine, self: node, requests, log } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
@@ -420,7 +415,7 @@ export class DiskChecks {
     if (this.#logged.get(uuid) !== damage.detail) log.error("a disk is damaged", { vm: vm.spec.name, ...damage });
     this.#logged.set(uuid, damage.detail);
     const hasEffects = Object.keys(effects).length > 0;
-    if (levelOf(machine()) < damageLevel || (!hasEffects && hasDamage(vm.damages, node, damage))) return;
+    if (!hasEffects && hasDamage(vm.damages, node, damage)) return;
     const command = { kind: "volume-damage", name: vm.spec.name, uuid, node, damage, ...effects } as const;
     await requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, briefMs);
   }

@@ -3,7 +3,7 @@
 import { briefMs } from "../../../base/time-limits.ts";
 import type { OwnFileFinding } from "../../../machine/model/disks/destruction.ts";
 import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
-import { argumentTraceLevel, layoutLevel, levelOf } from "../../../machine/model/level.ts";
+import { argumentTraceLevel, levelOf } from "../../../machine/model/level.ts";
 import { ownFileInLog, standingOf } from "../../../machine/state/disk-standing.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { destroyedFileLine, destructionLine } from "../../../shell/destruction-line.ts";
@@ -35,7 +35,6 @@ export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks)
       const spec = getVmByUuid(machine(), uuid)?.spec;
       return spec !== undefined && hasVolume(spec) ? spec : undefined;
     },
-    mayRollBack: () => levelOf(machine()) < layoutLevel,
     askOwner: () => askOwner(options, uuid),
     trace: (step, ground, stamps) => write(destructionLine(machine(), uuid, self, step, ground, stamps)),
     traceCall: (step, file) => write(destroyedFileLine(machine(), uuid, self, step, file)),

@@ -3,10 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { damageAdvice } from "../../../machine/decisions/disks/damage-advice.ts";
 import type { Damage } from "../../../machine/model/disks/damage-record.ts";
-import { damageLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import { containsData } from "../../../machine/model/disks/volume-record.ts";
-import { listCopies } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { acceptVolume } from "../../../vm/volumes/volume-integrity.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -59,8 +56,4 @@ export function salvageVolume(
 function requireSalvageable(machine: MachineState, vm: VmRecord, damage: Damage): void {
   if (damage.kind === "unreadable")
     throw new UserError("DISK_FAILED", damage.detail, { next: damageAdvice(machine, vm, damage) });
-  if (levelOf(machine) >= damageLevel || !listCopies(machine, vm.uuid).some(containsData)) return;
-  throw new UserError("WRONG_STATE", `below level ${damageLevel}, a resync could overwrite a better copy of the disk`, {
-    next: `Use that copy with \`blixard vm clone ${vm.spec.name} NEW-NAME --from WORKER\`. Or raise the level: \`blixard cluster upgrade\` says how.`,
-  });
 }

@@ -7,7 +7,6 @@ import { continuesLayout } from "../../../machine/model/disks/layout-lineage.ts"
 import { lastDiskOf, layoutVerdict, withTail } from "../../../machine/model/disks/layout-note.ts";
 import { relocationsOf } from "../../../machine/model/disks/volume-layout.ts";
 import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
-import { layoutLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { enlargedDamage, otherLayoutDamage, paddedDamage } from "../../../machine/texts/layout-wording.ts";
@@ -73,8 +72,6 @@ async function adoptLayout({ self: node, machine, requests }: Options, { vm, not
   const { uuid, spec, changedIndex } = vm;
   if (note.isProvisional === true && !continuesLayout(spec, note.layout))
     return "its disks were changed again since then, and release 0.5.0 may have changed the file";
-  if (levelOf(machine()) < layoutLevel)
-    return `the VM gets the disks of its file at level ${layoutLevel}, see \`blixard cluster upgrade\``;
   const command = { kind: "volume-layout", name: spec.name, uuid, node, layout: note.layout, changedIndex } as const;
   try {
     await requests.execute(oneTimeEnvelope(command), briefMs);

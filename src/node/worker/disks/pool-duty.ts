@@ -6,7 +6,6 @@ import { UserError, withAdvice } from "../../../base/errors.ts";
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { briefMs, within } from "../../../base/time-limits.ts";
 import type { Command } from "../../../machine/model/commands.ts";
-import { levelOf, storageLevel } from "../../../machine/model/level.ts";
 import {
   defaultPool,
   fillingShares,
@@ -168,7 +167,7 @@ export class PoolDuty {
   #report(submit: SubmitReport): Promise<void> {
     return this.#reports.run(async () => {
       const { machine, self: node } = this.#options;
-      if (levelOf(machine()) < storageLevel || !machine().workers.has(node)) return;
+      if (!machine().workers.has(node)) return;
       const stored = await this.#review();
       const pools = [
         ...this.#options.pools.all.map((pool) => this.#described(pool)),

@@ -7,7 +7,6 @@ import { randomUUID } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { briefMs } from "../../../base/time-limits.ts";
 import { ownAddresses } from "../../../base/loopback-address.ts";
-import { bridgeAddressLevel, levelOf, overlayLevel } from "../../../machine/model/level.ts";
 import {
   bridgeAddressLimit,
   isSameBridgeAddresses,
@@ -44,11 +43,11 @@ export class LocalOverlay {
     this.#session = new OwnSession(options.requests, randomUUID());
   }
 
-  /** Returns the record for a registration; undefined if the cluster has no networks yet. */
+  /** Returns the record for a registration; undefined if this node is not a member yet. */
   async describe(): Promise<WorkerOverlay | undefined> {
     const { machine, self, addressOf, obstacle } = this.#options;
     const own = addressOf(self);
-    if (levelOf(machine()) < overlayLevel || own === null) return undefined;
+    if (own === null) return undefined;
     if (this.#isSecond()) return { problem: "another worker on its machine does" };
     const problem = await obstacle();
     if (problem !== null) return { problem };
@@ -73,7 +72,7 @@ export class LocalOverlay {
   /** Corrects the record now. Two workers of a machine that have registered at the same time did not see each other. */
   async correct(): Promise<void> {
     const { machine, self, clock, log } = this.#options;
-    if (levelOf(machine()) < overlayLevel || machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
+    if (machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
     this.#notBeforeMs = Infinity;
     await this.#report().catch((error: unknown) =>
       log.debug("the part of this worker in networks is not recorded yet", { error: String(error) }),
@@ -100,7 +99,6 @@ export class LocalOverlay {
   async #changedBridgeAddresses(): Promise<readonly BridgeAddress[] | undefined> {
     const { machine, self, bridgeAddresses } = this.#options;
     const { bridges = [], bridgeAddresses: recorded } = machine().workers.get(self) ?? {};
-    if (levelOf(machine()) < bridgeAddressLevel) return undefined;
     const all = bridges.length === 0 ? [] : await bridgeAddresses().catch(logUnexpected);
     const found = all?.filter(({ bridge }) => bridges.includes(bridge)).slice(0, bridgeAddressLimit);
     return found === undefined || isSameBridgeAddresses(found, recorded) ? undefined : found;

@@ -22,7 +22,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import { isGivenUp } from "../../../machine/decisions/disks/damage.ts";
-import { levelOf, resyncLevel, sparseSectionLevel } from "../../../machine/model/level.ts";
 import { getVmByUuid, replicaOf } from "../../../machine/state/query.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
@@ -160,10 +159,6 @@ export class CopyKeeper {
     return {};
   }
 
-  #mayPatch(request: LinkCopyRequest): boolean {
-    return request.mayPatch && levelOf(this.#options.machine()) >= resyncLevel;
-  }
-
   /** Fetches the volume of a stopped VM. */
   async #fill(request: LinkCopyRequest, fetch: ReceiveOptions["ask"]): Answer {
     const { runs } = this.#options;
@@ -171,7 +166,7 @@ export class CopyKeeper {
     const server = new CopyServer(runs.of(uuid));
     const order = { bytes, usedBytes, changedBytes: 0, compare: fetch };
     await this.#withSpace(request, async () => {
-      if (!this.#mayPatch(request) || !(await server.fillByPatch(order))) await server.fill(fetch);
+      if (!request.mayPatch || !(await server.fillByPatch(order))) await server.fill(fetch);
     });
     return this.#stampFilled(request);
   }
@@ -182,11 +177,10 @@ export class CopyKeeper {
     const { uuid, base, bytes, usedBytes, changedBytes, isNew } = request;
     const server = new CopyServer(runs.of(uuid));
     const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyEndpoint };
-    const patch = this.#mayPatch(request) ? await this.#withSpace(request, () => server.startPatch(order)) : null;
+    const patch = request.mayPatch ? await this.#withSpace(request, () => server.startPatch(order)) : null;
     if (patch === "compare") return { needsComparison: true };
     const isPatch = patch !== null;
-    const fetchData = levelOf(this.#options.machine()) >= sparseSectionLevel ? fetch : undefined;
-    const target = patch ?? (await this.#withSpace(request, () => server.start({ ...order, fetchData }, over)));
+    const target = patch ?? (await this.#withSpace(request, () => server.start({ ...order, fetchData: fetch }, over)));
     const from = target.base === "" ? "nothing" : isNew ? "comparison" : isPatch ? "changes" : "duplicate";
     log.info("a replica is being filled", { uuid, from, into: isPatch ? "patch" : "new file" });
     return { link, ...target, isPatch };

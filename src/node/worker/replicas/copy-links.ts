@@ -26,7 +26,6 @@ import { SerialQueues } from "../../../base/serial-queue.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { DiskFault } from "../../../machine/model/disks/volume-record.ts";
-import { levelOf, liveCopyLevel, resyncLevel } from "../../../machine/model/level.ts";
 import { copyInSync, listCopies, successorOf } from "../../../machine/state/query.ts";
 import { tickEveryMs } from "../../../shell/own-stamps.ts";
 import type { GivenStamp } from "../../../shell/stamp-ports.ts";
@@ -158,7 +157,7 @@ export class CopyLinks {
         since,
         bytes,
         usedBytes: blocks * 512,
-        mayPatch: this.#mayPatch,
+        mayPatch: true,
         stamp,
       };
       let found: CopyFilled["found"];
@@ -196,7 +195,6 @@ export class CopyLinks {
     const { runs, self: owner, pacer } = this.#options;
     const { uuid, since } = request;
     const { disks } = this.#vms;
-    const mayPatch = this.#mayPatch;
     const onProgress: OnProgress = ({ bytes, total }) =>
       show(`is being filled, ${Math.floor((bytes / Math.max(1, total)) * 100)} %`);
     let first: LinkCopyResponse | undefined;
@@ -209,7 +207,7 @@ export class CopyLinks {
         const given = await this.#offer(uuid, true);
         const asked = { uuid, owner, since, bytes, stamp: encodeGiven(given) };
         if (rounds.length === 0) show(known.isNew ? "is being compared" : "is being prepared");
-        const open = { step: "open", ...asked, usedBytes: blocks * 512, mayPatch, ...known };
+        const open = { step: "open", ...asked, usedBytes: blocks * 512, mayPatch: true, ...known };
         const opened = await longStep(peer, open, signal);
         first ??= opened;
         if (opened.needsComparison && !known.isNew) {
@@ -218,7 +216,7 @@ export class CopyLinks {
         }
         isWhole ||= known.isNew || opened.base === "";
         const reach = ({ link: name, port, key, base }: LinkCopyResponse): Promise<CopyTarget> =>
-          reachServer(peer, { link: name, port, key, bytes, base, since, pace, forgetsFormerLinks: mayPatch });
+          reachServer(peer, { link: name, port, key, bytes, base, since, pace, forgetsFormerLinks: true });
         const target = await reach(opened);
         const watched = <T>(server: CopyTarget, work: () => Promise<T>): Promise<T> =>
           this.#watched(link, peer, uuid, server, signal, work);
@@ -245,10 +243,6 @@ export class CopyLinks {
       }
     });
     return first && foundBy(first, isWhole);
-  }
-
-  get #mayPatch(): boolean {
-    return levelOf(this.#options.machine()) >= resyncLevel;
   }
 
   /** Links a guest that has not run yet with a copy that is equal to its volume. */
@@ -330,7 +324,6 @@ export class CopyLinks {
     const failure = watchLink(link, checkOf(peer, uuid, name), watching);
     let relinked: Promise<void> | undefined;
     link.onGrowth = async (growth) => {
-      if (levelOf(this.#options.machine()) < liveCopyLevel) return false;
       const step = { step: "grow", uuid, owner: this.#options.self, since, link: name, bytes: growth.bytes };
       const { link: next, port, key, base } = await peer.vm.linkCopy(step);
       const server = { link: next, port, key, bytes: growth.bytes, base, since };
@@ -338,7 +331,7 @@ export class CopyLinks {
       // Wait for `keepUp` to end first, because it changes the dirty bitmaps.
       relinked = damage.then(() => this.#relink(copy, server, growth, signal));
       over.abort();
-      return relinked.then(() => true);
+      return relinked;
     };
     const reason = await Promise.race([failure, damage]);
     link.onGrowth = null;

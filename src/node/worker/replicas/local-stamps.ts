@@ -50,7 +50,7 @@ export function encodeGiven(given: GivenStamp | undefined): string {
   return given === undefined ? "" : JSON.stringify({ kind: "take", ...given });
 }
 
-/** Returns undefined if the owner gives no stamp, as below level 8. */
+/** Returns undefined if the owner gives no stamp. */
 export function parseGiven(text: string): GivenStamp | undefined {
   const question = text === "" ? undefined : parseQuestion(text);
   return question?.kind === "take" ? question : undefined;

@@ -7,13 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
-import {
-  attachedDisks,
-  disksOf,
-  relocationsOf,
-  type Volume,
-  rootDisk,
-} from "../../../machine/model/disks/volume-layout.ts";
+import { attachedDisks, disksOf, relocationsOf, type Volume } from "../../../machine/model/disks/volume-layout.ts";
 import type { RunDir, WaitingDisks } from "../../driver.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { FileGrowth } from "./file-growth.ts";
@@ -48,7 +42,6 @@ const reasons = {
   noPorts: "microVMs get and lose disks when they start",
   sata: "disks on SATA are added and removed when the VM starts",
   scsi: "QEMU would remove a disk on SCSI without asking the guest",
-  linked: "a disk with a replica grows when the VM starts, until the cluster is at level 6",
   noRoom: "another disk is behind it, so its content is copied to a larger area of the file",
 } as const;
 
@@ -78,7 +71,7 @@ export class QemuDisks {
     const devices = await this.#devices();
     const hasPorts = devices.has(`${portPrefix}1`);
     const unwanted = await this.#unplug(volume, devices, hasPorts);
-    const isFree = (await this.#isLargeEnough(volume)) || (await this.#enlarge(volume));
+    if (!(await this.#isLargeEnough(volume))) await this.#enlarge(volume);
     const small = await this.#tooSmall(volume);
     if (unwanted.length === 0) await this.#removeNodes(volume);
     const missing = attachedDisks(volume).filter((disk) => !devices.has(deviceOf(disk)));
@@ -93,7 +86,7 @@ export class QemuDisks {
     if (names.size === 0) return null;
     return {
       names: [...names],
-      reason: small.length === 0 ? withoutPorts(devices) : isFree ? reasons.noRoom : reasons.linked,
+      reason: small.length === 0 ? withoutPorts(devices) : reasons.noRoom,
     };
   }
 
@@ -118,7 +111,8 @@ export class QemuDisks {
     if ((await this.#volume.size()) >= size) return null;
     const resize = async (): Promise<void> =>
       void (await this.#qmp.must("block_resize", { "node-name": volumeNode, size }));
-    return (await this.#link.enlarge(size, resize)) ? null : { names: [rootDisk], reason: reasons.linked };
+    await this.#link.enlarge(size, resize);
+    return null;
   }
 
   async #devices(): Promise<ReadonlySet<string>> {
@@ -146,12 +140,9 @@ export class QemuDisks {
     return [];
   }
 
-  /**
-   * Enlarges the volume and its disks, unless a disk must be relocated first. Returns false if the replica cannot grow
-   * with the volume.
-   */
-  async #enlarge(volume: Volume): Promise<boolean> {
-    if (relocationsOf(volume, (await this.#volume.size()) / mebibyte).length > 0) return true;
+  /** Enlarges the volume and its disks, unless a disk must be relocated first. */
+  async #enlarge(volume: Volume): Promise<void> {
+    if (relocationsOf(volume, (await this.#volume.size()) / mebibyte).length > 0) return;
     await this.#beforeBypass();
     return this.#link.enlarge(volume.diskMib * mebibyte, () => this.#enlargeAll(volume));
   }

@@ -7,7 +7,7 @@
  * is applied atomically (`volume-patch.ts`). The owner tracks what the replica lacks (`changed-blocks.ts`). If its QEMU
  * was killed, that is lost, and the first patch also gets the chunks whose hashes differ.
  *
- * A resync writes a new file instead if the replica is missing, damaged or also a snapshot, and below level 7. That
+ * A resync writes a new file instead if the replica is missing, damaged or also a snapshot. That
  * file begins as a duplicate of the old replica, as the result of a comparison, or empty.
  *
  * A guest begins to write the replica directly only when it is equal to the volume: after the last round, or when the

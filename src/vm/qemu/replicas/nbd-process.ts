@@ -49,7 +49,7 @@ export interface ServerOrder {
   readonly host: string;
   readonly ports: { readonly first: number; readonly last: number };
   /** Whether the server runs as a user of its own, if this machine allows that. Default: no. */
-  readonly confines?: () => boolean;
+  readonly confines?: boolean;
 }
 
 export class NbdProcess {
@@ -68,7 +68,7 @@ export class NbdProcess {
     const key = randomBytes(32);
     await writeKey(this.#directory, key);
     await writeFile(join(this.#directory, "link"), order.link, { mode: 0o600 });
-    const isConfined = order.confines?.() === true && (await machineObstacle()) === null;
+    const isConfined = order.confines === true && (await machineObstacle()) === null;
     await (isConfined ? this.#confine(path) : releaseDirectory({ path: this.#directory }));
     const witness = isPatch(path) ? null : await this.#startWitness();
     return { port: await this.#listenAnywhere(order, path, witness).finally(() => witness?.destroy()), key };

@@ -96,7 +96,7 @@ export class QemuLink implements VmLink {
   hasFailed = false;
   sendsInBackground = false;
   onFailure: () => void = () => undefined;
-  onGrowth: ((growth: VolumeGrowth) => Promise<boolean>) | null = null;
+  onGrowth: ((growth: VolumeGrowth) => Promise<void>) | null = null;
 
   constructor(dir: RunDir, qemu: LinkedQemu, pause: GuestPause) {
     this.#dir = dir;
@@ -158,9 +158,9 @@ export class QemuLink implements VmLink {
 
   /**
    * Runs `work`, which opens the file again or gives it this size. A replica that is in sync grows with it, and stays
-   * in sync. Returns false, and does nothing, if the cluster cannot do that yet.
+   * in sync.
    */
-  async enlarge(bytes: number, work: () => Promise<void>): Promise<boolean> {
+  async enlarge(bytes: number, work: () => Promise<void>): Promise<void> {
     const isDone = await this.#queue.run(async () => {
       if (this.exists) return false;
       // The dirty bitmaps do not survive reopening the node, and the replica has the old size anyway.
@@ -168,7 +168,7 @@ export class QemuLink implements VmLink {
       await work();
       return true;
     });
-    if (isDone) return true;
+    if (isDone) return;
     if (this.onGrowth !== null) return this.onGrowth({ bytes, relink: (target) => this.#relink(target, work) });
     throw new UserError("CONFLICT", "the replica of the disk is being filled", {
       next: "The VM gets its disks as soon as that has ended.",

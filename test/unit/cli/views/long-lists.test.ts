@@ -29,7 +29,7 @@ async function listVms({ after }: VmListRequest) {
 }
 
 const handlers = {
-  cluster: { nodeStatus: async () => ({}) },
+  cluster: { nodeStatus: async () => ({ program: { most: 9 } }) },
   kv: {},
   image: {},
   task: {},

@@ -26,6 +26,7 @@ const note = (name: string, options?: CallOptions): void => void given.push([nam
 
 const connection = {
   cluster: {
+    identify: async () => ({ program: { most: 9 } }),
     nodeStatus: async (_request: object, options?: CallOptions) => (
       note("status", options),
       { groups: [{ appliedIndex: 7 }] }

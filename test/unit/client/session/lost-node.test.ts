@@ -5,6 +5,8 @@ import { DaemonSession } from "../../../../src/client/session/daemon-session.ts"
 import { connectClient } from "../../../../src/transport/client.ts";
 import { type Relay, handlersOf, startRelay, startServer, until } from "../../transport/loopback.ts";
 
+const program = { most: 9 };
+
 type Step = "status" | "put" | "get";
 
 /** Starts two nodes. `during` runs while the first one handles a request, and may delay its answer. */
@@ -15,8 +17,8 @@ async function twoNodes(during: (step: Step, relay: Relay) => unknown, timeoutMs
     startServer(
       handlersOf({
         cluster: {
-          identify: async () => ((probes += 1), {}),
-          nodeStatus: async () => (await before("status"), { opened: 7 }),
+          identify: async () => ((probes += 1), { program }),
+          nodeStatus: async () => (await before("status"), { opened: 7, program }),
         },
         kv: {
           get: async ({ key }) => (await before("get"), { item: { key, value: node } }),

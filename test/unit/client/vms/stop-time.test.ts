@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { DaemonSession, type SessionOptions } from "../../../../src/client/session/daemon-session.ts";
-import { requireSettingLevels } from "../../../../src/client/cluster/cluster-level.ts";
 import { awaitVm } from "../../../../src/client/vms/vm-wait.ts";
 import { monitorDrain } from "../../../../src/client/workers/worker-drain.ts";
 import type { Connection } from "../../../../src/transport/client.ts";
@@ -30,7 +29,6 @@ function stuck(observed: string, details: object, limits: Partial<SessionOptions
   const connection = {
     vm: { get: async () => ({ vm }), list: async () => ({ vms: [vm] }) },
     worker: { list: async () => ({ workers: [{ nodeId: "n1", admin: "draining", staying: [] }] }) },
-    cluster: { clusterStatus: async () => ({ level: 6 }) },
   } as unknown as Connection;
   const options = { address: "a:1", timeoutMs: null, notify: () => {}, clock, connect: () => connection };
   return new DaemonSession({ ...options, ...limits });
@@ -48,11 +46,6 @@ test("default waits grow by the stop timeout, and a limit of the user does not",
   await expect(monitorDrain(stuck("running", long), "n1", begun)).rejects.toThrow("waited 4 min for");
 });
 
-test("the setting is not sent to a cluster whose daemons might ignore it", async () => {
-  const refused = requireSettingLevels(stuck("running", {}), [{ name: "db", ...long }]);
-  await expect(refused).rejects.toThrow("of VM db need level 7, and the cluster is at level 6");
-});
-
 /** Runs a command against a daemon whose guest is killed. Returns the grace period of the request. */
 async function give(line: string, details: object) {
   const [verb = "", ...flags] = line.split(" ");
@@ -64,7 +57,7 @@ async function give(line: string, details: object) {
     return { index: 5, vm: viewOf("stopping", details) };
   };
   const get = async () => ({ vm: { ...viewOf(goal, details), desired: goal, exit } });
-  const cluster = { nodeStatus: async () => ({}) };
+  const cluster = { nodeStatus: async () => ({ program: { most: 10 } }) };
   const { address } = await startServer(handlersOf({ vm: { get, stop: change, restart: change }, cluster }));
   const { exit: status, stderr } = await blixard("vm", verb, "db", ...flags, "--addr", address);
   expect(status).toBe(0);

@@ -13,7 +13,7 @@ import { openSqliteStorage, type SqliteStorage } from "../../../../src/storage/s
 import type { GroupWrite } from "../../../../src/storage/storage.ts";
 import { connectClient, type Connection } from "../../../../src/transport/client.ts";
 
-/** `n3 3` is the format of the directory of n3 when it wrote an entry of level 2. */
+/** `n3 11` is the format of the directory of n3 when it wrote an entry of level 10. */
 const seen: string[] = [];
 
 const root = mkdtempSync(join(tmpdir(), "blixard-fence-"));
@@ -28,7 +28,7 @@ beforeEach(async () => {
   const { write } = prototype;
   vi.spyOn(prototype, "write").mockImplementation(function (this: SqliteStorage, writes: readonly GroupWrite[]) {
     const entries = writes.flatMap((one) => one.entries ?? []);
-    if (entries.some((entry) => (levelIn(entry) ?? 1) > 1))
+    if (entries.some((entry) => (levelIn(entry) ?? 1) > 9))
       seen.push(`${basename(String(Reflect.get(this, "directory")))} ${this.format}`);
     return write.call(this, writes);
   });
@@ -52,16 +52,16 @@ async function start(name: string, newestLevel: number): Promise<Connection> {
 }
 
 test("a member that was left out fences its data before it appends the entry that raises the level", async () => {
-  const n1 = await start("n1", 1);
+  const n1 = await start("n1", 9);
   await n1.cluster.initialize({});
   const { token } = await n1.cluster.createToken({
     request: { client: "test", sequence: 1, acknowledged: 1 },
     name: "n2",
   });
   // A standby does not vote, so n1 can raise the level alone.
-  await (await start("n2", 1)).cluster.joinCluster({ seedAddress: running.get("n1")!.address, token, standby: true });
-  await start("n2", 2);
-  const leader = await start("n1", 2);
+  await (await start("n2", 9)).cluster.joinCluster({ seedAddress: running.get("n1")!.address, token, standby: true });
+  await start("n2", 10);
+  const leader = await start("n1", 10);
   await vi.waitFor(
     async () =>
       expect((await leader.cluster.nodeStatus({})).groups[0]?.members.find(({ name }) => name === "n2")?.lostMs).toBe(
@@ -71,5 +71,5 @@ test("a member that was left out fences its data before it appends the entry tha
   );
   await vi.waitFor(() => leader.cluster.raiseLevel({ without: ["n2"] }), { timeout: 20_000 });
   await vi.waitFor(() => expect(seen).toContainEqual(expect.stringMatching(/^n2 /)), { timeout: 20_000 });
-  expect(new Set(seen)).toEqual(new Set(["n1 4", "n2 4"]));
+  expect(new Set(seen)).toEqual(new Set(["n1 12", "n2 12"]));
 });

@@ -150,13 +150,13 @@ test("a leader that is left out by request fences its data, too", async () => {
  * Makes the levels of node `a`, whose program supports level 3 and whose data has the format of the cluster's level.
  * `most` has the newest levels of the members `b` and `c`.
  */
-function levelsAt(level: number, most: Record<string, number> = {}, leader: string | null = null) {
+function levelsAt(level: number, most: Record<string, number> = {}, leader: string | null = null, newestLevel = 3) {
   const { raft } = new TestMember("a", { entries: logOf(voters("a", "b", "c")) });
   raft.leader = leader;
   const storage = { format: formatOf(level), setFormat: async (format: number) => void (storage.format = format) };
   const levels = new Levels({
     self: "a",
-    config: { newestLevel: 3 },
+    config: { newestLevel },
     storage,
     log: { info: () => undefined },
     groupMember: { raft, machine: MachineLog.started(level).state },
@@ -188,13 +188,15 @@ test("an entry that raises the level is received after the fence, if the program
 });
 
 test("a cluster is raised as far as its members allow, by a leader that supports the next level", () => {
-  expect(levelsAt(1, { b: 3, c: 2 }).levels.targetLevel([])).toBe(2);
-  expect(levelsAt(1, { b: 3, c: 2 }).levels.targetLevel(["c"])).toBe(3);
-  expect(levelsAt(1, { b: 4, c: 4 }).levels.targetLevel([])).toBe(3);
-  expect(levelsAt(3, { b: 3, c: 3 }).levels.targetLevel([])).toBe(3);
-  expect(() => levelsAt(3, { b: 4, c: 3 }).levels.targetLevel([])).toThrow("at level 3, the newest one");
-  expect([levelsAt(2, { b: 3 }, "b").levels.next(), levelsAt(2, {}, "a").levels.next()]).toEqual([3, 3]);
-  expect(() => levelsAt(2, { b: 2 }, "b").levels.next()).toThrow("supports level 2 only");
+  const at = (level: number, most: Record<string, number>, leader: string | null = null) =>
+    levelsAt(level, most, leader, 10).levels;
+  expect(at(1, { b: 10, c: 9 }).targetLevel([])).toBe(9);
+  expect(at(1, { b: 10, c: 9 }).targetLevel(["c"])).toBe(10);
+  expect(at(9, { b: 11, c: 11 }).targetLevel([])).toBe(10);
+  expect(at(10, { b: 10, c: 10 }).targetLevel([])).toBe(10);
+  expect(() => at(10, { b: 11, c: 10 }).targetLevel([])).toThrow("at level 10, the newest one");
+  expect([at(9, { b: 10 }, "b").next(), at(9, {}, "a").next()]).toEqual([10, 10]);
+  expect(() => at(9, { b: 9 }, "b").next()).toThrow("supports level 9 only");
 });
 
 test("a request for the level that the cluster has succeeds without a change", async () => {

@@ -23,7 +23,7 @@ function leaderOf(configuration: Configuration, silent: readonly string[] = []) 
 }
 
 function changesAt(groupMember: GroupMember, requests: Requests, clock = () => performance.now()): MemberChanges {
-  const timed = Object.assign(requests, { clock });
+  const timed = Object.assign(requests, { clock, execute: requests.execute ?? (async () => ({})) });
   return new MemberChanges({ self: "b", groupMember, requests: timed, clock, resolve: member, dialNode: () => null });
 }
 
@@ -159,7 +159,7 @@ describe("with a leader that commits each change at once", () => {
     const { changes, log, asked } = cluster();
     log.accept(worker("c"));
     for (const node of ["c", "d"]) await changes.remove(node, 1_000);
-    expect(asked).toEqual(["worker-remove", "remove", "remove"]);
+    expect(asked).toEqual(["worker-leave", "worker-remove", "remove", "worker-leave", "remove"]);
   });
 
   test("a wrong role or another joint change is refused at once", async () => {
@@ -178,7 +178,7 @@ describe("with a leader that commits each change at once", () => {
     expect(await changes.promote("d", 1_000)).toEqual({ id: "d", index: 2, complete: true });
     for (const node of ["d", "d", null]) await changes.prefer(node, 1_000);
     expect(await changes.replace(["a"], ["e"], 1_000)).toEqual({ index: 5, complete: true });
-    expect(asked).toEqual(["promote", "prefer", "prefer", "replace"]);
+    expect(asked).toEqual(["promote", "prefer", "prefer", "worker-leave", "replace"]);
   });
 
   test("a change that the members which answer could not commit waits, and is refused before its first step", async () => {
@@ -194,7 +194,7 @@ describe("with a leader that commits each change at once", () => {
     await expect(changes.replace(["c"], ["d"], 1_000)).rejects.toThrow("d cannot become a voter");
     expect(asked).toEqual([]);
     await changes.remove("a", 1_000);
-    expect(asked).toEqual(["remove"]);
+    expect(asked).toEqual(["worker-leave", "remove"]);
   });
 
   test("a learner that lags is awaited exactly until the timeout, and the error says why", async () => {

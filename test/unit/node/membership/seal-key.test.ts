@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { Certificates, type CertificatesOptions } from "../../../../src/node/membership/certificates.ts";
-import { MachineLog } from "../../machine/machine-log.ts";
 import { TestMember, logOf, member, voters } from "../../raft/member.ts";
 
 test("only a voter gets the seal key, and only when all connections are encrypted", async () => {
@@ -17,14 +16,4 @@ test("only a voter gets the seal key, and only when all connections are encrypte
   expect(await answerTo("b", true)).toEqual({ sealKey: sealKey.toString("base64") });
   for (const refused of [answerTo("b", false), answerTo("c", true), answerTo("x", true)])
     expect(await refused).toEqual({ sealKey: null });
-});
-
-test("a cluster can be secured from level 4 on", async () => {
-  const secureAt = (level: number) => {
-    const requests = { linearize: () => Promise.reject(new Error("the leader is asked")) };
-    const options = { groupMember: { machine: MachineLog.started(level).state }, requests, clock: () => 0 };
-    return new Certificates(options as unknown as CertificatesOptions).secure(1_000);
-  };
-  await expect(secureAt(3)).rejects.toThrow("must be at level 4");
-  await expect(secureAt(4)).rejects.toThrow("the leader is asked");
 });

@@ -80,10 +80,3 @@ test("only a leader promotes, and only a learner that lacks no more entries than
   expect((await settle("a", "b", "", { lag: 2 })).steps).toEqual([]);
   expect((await settle("a", "b", "", { role: "Follower" })).steps).toEqual([]);
 });
-
-test("below level 4 every member votes, as in older programs", async () => {
-  expect(await settle("a b c d e", "f g", "c", { level: 3 })).toEqual({
-    steps: ["promote f", "promote g"],
-    count: null,
-  });
-});

@@ -6,7 +6,7 @@ import { decode, encode } from "../../../../src/transport/wire.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { Scenario } from "../../worker/vms/scenario.ts";
 
-function specWith(network: string, run = new Scenario("n1", 9)) {
+function specWith(network: string, run = new Scenario()) {
   const asked = { name: "web", driver: "qemu", memoryMib: 64, ...networkFields([parseNic(network)]) };
   const request = decode(readVmCreateRequest, encode(writeVmCreateRequest, asked));
   return vmSpecOf({ groupMember: { machine: run.log.state } } as never, request);
@@ -22,7 +22,7 @@ test("a gateway outside of the subnet is accepted", () => {
 });
 
 test("a VM that is its own gateway already can be changed otherwise", () => {
-  const run = new Scenario("n1", 9);
+  const run = new Scenario();
   const network = { bridge: "br0", address: "10.0.0.5/24", gateway: "10.0.0.5" };
   const offer = { cpus: 8, memoryMib: 1_024, diskMib: 1_024, drivers: ["qemu"], bridges: ["br0"] } as const;
   run.log.accept({ kind: "worker-register", node: "n1", name: name("n1"), ...offer });

@@ -64,7 +64,7 @@ test("a machine that shuts down at once still asks its guest to shut down", asyn
 });
 
 test("the trace has the request of a job before the driver gets it", async () => {
-  const run = new Scenario("n1", 9);
+  const run = new Scenario();
   run.log.accept(create("db", { uuid: randomUUID() }));
   const { uuid, owner: self, spec } = getVm(run.log.state, name("db"))!;
   const order: unknown[] = [];
@@ -104,7 +104,7 @@ test("a machine that shuts down during a launch asks that guest to shut down, to
 });
 
 test("a machine that shuts down gives each guest its stop timeout, as far as time is left, and tells of a kill", async () => {
-  const run = new Scenario("n1", 7);
+  const run = new Scenario();
   run.log.accept(create("db", { uuid: randomUUID(), stopTimeoutMs: 180_000 }));
   const { uuid, owner: self } = getVm(run.log.state, name("db"))!;
   const handle = { status: async () => "running", stop: async () => ({ how: "host-kill" }) };

@@ -24,15 +24,20 @@ const small = withDisk(sized(2), "data", 2);
 /** root has moved to 4 to 8. */
 const large = withLarger(small, "root", 4);
 
-async function volume({ level = 9 } = {}) {
+async function volume({ isProvisional = false } = {}) {
   const root = mkdtempSync(join(tmpdir(), "blixard-layout-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const cluster: { level: number; layout?: Volume } = { level };
-  const records = { mayRollBack: () => cluster.level < 9, layout: () => cluster.layout };
+  const cluster: { layout?: Volume } = {};
+  const records = { layout: () => cluster.layout };
   const dir = withRecords({ path: join(root, randomUUID()) }, records);
   const path = join(dir.path, "disk.raw");
   mkdirSync(dir.path);
   await ensureVolume(dir, small);
+  if (isProvisional) {
+    // As 0.6.0 writes it below level 9.
+    const { present } = JSON.parse(readFileSync(join(dir.path, layoutFile), "utf8"));
+    writeFileSync(join(dir.path, layoutFile), JSON.stringify({ present: { ...present, isProvisional } }));
+  }
   writeAt(path, 0, "first");
   writeAt(path, mebibyte, "root");
   writeAt(path, 2 * mebibyte, "data");
@@ -73,19 +78,22 @@ test("a deleted disk does not return empty with an older log, but a resize that 
   expect(await verdict(small)).toBe("other");
 });
 
-test.for(["with its note", "without a note", "below level 9"])("an enlarged file %s loses no disk", async (how) => {
-  const { dir, path, verdict, textAt, dropNote } = await volume({ level: how === "below level 9" ? 8 : 9 });
-  if (how === "without a note") dropNote();
-  truncateSync(path, 10 * mebibyte);
-  for (const layout of [small, large]) {
-    expect(await verdict(layout)).toBe("enlarged");
-    await expect(ensureVolume(dir, layout)).rejects.toThrow("does not have the recorded disks");
-  }
-  const advised = withLarger(large, "root", 6);
-  expect(await verdict(advised)).toBe("padded");
-  await ensureVolume(dir, advised);
-  expect([textAt(2), textAt(5), await verdict(advised)]).toEqual(["data", "root", "fits"]);
-});
+test.for(["with its note", "without a note", "with a provisional note"])(
+  "an enlarged file %s loses no disk",
+  async (how) => {
+    const { dir, path, verdict, textAt, dropNote } = await volume({ isProvisional: how === "with a provisional note" });
+    if (how === "without a note") dropNote();
+    truncateSync(path, 10 * mebibyte);
+    for (const layout of [small, large]) {
+      expect(await verdict(layout)).toBe("enlarged");
+      await expect(ensureVolume(dir, layout)).rejects.toThrow("does not have the recorded disks");
+    }
+    const advised = withLarger(large, "root", 6);
+    expect(await verdict(advised)).toBe("padded");
+    await ensureVolume(dir, advised);
+    expect([textAt(2), textAt(5), await verdict(advised)]).toEqual(["data", "root", "fits"]);
+  },
+);
 
 test("data behind the noted end may only become part of the disk that ends there", async () => {
   const { path, verdict } = await volume();
@@ -147,11 +155,10 @@ test("a disk that the log has lost is not taken for an interrupted copy", async 
   expect(await verdict(large)).toBe("enlarged");
 });
 
-test.for([8, 9])("upgrade, rollback to 0.5.0, resize, upgrade to level %i: no copy is repeated", async (level) => {
-  const { cluster, dir, path, verdict, textAt, fitAsFormerRelease } = await volume({ level: 8 });
+test("upgrade to 0.6.0, rollback to 0.5.0, resize, upgrade: no copy is repeated", async () => {
+  const { dir, path, verdict, textAt, fitAsFormerRelease } = await volume({ isProvisional: true });
   await fitAsFormerRelease(large);
   writeAt(path, 5 * mebibyte, "news");
-  cluster.level = level;
   expect(await verdict(large)).toBe("fits");
   await ensureVolume(dir, large);
   expect(textAt(5)).toBe("news");

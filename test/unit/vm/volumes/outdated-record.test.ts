@@ -26,10 +26,11 @@ async function recordedVolume() {
     renameSync(`${path}.copy`, path);
   };
   /** What a daemon does with each directory when it starts. */
+  /** `level` is that of the format which the daemon has found at its start. */
   const adoptAt = (level: number): Promise<void> => {
-    const { state } = MachineLog.started(level);
+    const { state } = MachineLog.started(9);
     const runs = { of: () => dir };
-    const options = { runs, machine: () => state, requests: { linearize: async () => undefined } };
+    const options = { runs, machine: () => state, mayFollowSizelessRelease: level < 7 };
     return new DiskChecks(options as never, { isRunning: () => false, onSnapshot: () => undefined }).adopt("uuid");
   };
   return { dir, path, keepAs, replace, adoptAt };

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { networkLevel } from "../../../../src/machine/model/level.ts";
 import { addressesOf } from "../../../../src/machine/model/networks/vm-network.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create } from "../../machine/machine-log.ts";
@@ -8,7 +7,7 @@ import { exited, Scenario } from "./scenario.ts";
 const addresses = (run: Scenario): readonly string[] => addressesOf(getVm(run.log.state, "web")!);
 
 test("the addresses of a guest are reported when they change, and asked for ever more rarely", () => {
-  const run = new Scenario("n1", networkLevel);
+  const run = new Scenario();
   run.results.set("find-addresses", []); // the guest has none yet
   expect(run.ask(create("web", { node: "n1", driver: "qemu" }))).not.toContain("submit address-report");
   run.results.set("find-addresses", ["10.0.0.77"]);
@@ -22,7 +21,7 @@ test("the addresses of a guest are reported when they change, and asked for ever
 });
 
 test("a guest whose agent does not know its addresses is asked once", () => {
-  const run = new Scenario("n1", networkLevel);
+  const run = new Scenario();
   run.ask(create("web", { node: "n1", driver: "qemu" }));
   run.results.set("find-addresses", ["10.0.0.77"]);
   expect([run.pass(600_000), addresses(run)]).toEqual([[], ["10.0.2.15"]]);

@@ -1,7 +1,6 @@
 /** A restarted daemon and the VMs that it finds (row P5). */
 
 import { expect, test } from "vitest";
-import { pinningLevel } from "../../../../src/machine/model/level.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
@@ -45,7 +44,13 @@ test("a VM without a record continues to run, and a VM that belongs to another w
   const orphan = "warn: orphan: a VM without a record runs here; it is not changed";
   expect(run.restart("web", found)).toEqual(["adopt", "release", orphan]);
   run.log.accept(create("web", { node: "n2" }));
-  expect(run.restart("web", found)).toEqual(["adopt", "trace AdoptVm 1", "stop by force", "trace VmEnded host-stop"]);
+  expect(run.restart("web", found)).toEqual([
+    "adopt",
+    "trace AdoptVm 1",
+    "trace KillVm",
+    "stop by force",
+    "trace VmEnded host-stop",
+  ]);
 });
 
 test("the end of a VM while its daemon was down is reported with its reason", () => {
@@ -67,7 +72,7 @@ test("a VM that the node learns to own only when it has caught up continues to r
 
 test("a process without a deadline continues only where its VM is bound", () => {
   const isEnded = (vm?: Parameters<typeof create>[1]): boolean => {
-    const run = new Scenario("n1", pinningLevel);
+    const run = new Scenario();
     if (vm !== undefined) run.log.accept(create("web", vm));
     return run.restart("web", { ...found, hasNoDeadline: true }).includes("stop by force");
   };
@@ -79,7 +84,7 @@ test("a process without a deadline continues only where its VM is bound", () => 
 });
 
 test("an adopted process loses its deadline when its VM is bound, but only under a lease", () => {
-  const run = new Scenario("n1", pinningLevel);
+  const run = new Scenario();
   run.ask(create("web", { node: "n1" }));
   run.restart("web", found);
   run.mayRun = false;
@@ -89,7 +94,7 @@ test("an adopted process loses its deadline when its VM is bound, but only under
 });
 
 test("a pinned VM that was renamed after the restored rows keeps its process", () => {
-  const run = new Scenario("n1", pinningLevel);
+  const run = new Scenario();
   run.log.accept(create("web", { node: "n1", failover: "never", start: false }));
   run.deferred.add("catch-up");
   run.restart("web", { ...found, generation: 2, hasNoDeadline: true });

@@ -14,8 +14,8 @@ class CephScenario extends Scenario {
   lastLines: readonly string[] = [];
   #lastAsk = 0;
 
-  constructor(self = "n1", level = 7) {
-    super(self, level);
+  constructor(self = "n1") {
+    super(self);
     this.cluster = new CephCluster(this.log);
     this.results.set("find-writers", ["own:0/1"]);
     this.results.set("confirm-end", []);
@@ -405,8 +405,8 @@ describe("after a recovery", () => {
 describe("what Ceph says before a turn", () => {
   const layout = { diskMib: 70, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 70 }] };
 
-  function startedWith(survey: Partial<ImageSurvey>, level = 8): CephScenario {
-    const scenario = new CephScenario("n1", level).withVolume();
+  function startedWith(survey: Partial<ImageSurvey>): CephScenario {
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("read-notes");
     scenario.start();
     const { changedIndex } = scenario.cluster.vm;
@@ -421,12 +421,6 @@ describe("what Ceph says before a turn", () => {
     expect(scenario.lastLines).not.toContain("launch");
     expect(scenario.pass(500)).toContain("launch");
     expect(scenario.cluster.vm).toMatchObject({ observed: "running", spec: layout });
-  });
-
-  test("below level 8, the VM waits for these disks", () => {
-    const scenario = startedWith({ disks: { layout, changedIndex: 0 } }, 7);
-    expect(scenario.submitted).toEqual([]);
-    expect(scenario.worker.poolWaits.get(uuid)).toContain("blixard cluster upgrade");
   });
 
   test("the writers of another cluster are fenced, and its replacement is opened, before the claim is noted", () => {

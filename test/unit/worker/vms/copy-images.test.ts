@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { takeoverLevel } from "../../../../src/machine/model/level.ts";
 import { createDb, pools, reportedPool, CephCluster } from "../../machine/decisions/ceph-cluster.ts";
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
@@ -12,7 +11,7 @@ const image = { name: name("app"), digest: "a".repeat(64) };
 const withCopy = { node: "n1", diskMib: 8, driver: "qemu", replicas: 2 } as const;
 
 test("the worker of a copy fetches the image once for all VMs, with growing pauses, until it holds it", () => {
-  const run = new Scenario("n2", takeoverLevel - 1);
+  const run = new Scenario("n2");
   run.deferred.add("keep-image");
   run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
   expect(run.ask(create("db", { ...withCopy, image: image.name }))).toEqual(["keep-image"]);
@@ -27,7 +26,7 @@ test("the worker of a copy fetches the image once for all VMs, with growing paus
 });
 
 test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool", () => {
-  const run = new Scenario("n2", 7);
+  const run = new Scenario("n2");
   const cluster = new CephCluster(run.log);
   run.deferred.add("keep-image");
   run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
@@ -38,7 +37,7 @@ test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool
 });
 
 test("the worker of a stopped VM fetches its kernel before a start needs it", () => {
-  const run = new Scenario("n2", takeoverLevel);
+  const run = new Scenario("n2");
   run.deferred.add("keep-image");
   run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
   const stopped = (vm: string, node: string): Command =>
@@ -48,7 +47,7 @@ test("the worker of a stopped VM fetches its kernel before a start needs it", ()
 });
 
 test("a copy leaves a worker that could not start the VM, but only for one that could", () => {
-  const run = new Scenario("n1", takeoverLevel);
+  const run = new Scenario();
   run.deferred.add("watch-link");
   run.ask(create("db", withCopy));
   const keeper = () => run.log.state.replicaHolders.get(uuidFor("db"));

@@ -8,8 +8,8 @@ import { Scenario } from "./scenario.ts";
 const db = name("db");
 const uuid = uuidFor("db");
 
-function startDamaged(level: number, replicas: number) {
-  const run = new Scenario("n1", level);
+function startDamaged(replicas: number) {
+  const run = new Scenario();
   run.deferred.add("watch-link");
   run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas }));
   run.ask({ kind: "vm-stop", name: db, force: true });
@@ -17,8 +17,8 @@ function startDamaged(level: number, replicas: number) {
   return { run, lines: run.ask({ kind: "vm-start", name: db }), vm: () => getVm(run.log.state, "db")! };
 }
 
-test.each([5, 6, 7])("at level %i, it moves to its copy, which is not excluded before", (level) => {
-  const { lines, vm } = startDamaged(level, 2);
+test("it moves to its copy, which is not excluded before", () => {
+  const { lines, vm } = startDamaged(2);
   expect(lines.filter((line) => /^(submit|launch)/.test(line))).toEqual([
     "submit vm-migrate",
     "submit vm-report stopped",
@@ -27,7 +27,7 @@ test.each([5, 6, 7])("at level %i, it moves to its copy, which is not excluded b
 });
 
 test("if that move fails, the start fails and is not repeated", () => {
-  const { run, vm } = startDamaged(7, 2);
+  const { run, vm } = startDamaged(2);
   const { generation, migration } = vm();
   run.ask({ kind: "volume-copied", name: db, uuid, node: "n2", move: migration!.sinceIndex, failure: "it is cut" });
   run.ask({ kind: "vm-switch", name: db, uuid, generation });
@@ -36,7 +36,7 @@ test("if that move fails, the start fails and is not repeated", () => {
 });
 
 test("without a copy, the failure names the snapshots, the backups and the flag", () => {
-  const { run, vm } = startDamaged(7, 1);
+  const { run, vm } = startDamaged(1);
   const snapshots = { count: 1, usedMib: 1, first: [{ uuid, name: "monday", usedMib: 1 }] };
   run.ask({ kind: "worker-report", node: "n1", snapshots });
   expect(run.ask({ kind: "vm-start", name: db })).not.toContain("launch");

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { validationLevel } from "../../../../src/machine/model/level.ts";
 import { step } from "../../../../src/worker/vms/step.ts";
 import { create, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -8,7 +7,7 @@ const deadlineMs = 21_000;
 
 /** Returns a worker with a VM, and a test guest whose fence is being tested. */
 function fenced(): Scenario {
-  const run = new Scenario("n1", validationLevel);
+  const run = new Scenario();
   run.log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 20_000, killBudgetMs: 5_000 });
   run.handle({ kind: "lease-renewed", untilMs: deadlineMs });
   run.ask({ kind: "validation-begin", run: "run" });

@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { causeTraceLevel } from "../../../../src/machine/model/level.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
@@ -19,7 +18,7 @@ test.each([
   ["not-owner", "n2", found],
   ["survivor", "n1", { ...found, hasNoDeadline: true }],
 ])("an adopted process is ended with the reason %s", (reason, node, process) => {
-  const run = new Scenario("n1", causeTraceLevel);
+  const run = new Scenario();
   run.log.accept(create("web", { node }));
   run.restart("web", process);
   expect(ends(run)).toEqual([`KillVm ${reason}`, `VmEnded ${reason}`]);
@@ -31,7 +30,7 @@ test.each([
   { kind: "vm-pause" },
   { kind: "vm-restart", force: false },
 ])("after $kind, only the owner writes that it stops a VM", (command) => {
-  const run = new Scenario("n1", causeTraceLevel);
+  const run = new Scenario();
   run.log.accept(create("web", { node: "n2" }));
   const { uuid, generation } = run.log.state.vms.get(name("web"))!;
   const report = { kind: "vm-report", name: name("web"), uuid, node: "n2", generation, observed: "running" } as const;
@@ -42,7 +41,7 @@ test.each([
 });
 
 test("a guest that an earlier daemon has reported as ended is ended with that reason", () => {
-  const run = new Scenario("n1", causeTraceLevel);
+  const run = new Scenario();
   run.ask(create("web", { node: "n1" }));
   const { uuid, generation } = run.log.state.vms.get(name("web"))!;
   const report = { kind: "vm-report", name: name("web"), uuid, node: "n1", generation, observed: "failed" } as const;
@@ -51,11 +50,10 @@ test("a guest that an earlier daemon has reported as ended is ended with that re
 });
 
 test.each([
-  [causeTraceLevel, "host-stop", "VmEnded outside"],
-  [causeTraceLevel, "crash", "VmEnded without reason"],
-  [causeTraceLevel - 1, "host-stop", "VmEnded without reason"],
-] as const)("at level %i, an end by %s that the executor has not asked for is %s", (level, how, line) => {
-  const run = new Scenario("n1", level);
+  ["host-stop", "VmEnded outside"],
+  ["crash", "VmEnded without reason"],
+] as const)("an end by %s that the executor has not asked for is %s", (how, line) => {
+  const run = new Scenario();
   run.ask(create("web", { node: "n1" }));
   run.end("web", exited(how));
   expect(ends(run)).toEqual([line]);

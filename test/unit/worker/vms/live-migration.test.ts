@@ -1,7 +1,6 @@
 /** Live migrations at their source and target, as scenarios (row V5). */
 
 import { expect, test } from "vitest";
-import { volumeLevel } from "../../../../src/machine/model/level.ts";
 import { getVm, listCopies } from "../../../../src/machine/state/query.ts";
 import { create, name, report, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -64,6 +63,7 @@ test("a target that cannot receive the memory cancels the move and ends its proc
   expect(lines).toEqual([
     "warn: the memory of a VM could not be received",
     "submit vm-keep",
+    "trace KillVm",
     "stop by force",
     "trace VmEnded host-stop",
   ]);
@@ -72,7 +72,7 @@ test("a target that cannot receive the memory cancels the move and ends its proc
 
 /** The same for a VM with a disk. */
 function movingWithDisk(self: string): Scenario {
-  const run = new Scenario(self, volumeLevel);
+  const run = new Scenario(self);
   for (const kind of ["mirror-volume", "send-memory", "fetch-memory"] as const) run.deferred.add(kind);
   run.log.accept(create("web", { node: "n1", driver: "qemu", diskMib: 100 }));
   run.log.accept({ kind: "volume-made", name: name("web"), uuid: uuidFor("web"), node: "n1", made: true });
@@ -148,11 +148,13 @@ test("a VM that gets other disks only at its next start stays where it is", () =
 test("the target reports the disk before it asks to become the owner, and one entry changes both", () => {
   const run = movingWithDisk("n2");
   expect(run.ask({ ...begin, disk: true })).toEqual(["trace AwaitVm 1", "launch", "fetch-memory"]);
-  expect(run.succeed("fetch-memory", { pausedMs: 5, bytes: 1 }).slice(0, 6)).toEqual([
+  expect(run.succeed("fetch-memory", { pausedMs: 5, bytes: 1 }).slice(0, 8)).toEqual([
     "trace ReceiveVm 1",
+    "trace ReceiveDisk",
     "submit volume-copied",
     "trace AskHandOver 1",
     "submit vm-hand-over",
+    "trace OpenDisk",
     "trace ContinueVm 2",
     "resume",
   ]);
@@ -237,7 +239,5 @@ test.each([
   run.deferred.add("ask-guest").add("stop");
   run.restart("web", { kind: "running", name: "web", generation: 2, pid: 7, launchedMs: 0 });
   const lines = [...run.succeed("ask-guest", false), ...run.succeed("ask-guest", true)];
-  expect(lines.filter((line) => /^(trace|stop|pause|resume)/.test(line))).toEqual([
-    expect.stringMatching(/^stop.*force/),
-  ]);
+  expect(lines.filter((line) => /^(trace|stop|pause|resume)/.test(line))).toEqual(["trace KillVm", "stop by force"]);
 });

@@ -41,7 +41,7 @@ test.each(ends)("a VM and a service run again, whatever their restart policies a
     ] as const) {
       run.ask(create(vm, { node: "n1", ...settings, ...(restart === undefined ? {} : { restart }) }));
       const lines = run.restart(vm, left(exit));
-      expect(lines).toContain("trace LaunchVm 1");
+      expect(lines).toContain("trace LaunchVm 2");
       expect(lines.at(-1)).toBe("submit vm-report running");
       expect(getVm(run.log.state, vm)?.attempts ?? 0).toBe(0);
       run.ask({ kind: "vm-stop", name: name(vm), force: true });
@@ -50,7 +50,7 @@ test.each(ends)("a VM and a service run again, whatever their restart policies a
 
 test("a VM runs again if nothing is left of its run directory", () => {
   run.ask(create("web", { node: "n1" }));
-  expect(run.restart("web")).toContain("trace LaunchVm 1");
+  expect(run.restart("web")).toContain("trace LaunchVm 2");
   expect(observed("web")).toBe("running");
 });
 

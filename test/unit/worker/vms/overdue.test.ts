@@ -1,7 +1,7 @@
 /** The lines about a process that is alive after its deadline. The simulator plays whole failovers with them. */
 
 import { expect, test } from "vitest";
-import { evidenceTraceLevel, killTraceLevel } from "../../../../src/machine/model/level.ts";
+import { killTraceLevel, workingLevel } from "../../../../src/machine/model/level.ts";
 import type { Sighting } from "../../../../src/machine/model/records.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -11,7 +11,7 @@ const untilMs = 21_000;
 const found = { kind: "running", name: "web", generation: 1, pid: 7, launchedMs: 0 } as const;
 
 /** Returns a worker with a VM and a lease, which was renewed at 1,000 ms. */
-function leased(givenMs = untilMs, level = evidenceTraceLevel): Scenario {
+function leased(givenMs = untilMs, level = workingLevel): Scenario {
   const run = new Scenario("n1", level);
   run.log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, ...terms });
   run.handle({ kind: "lease-renewed", untilMs: givenMs });
@@ -39,12 +39,8 @@ test("the worker looks at an overdue process before it asks for its end", () => 
   expect(run.traced).toContainEqual({ ...line, runs: false });
 });
 
-test("nothing is asked or written until the deadline, or below level 8", () => {
+test("nothing is asked or written until the deadline", () => {
   expect(sightAt(leased(), untilMs)).toEqual([]);
-  const former = leased(untilMs, evidenceTraceLevel - 1);
-  expect(sightAt(former, 46_000)).toEqual([]);
-  former.handle({ kind: "ended", uuid: uuidFor("web"), exit: exited("lease-expired"), wasUp: true, aliveMs: 46_000 });
-  expect(linesOf(former)).toEqual([]);
 });
 
 test("a deadline that the terms of the lease do not allow does not count", () => {
@@ -140,7 +136,7 @@ test("a process without a record gets a line", () => {
 });
 
 test("the adoption goes on when the kernel has let go of a process that belongs to another worker", () => {
-  const run = new Scenario("n1", evidenceTraceLevel);
+  const run = new Scenario();
   run.log.accept(create("web", { node: "n2" }));
   run.deferred.add("stop");
   run.restart("web", found);

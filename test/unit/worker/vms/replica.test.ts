@@ -15,7 +15,7 @@ let run: Scenario;
 let started: readonly string[];
 
 beforeEach(() => {
-  run = new Scenario("n1", 5);
+  run = new Scenario();
   run.deferred.add("link-copy").add("watch-link");
   started = run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas: 2 }));
 });

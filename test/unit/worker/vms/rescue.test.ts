@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { rescueOf } from "../../../../src/machine/decisions/failover/rescue.ts";
-import { rescueLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { faultAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
@@ -13,8 +12,8 @@ const db = name("db");
 const uuid = uuidFor("db");
 const failure = { kind: "disk-fault", uuid, fault: "failed" } as const;
 
-function running(level = rescueLevel, replicas = 2) {
-  const run = new Scenario("n1", level);
+function running(replicas = 2) {
+  const run = new Scenario();
   run.deferred.add("watch-link");
   run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas }));
   const vm = () => getVm(run.log.state, "db")!;
@@ -57,9 +56,6 @@ test("a late request moves nothing after an exclusion or another request of a us
   expect(run.log.refuse(late)).toMatch(/^CONFLICT/);
 });
 
-test("below the level, and without a copy, the status says what to do", () => {
-  const older = running(rescueLevel - 1);
-  expect(older.run.handle(failure)).toEqual([]);
-  expect(older.advice("failed")).toContain("`blixard vm migrate db` restarts it from its replica on n2");
-  expect(running(rescueLevel, 1).advice("failed")).toMatch(/^look .* log of n1.*`blixard vm restart db --force`/);
+test("without a copy, the status says what to do", () => {
+  expect(running(1).advice("failed")).toMatch(/^look .* log of n1.*`blixard vm restart db --force`/);
 });

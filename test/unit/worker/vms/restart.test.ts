@@ -41,6 +41,7 @@ test("a VM is reported as unhealthy after the allowed failures, and ended if its
   expect(run.pass(1_000)).toEqual([
     "probe",
     "submit health-report",
+    "trace KillVm",
     "stop within 30000 ms",
     "trace VmEnded host-stop",
     "trace ReportVm 1 failed",

@@ -3,6 +3,7 @@
  * test holds them.
  */
 
+import { workingLevel } from "../../../../src/machine/model/level.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { VmExit } from "../../../../src/machine/model/records.ts";
 import type { TracedClusterStep } from "../../../../src/trace/event.ts";
@@ -47,10 +48,10 @@ export class Scenario {
   #events: VmEvent[] = [];
   #isBusy = false;
 
-  constructor(self = "n1", level = 1) {
+  constructor(self = "n1", level = workingLevel) {
     this.self = self;
     this.log = new MachineLog(emptyState());
-    this.log.accept({ kind: "cluster-init", clusterId: "cluster-1", ...(level === 1 ? {} : { level }) });
+    this.log.accept({ kind: "cluster-init", clusterId: "cluster-1", level });
     for (const node of ["n1", "n2"]) this.log.accept(worker(node, { drivers: ["process", "qemu"] }));
     this.#worker = this.#newWorker();
     this.handle({ kind: "started", directories: [] });

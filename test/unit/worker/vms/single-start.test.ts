@@ -1,14 +1,13 @@
 /** Every start of a process has an entry of the log, a generation and an event (rows P4, V2). */
 
 import { beforeEach, expect, test } from "vitest";
-import { startLevel } from "../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../src/machine/state/events.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 let run: Scenario;
-beforeEach(() => void (run = new Scenario("n1", startLevel)));
+beforeEach(() => void (run = new Scenario()));
 
 const never = { when: "never", limit: 0, backoffMs: 1_000 } as const;
 const web = () => getVm(run.log.state, "web")!;
@@ -34,7 +33,7 @@ const interruptions: Record<string, [reason: string, interrupt: () => readonly s
 test.each(Object.keys(interruptions))("a VM that was ended by %s starts as a new generation", (cause) => {
   const [reason, interrupt] = interruptions[cause]!;
   for (const isUp of [true, false]) {
-    run = new Scenario("n1", startLevel);
+    run = new Scenario();
     if (!isUp) run.deferred.add("await-guest");
     run.ask(create("web", { node: "n1", restart: never }));
     run.deferred.clear();
@@ -114,7 +113,7 @@ test("a resume does not boot a VM that has lost its memory without a word", () =
     ["lease-expired", "running", ["its worker lost its lease"]],
     ["crash", "failed", []],
   ] as const) {
-    run = new Scenario("n1", startLevel);
+    run = new Scenario();
     run.ask(create("web", { node: "n1" }));
     run.ask({ kind: "vm-pause", name: name("web") });
     run.log.accept({ kind: "vm-resume", name: name("web") });
@@ -140,10 +139,4 @@ test("the next process has the size that waited for it, and the restart policy d
   run.ask({ kind: "vm-set", name: name("web"), cpus: 2 });
   run.end("web", exited("guest-reset"));
   expect([web().spec.cpus, web().next, web().attempts]).toEqual([2, undefined, undefined]);
-});
-
-test("below level 5 the same generation starts again, because the log has no such entry", () => {
-  run = new Scenario("n1", startLevel - 1);
-  run.ask(create("web", { node: "n1" }));
-  expect(launches(run.end("web", exited("lease-expired")))).toEqual(["trace LaunchVm 1"]);
 });

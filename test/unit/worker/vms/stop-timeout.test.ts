@@ -14,7 +14,7 @@ const restart = { kind: "vm-restart", name: db, force: false } as const;
 const migrate = { kind: "vm-migrate", name: db } as const;
 
 let run: Scenario;
-beforeEach(() => void (run = new Scenario("n1", 7)));
+beforeEach(() => void (run = new Scenario()));
 
 const start = (more: Parameters<typeof create>[1] = {}) =>
   run.ask(create("db", { node: "n1", stopTimeoutMs: 180_000, ...more }));
@@ -80,13 +80,6 @@ test("the next orderly end clears the record of a kill", () => {
   ignore(restart, 180_000);
   run.ask(stop);
   expect([record().killed, kills().length]).toEqual([undefined, 1]);
-});
-
-test("below level 7, the setting is refused and no kill is reported", () => {
-  run = new Scenario("n1", 6);
-  expect(run.log.refuse(create("db", { node: "n1", stopTimeoutMs: 1_000 }))).toMatch(/^INVALID_ARGUMENT/);
-  run.ask(create("db", { node: "n1" }));
-  expect(ignore(stop, 30_000)).not.toContain("submit stop-report");
 });
 
 test.each([stop, restart])("a forced $kind ends a long shutdown at once, and blames no timeout", (command) => {

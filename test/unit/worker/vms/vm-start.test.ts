@@ -2,7 +2,6 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { hasRun } from "../../../../src/machine/decisions/disks/local-volume.ts";
-import { pinningLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -59,6 +58,7 @@ test("a guest that is not ready in time is ended and reported as failed", () => 
   run.deferred.add("await-guest");
   run.ask(create("web", { node: "n1" }));
   expect(run.fail("await-guest", "the guest did not come up")).toEqual([
+    "trace KillVm",
     "stop by force",
     "trace VmEnded host-stop",
     "trace ReportVm 1 failed",
@@ -86,22 +86,31 @@ test("a VM that lost its directory still counts as having run, so that a later s
   expect(hasRun(getVm(run.log.state, "db")!)).toBe(true);
 });
 
-test("a VM that ended with the lease is not reported, and starts again with the next lease", () => {
+test("a VM that ended with the lease is reported and started again only with the next lease", () => {
   run.ask(create("web", { node: "n1" }));
   run.mayRun = false;
-  expect(run.handle({ kind: "lease-ended" })).toEqual(["stop by force", "trace VmEnded host-stop"]);
+  expect(run.handle({ kind: "lease-ended" })).toEqual(["trace KillVm", "stop by force", "trace VmEnded host-stop"]);
   expect(run.pass(10_000)).toEqual([]);
   run.mayRun = true;
-  expect(run.handle({ kind: "lease-renewed", untilMs: 90_000 })).toEqual(started);
+  expect(run.handle({ kind: "lease-renewed", untilMs: 90_000 })).toEqual([
+    "trace ReportVm 1 interrupted",
+    "submit vm-report failed its worker lost its lease",
+    ...started.map((line) => line.replace("1", "2")),
+  ]);
 });
 
 test("a guest is started again after each reboot", () => {
   run.ask(create("web", { node: "n1" }));
-  for (let reboot = 0; reboot < 5; reboot += 1) {
-    expect(run.end("web", exited("guest-reset", 0))).toEqual(["trace VmEnded guest-reset", ...started]);
+  for (let generation = 1; generation <= 5; generation += 1) {
+    expect(run.end("web", exited("guest-reset", 0))).toEqual([
+      "trace VmEnded guest-reset",
+      `trace ReportVm ${generation} interrupted`,
+      "submit vm-report failed its guest rebooted",
+      ...started.map((line) => line.replace("1", String(generation + 1))),
+    ]);
     run.pass(60_000);
   }
-  expect(run.end("web", exited("crash"))).toContain("trace ReportVm 1 failed");
+  expect(run.end("web", exited("crash"))).toContain("trace ReportVm 6 failed");
 });
 
 test("a guest that reboots before it is ready must be ready by its boot deadline", () => {
@@ -112,7 +121,7 @@ test("a guest that reboots before it is ready must be ready by its boot deadline
   run.nowMs += 89_999;
   expect(reboot()).toContain("launch");
   run.nowMs += 1;
-  expect(reboot()).toContain("trace ReportVm 1 failed");
+  expect(reboot()).toContain("trace ReportVm 3 failed");
 });
 
 test("an attempt of a task that ended while the daemon was down is reported, and not run again", () => {
@@ -136,6 +145,7 @@ test("an attempt of a task ends when its time since the launch is over, also aft
   expect(run.pass(1_999)).toEqual([]);
   expect(run.pass(1)).toEqual([
     "trace TimeOutTask 1",
+    "trace KillVm",
     "stop within 30000 ms",
     "trace VmEnded host-stop",
     "trace ReportVm 1 failed",
@@ -153,18 +163,20 @@ test("a deletion does not wait for a graceful stop in progress, and nothing else
 });
 
 test("the end of the lease stops each VM once, except those that are bound to the worker", () => {
-  run = new Scenario("n1", pinningLevel);
+  run = new Scenario();
   run.ask(create("web", { node: "n1" }));
   run.ask(create("bound", { node: "n1", failover: "never" }));
   run.deferred.add("stop");
   run.mayRun = false;
-  expect(run.handle({ kind: "lease-ended" })).toEqual(["stop by force"]);
+  expect(run.handle({ kind: "lease-ended" })).toEqual(["trace KillVm", "stop by force"]);
   expect(run.handle({ kind: "lease-ended" })).toEqual([]);
 });
 
 test("no process is launched if the lease has ended during the check of its disk", () => {
-  run.deferred.add("check-volume");
   run.ask(create("web", { node: "n1", diskMib: 8 }));
+  run.ask({ kind: "vm-stop", name: name("web"), force: true });
+  run.deferred.add("check-volume");
+  run.ask({ kind: "vm-start", name: name("web") });
   run.mayRun = false;
   expect(run.succeed("check-volume")).not.toContain("launch");
 });

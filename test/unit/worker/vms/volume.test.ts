@@ -5,9 +5,9 @@
 
 import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { volumeLevel } from "../../../../src/machine/model/level.ts";
+import { volumeLevel, workingLevel } from "../../../../src/machine/model/level.ts";
 import { getVm, listCopies } from "../../../../src/machine/state/query.ts";
-import { create, name, uuidFor } from "../../machine/machine-log.ts";
+import { create, name, report, uuidFor } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
 
 const db = name("db");
@@ -35,11 +35,18 @@ function moveHere(): readonly string[] {
   return run.ask(vmReport("n2", "stopped"));
 }
 
-beforeEach(() => void (run = new Scenario("n1", volumeLevel)));
+beforeEach(() => void (run = new Scenario()));
 
 test("a disk is created and reported before the first start of its VM, and must exist at later starts", () => {
   const first = run.ask(create("db", { node: "n1", diskMib: 8 }));
-  expect(first.slice(0, 4)).toEqual(["make-volume", "submit volume-made", "trace LaunchVm 1", "launch"]);
+  expect(first.slice(0, 6)).toEqual([
+    "trace MakeDisk",
+    "make-volume",
+    "submit volume-made",
+    "trace OpenDisk",
+    "trace LaunchVm 1",
+    "launch",
+  ]);
   run.ask({ kind: "vm-stop", name: db, force: false });
   run.deferred.add("check-volume");
   expect(run.ask({ kind: "vm-start", name: db })).toEqual([]);
@@ -59,7 +66,11 @@ test("a running guest gets the disks that the state decides, also after a failur
 
 test("a VM does not start before the report about its disk is committed", () => {
   run.deferred.add("submit");
-  expect(run.ask(create("db", { node: "n1", diskMib: 8 }))).toEqual(["make-volume", "submit volume-made"]);
+  expect(run.ask(create("db", { node: "n1", diskMib: 8 }))).toEqual([
+    "trace MakeDisk",
+    "make-volume",
+    "submit volume-made",
+  ]);
 });
 
 test("the target of a move copies the disk after the VM has ended, and again after an interruption", () => {
@@ -67,10 +78,10 @@ test("the target of a move copies the disk after the VM has ended, and again aft
   expect(moveHere()).toEqual(["copy-volume"]);
   expect(run.pass(1_000)).toEqual(["copy-volume"]);
   run.results.set("copy-volume", { kind: "complete" });
-  expect(run.pass(1_000)).toEqual(["copy-volume", "submit volume-copied"]);
+  expect(run.pass(1_000)).toEqual(["copy-volume", "trace ReceiveDisk", "submit volume-copied"]);
   const { generation } = getVm(run.log.state, "db")!;
   const lines = run.ask({ kind: "vm-switch", name: db, uuid, generation });
-  expect(lines.map((line) => line.replace(/ \d+(?= |$)/, "")).slice(0, running.length)).toEqual([
+  expect(lines.map((line) => line.replace(/ \d+(?= |$)/, "")).slice(1, running.length + 1)).toEqual([
     "trace LaunchVm",
     "launch",
     "trace ReportVm starting",
@@ -82,7 +93,7 @@ test("the target of a move copies the disk after the VM has ended, and again aft
 test("a target that cannot copy the disk reports this at once, or after the source was silent for a minute", () => {
   run.results.set("copy-volume", { kind: "impossible", reason: "the disk is full" });
   expect(moveHere()).toEqual(["copy-volume", "submit volume-copied the disk is full"]);
-  run = new Scenario("n1", volumeLevel);
+  run = new Scenario();
   run.results.set("copy-volume", { kind: "interrupted", reason: "no connection", hasAdvanced: false });
   moveHere();
   run.pass(59_000);
@@ -109,16 +120,20 @@ test("a copy is deleted only when an entry allows it, and an unknown copy is rep
     "submit volume-found",
   ]);
   expect(listCopies(run.log.state)).toMatchObject([{ node: "n1", isOnly: true }]);
-  expect(forget(true)).toEqual(["confirm-volume", "delete-copy", "submit volume-dropped"]);
+  expect(forget(true)).toEqual(["confirm-volume", "trace DeleteDisk", "delete-copy", "submit volume-dropped"]);
   expect(listCopies(run.log.state)).toEqual([]);
 });
 
 test("after the raise of the level workers report their disks", () => {
   run = new Scenario("n1", volumeLevel - 1);
-  run.ask(create("db", { node: "n1", diskMib: 8 }));
+  run.log.accept(create("db", { node: "n1", diskMib: 8 }));
+  run.log.accept(report("db", "running", 1));
   run.log.accept(create("new", { node: "n1", diskMib: 8, start: false }));
   run.results.set("find-volume", false);
-  const lines = run.ask({ kind: "cluster-level", level: volumeLevel });
+  for (let level = volumeLevel; level <= workingLevel; level++) run.log.accept({ kind: "cluster-level", level });
+  const lines = run
+    .restart("db", { kind: "running", name: "db", generation: 1, pid: 1, launchedMs: 0 })
+    .filter((line) => /volume/.test(line));
   expect(lines).toEqual(["find-volume", "find-volume", "submit volume-made", "submit volume-made"]);
   expect(["db", "new"].map((vm) => getVm(run.log.state, vm)?.disk)).toEqual(["made", "absent"]);
 });
@@ -143,9 +158,9 @@ test("the target stops copying when the VM is deleted", () => {
 });
 
 test("a worker neither copies a disk nor deletes its copy for another worker", () => {
-  run = new Scenario("n3", volumeLevel);
+  run = new Scenario("n3");
   expect(moveHere()).toEqual([]);
-  run = new Scenario("n2", volumeLevel);
+  run = new Scenario("n2");
   run.ask(create("db", { node: "n2", diskMib: 8 }));
   run.log.accept({ kind: "volume-found", name: db, uuid, node: "n1" });
   expect(run.ask({ kind: "volume-forget", uuid, node: "n1" })).toEqual([]);

@@ -99,14 +99,10 @@ test("an image in a CD drive is in use", () => {
   log.accept(removal);
 });
 
-test("from level 6 on, a new VM of an image for UEFI keeps its variables", () => {
+test("a new VM of an image for UEFI keeps its variables", () => {
   const firmwareAt = (level: number, image: string) =>
     withKeptVariables(cluster(undefined, level).state, creation({ image })).spec.firmware;
-  expect([firmwareAt(6, "modern"), firmwareAt(6, "cd"), firmwareAt(5, "modern")]).toEqual([
-    "uefi",
-    undefined,
-    undefined,
-  ]);
+  expect([firmwareAt(9, "modern"), firmwareAt(9, "cd")]).toEqual(["uefi", undefined]);
   expect(cluster(undefined, 5).run(creation({ tpm: true }))).toMatchObject({ ok: false });
 });
 

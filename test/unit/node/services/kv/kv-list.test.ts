@@ -42,11 +42,6 @@ const present =
   (kv: ServiceHandlers["kv"]): List =>
   (request) =>
     kv.list(request, { deadlineMs: 60_000 } as CallContext);
-/** The daemon of release 0.1.0, which does not know `after`. */
-const former =
-  (kv: ServiceHandlers["kv"]): List =>
-  (request) =>
-    kv.list({ ...request, after: "" }, { deadlineMs: 60_000 } as CallContext);
 const everything = { prefix: "/list/", consistent: false };
 
 test("5,000 keys are listed with --limit 5000, each once and in order", async () => {
@@ -72,13 +67,6 @@ test("a client without support for pages gets as much as fits into a message, an
     { deadlineMs: 60_000 } as CallContext,
   );
   expect([items?.length, truncated]).toEqual([7, true]);
-});
-
-test("with a daemon without support for pages the listing ends after two requests and says why keys are missing", async () => {
-  const asked: KvListRequest[] = [];
-  const listed = await listKeys(sessionWith(former(daemonWith(3_000, "v")), asked), { ...everything, limit: 2_500 });
-  expect([listed.items.length, listed.truncated, asked.length]).toEqual([1_000, true, 2]);
-  expect(listed.advice).toContain("127.0.0.1:1 runs an older version");
 });
 
 test("the index of the listing is that of its first answer: a watch from there misses nothing", async () => {

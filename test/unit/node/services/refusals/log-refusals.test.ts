@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Command, Envelope } from "../../../../../src/machine/model/commands.ts";
-import { refusalLevel } from "../../../../../src/machine/model/level.ts";
+import { workingLevel } from "../../../../../src/machine/model/level.ts";
 import { clientOfUser } from "../../../../../src/machine/model/access/requester.ts";
 import { eventLimit, eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { oneTimeEnvelope } from "../../../../../src/node/requests/one-time-envelope.ts";
@@ -16,8 +16,8 @@ import { create, MachineLog, name, uuidFor, worker } from "../../../machine/mach
 const origin = { credential: "key:1", source: "192.0.2.7" };
 const foreignStop = { kind: "vm-stop", name: name("ledger"), force: false } as const;
 
-function cluster(level = refusalLevel) {
-  const log = MachineLog.started(level);
+function cluster() {
+  const log = MachineLog.started(workingLevel);
   log.accept(worker("n1"));
   log.accept(create("ledger"));
   log.accept({ kind: "project-create", name: name("shop"), limits: {} });
@@ -70,10 +70,4 @@ test("accepted changes take nothing from the budget, and keep their events beyon
   expect(events(index - 1)[0]).toMatchObject({ index, what: "stop-asked", by: "otto" });
   world.nowMs += entryBudget.refillMs;
   expect([await hasOwnEvent(), await hasOwnEvent()]).toEqual([true, false]);
-});
-
-test("below the level, older nodes get no field that they do not know", async () => {
-  const { askOften, events } = cluster(refusalLevel - 1);
-  await askOften(2 * entryBudget.most, foreignStop);
-  expect(events().filter(({ text }) => text.endsWith("(FORBIDDEN)"))).toHaveLength(2 * entryBudget.most);
 });

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";
 import type { Envelope } from "../../../../../src/machine/model/commands.ts";
-import { refusalLevel } from "../../../../../src/machine/model/level.ts";
+import { workingLevel } from "../../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { ProjectScope } from "../../../../../src/node/services/projects/project-scope.ts";
 import type { User } from "../../../../../src/node/services/refusals/refusal-counts.ts";
@@ -18,7 +18,7 @@ import { create, MachineLog, name, uuidFor, worker } from "../../../machine/mach
 
 const forbidden = new UserError("FORBIDDEN", "it needs operator");
 
-function cluster(level = refusalLevel) {
+function cluster(level = workingLevel) {
   const log = MachineLog.started(level);
   log.accept(worker("n1"));
   log.accept(create("ledger"));
@@ -83,7 +83,7 @@ test("nothing is written for other errors, other callers, what is recorded elsew
   await fail({ error: new UserError("FORBIDDEN", "the log has refused it", { group: "meta" }) });
   for (const caller of [local, stranger, { ...anna, isForwarded: true as const }]) await fail({ caller });
   expect(entries()).toBe(0);
-  const former = cluster(refusalLevel - 1);
+  const former = cluster(workingLevel - 1);
   await former.fail();
   expect(former.entries()).toBe(0);
 });

@@ -3,7 +3,6 @@
 import { expect, test } from "vitest";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
 import { rollbackEffects } from "../../../../../src/node/services/snapshots/snapshot-rollback.ts";
-import { MachineLog } from "../../../machine/machine-log.ts";
 
 const root = { name: "root", port: 0, offsetMib: 0, diskMib: 2 };
 /** `grown` was behind `root`, and is behind `ledger` now. */
@@ -16,12 +15,11 @@ const disks = [
 const vm = { spec: { diskMib: 8, disks } } as unknown as VmRecord;
 
 test.for([
-  ["of release 0.3.0", 7, 3, undefined, ["ledger"]],
-  ["of release 0.3.0 with one disk", 7, 2, undefined, ["grown", "ledger"]],
-  ["of release 0.3.0 with all disks", 7, 5, undefined, []],
-  ["at a level that cannot bring disks back", 4, 2, { layout: { diskMib: 2 } }, ["grown", "ledger"]],
-] as const)("the size of a snapshot %s says which disks are newer", ([, level, mib, description, newerDisks]) => {
+  ["of release 0.3.0", 3, undefined, ["ledger"]],
+  ["of release 0.3.0 with one disk", 2, undefined, ["grown", "ledger"]],
+  ["of release 0.3.0 with all disks", 5, undefined, []],
+] as const)("the size of a snapshot %s says which disks are newer", ([, mib, description, newerDisks]) => {
   const snapshot = { name: "old", createdMs: 0, bytes: mib * 2 ** 20, usedBytes: 0, description };
-  const effects = rollbackEffects(MachineLog.started(level).state, vm, snapshot);
+  const effects = rollbackEffects(vm, snapshot);
   expect(effects).toEqual({ deletedDisks: [], restoredNames: [], newerDisks });
 });

@@ -1,15 +1,16 @@
-/** A rollback is refused if a move to the replica is in the log before it, at every level (row D6). */
+/** A rollback is refused if a move to the replica is in the log before it (row D6). */
 
 import { expect, test } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
+import { workingLevel } from "../../../../../src/machine/model/level.ts";
 import { beginReplacement } from "../../../../../src/node/worker/backups/volume-replacement.ts";
 import { CopyStory, db, uuid } from "../../../machine/decisions/copy-story.ts";
 import { report } from "../../../machine/machine-log.ts";
 
 /** `overtake` runs after the worker has looked at its state, and before its entry. */
-function stopped(level: number, overtake: (story: CopyStory) => void = () => {}) {
-  const story = new CopyStory(level);
+function stopped(overtake: (story: CopyStory) => void = () => {}) {
+  const story = new CopyStory(workingLevel);
   story.log.accept({ kind: "vm-stop", name: db, force: true });
   story.log.accept(report("db", "stopped", 2, { node: "n1" }));
   const lines: object[] = [];
@@ -24,23 +25,23 @@ function stopped(level: number, overtake: (story: CopyStory) => void = () => {})
   return { story, lines, begin: () => beginReplacement(options as never, story.vm, "a snapshot is restored") };
 }
 
-test.each([5, 6, 7])("at level %i, a move that overtakes the rollback makes it fail", async (level) => {
-  const { begin } = stopped(level, ({ log }) => log.accept({ kind: "vm-migrate", name: db, to: "n2" }));
+test("a move that overtakes the rollback makes it fail", async () => {
+  const { begin } = stopped(({ log }) => log.accept({ kind: "vm-migrate", name: db, to: "n2" }));
   await expect(begin()).rejects.toThrow("VM db moves, or was moved or deleted meanwhile, so its disk is not replaced");
 });
 
-test.each([5, 6, 7])("at level %i, a later move cannot take the former content from the copy", async (level) => {
-  const { story, lines, begin } = stopped(level);
+test("a later move cannot take the former content from the copy", async () => {
+  const { story, lines, begin } = stopped();
   const announce = await begin();
   const since = story.log.index;
   expect(story.copies).toEqual(["n2 behind"]);
   story.log.accept({ kind: "vm-migrate", name: db, to: "n2" });
   announce();
-  expect(lines).toEqual(level < 7 ? [] : [{ event: "ReplaceDisk", vm: "db", uuid, since }]);
+  expect(lines).toEqual([{ event: "ReplaceDisk", vm: "db", uuid, since }]);
 });
 
 test("a disk that an operator has given up meanwhile is not replaced", async () => {
-  const { story, lines, begin } = stopped(7);
+  const { story, lines, begin } = stopped();
   const announce = await begin();
   story.lose("n1");
   story.log.accept(story.giveUp());
