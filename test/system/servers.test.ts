@@ -82,9 +82,8 @@ step.skipIf(!hasPc)("a forbidden swtpm and old certificates for Secure Boot are 
   writeFileSync(template, readFileSync(template, "latin1").replaceAll("CA 2023", "CA 2011"), "latin1");
   mkdirSync(machine.path("/etc/apparmor.d"), { recursive: true });
   writeFileSync(machine.path("/etc/apparmor.d/usr.bin.swtpm"), "");
-  const { stderr } = succeeded(init());
-  expect(stderr).toMatch(/warning: the Secure Boot template .* lacks Microsoft UEFI CA 2023.*--firmware uefi/);
-  expect(stderr).not.toContain("AppArmor");
+  // Only a VM that uses Secure Boot is warned of the certificates.
+  expect(succeeded(init()).stderr).not.toMatch(/Secure Boot|AppArmor/);
 
   // The kernel of the tests may have no AppArmor. As another user, the real swtpm gets the same error.
   machine.do("mv", "/usr/bin/swtpm", "/usr/bin/swtpm.real");
