@@ -111,7 +111,9 @@ export class DataReader {
     const [own = "", ...ofProgram] = line.split(" -- ");
     const args = [...own.split(" "), "--json", ...ofProgram.flatMap((words) => ["--", ...words.split(" ")])];
     const options = { ...this.#program, directory: join(this.directory, "files"), environment };
-    const { json, stdout } = succeeded(await blixard(args, options));
+    // A process for each question would take most of the time. Only a command that names a file needs the folder.
+    const isHere = node !== undefined && this.#program.program === undefined && !line.includes(".");
+    const { json, stdout } = succeeded(await (isHere ? node.cli(args) : blixard(args, options)));
     if (args[0] !== "events") return json;
     return stdout
       .trimEnd()
