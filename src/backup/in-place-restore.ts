@@ -11,7 +11,7 @@ import type { VmArchive } from "./vm-archive.ts";
 import { sendPieces } from "./piece-sending.ts";
 import { savedRanges, savedVolume } from "./saved-volume.ts";
 
-/** An older worker answers only when it has synced the last pieces, and has written up to three entries. */
+/** A worker may sync the last pieces, and write up to three entries, before it answers. */
 const replaceMs = 60_000;
 
 /** Returns the present name of the VM of an archive. */

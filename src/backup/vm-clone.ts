@@ -51,11 +51,6 @@ export async function cloneVm(
   const { vm, name, from, snapshot = "", node, storage, publish, runsUserData, start } = options;
   const source = { name: vm, node: from, snapshot, expectedUuid: options.expectedUuid };
   for await (const view of daemon.stream((client, options) => client.vm.holdDisk(source, options))) {
-    // An older daemon ignores `snapshot`, and returns a point-in-time view of the current disk.
-    if (snapshot !== "" && view.snapshot === "")
-      throw new UserError("NOT_IMPLEMENTED", "a daemon is too old to clone a snapshot", {
-        next: "Upgrade this daemon, and that of the worker with the snapshot.",
-      });
     const { cloudInit, ...others } = JSON.parse(view.spec) as VmSpec;
     const same = {
       ...others,

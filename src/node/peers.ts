@@ -37,7 +37,7 @@ export interface VmHere {
   readonly doing: string;
   /** The worker has data that the VM has written. Absent: not known. */
   readonly hasData?: boolean;
-  /** What the worker has just found in the file of a VM that has other copies. Release 0.5.0 does not say. */
+  /** What the worker has just found in the file of a VM that has other copies. */
   readonly ownFile?: OwnFile;
   /** The stamp of that file. Release 0.6.0 does not say. */
   readonly ownStamp?: Stamp;

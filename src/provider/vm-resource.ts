@@ -31,7 +31,7 @@ import { compare, findVm, requireVm, vmNamed } from "./vm-lookup.ts";
 import { protectionOf, reviewRemoval, reviewVm } from "./vm-review.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 import { stopWaitMs } from "../client/vms/stop-time.ts";
-import { stopWarnings } from "../cli/work/vms/stop-grace.ts";
+import { killWarnings } from "../client/vms/stop-time.ts";
 
 export const vmResource: Resource = {
   description: "A VM. Its attributes are the flags of `blixard vm create`.",
@@ -130,7 +130,7 @@ async function update(operation: Operation, planned: Values, prior: Values, conf
   if (name !== newName || (changed.includes("start") && !flags.start)) {
     const stopped = await operation.write((client, id, options) => client.vm.stop({ request: id, name }, options));
     if (view.desired !== "stopped" || view.observed === "stopping") {
-      const warnings = stopWarnings(stopped, await waitFor(name, "stopped", stopped));
+      const warnings = killWarnings([(await waitFor(name, "stopped", stopped)).vm], stopped.index);
       for (const warning of warnings) operation.warn(`The guest of VM ${name} was killed; raise stop_timeout`, warning);
     }
   }

@@ -21,9 +21,9 @@ export async function withDefaultSpace(daemon: DaemonSession, pools: readonly Po
       .once((client, options) => client.cluster.nodeStatus({ nodeId, withUse: true }, options), answerMs)
       .catch(fallBack(null, "UserError"));
     if (status?.nodeId !== nodeId || status.use === null) return;
-    const { diskBytes, freeDiskBytes, usedDiskBytes } = status.use;
-    // As in other pools, the total lacks the blocks that are reserved for root. An older daemon does not tell them.
-    const totalBytes = usedDiskBytes === null ? diskBytes : usedDiskBytes + freeDiskBytes;
+    const { freeDiskBytes, usedDiskBytes } = status.use;
+    // As in other pools, the total lacks the blocks that are reserved for root.
+    const totalBytes = (usedDiskBytes ?? 0) + freeDiskBytes;
     all[index] = { ...pool, totalMib: Math.floor(totalBytes / mib), freeMib: Math.floor(freeDiskBytes / mib) };
   });
   return all;

@@ -54,7 +54,6 @@ export function expiryWarnings(
 /** Warns if no node can sign: after `rotate-ca`, the leader may be lost before other voters have the seal key. */
 export function signingWarnings(nodes: readonly ReachedNode[]): readonly string[] {
   const answers = nodes.flatMap(({ status }) => (status === null ? [] : [status.canSign]));
-  // Older releases do not say whether they can.
   if (answers.length === 0 || answers.some((canSign) => canSign !== false)) return [];
   return [
     answers.length === nodes.length

@@ -13,7 +13,6 @@ export async function checkFreeze(
   guest: ObservedGuest,
 ): Promise<Finding> {
   const { workers, onLeaseLoss } = await daemon.read((client, options) => client.cluster.getFailover({}, options));
-  if (onLeaseLoss === "") return skipped("the cluster is below level 9");
   const { leaseMs = 0 } = workers.find(({ name }) => name === worker.name) ?? {};
   if (leaseMs > stepMs) return skipped(`it would take a whole lease of ${formatDuration(leaseMs)}`);
   await daemon.read((client, options) =>

@@ -38,7 +38,7 @@ export function withWaiting(all: readonly NotInForce[], nextStart: readonly stri
   return items.toSorted((one, other) => nextStart.indexOf(one.setting) - nextStart.indexOf(other.setting));
 }
 
-/** Returns the settings that wait for the next start. Older daemons name only CPUs, memory and disk. */
+/** Returns the settings that wait for the next start. A disk may also wait for its worker. */
 export function waitingIn({ nextStart, cpusWait, memoryWaits, diskWaitsFor }: VmSetResponse): readonly string[] {
   const sizes = [cpusWait ? "cpus" : "", memoryWaits ? "memory" : "", diskWaitsFor === "" ? "" : "disk"];
   return [...new Set([...sizes, ...nextStart])].filter((setting) => setting !== "");

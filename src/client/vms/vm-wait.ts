@@ -142,7 +142,7 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
  * `change` is the response to the migration request.
  */
 export async function awaitColdMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
-  // A daemon of an earlier release does not say that a VM moves. Such a VM stops only in order to start again.
+  // A VM that has changed its worker at once may still have to start there.
   const isUnderWay = change.vm?.desired === "running" || change.vm?.observed === "stopping";
   if (!isMoving(change) && !isUnderWay) return change;
   const moved = isMoving(change)

@@ -2,7 +2,8 @@ import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { notifyIfUnchanged, waitForVm } from "../../client/vms/vm-wait.ts";
-import { graceNotes, stopWarnings } from "../../cli/work/vms/stop-grace.ts";
+import { graceNotes } from "../../cli/work/vms/stop-grace.ts";
+import { killWarnings } from "../../client/vms/stop-time.ts";
 
 export default class VmStop extends DaemonCommand {
   static override summary = "Stop a VM: ask the guest to shut down, and end it by force after the grace period.";
@@ -26,7 +27,7 @@ export default class VmStop extends DaemonCommand {
     const isUnchanged = notifyIfUnchanged(daemon, name, changed);
     if (!wait) return this.print(flags, vmChanged(name, isUnchanged ? "is stopped" : "will stop", changed));
     const seen = await waitForVm(daemon, name, "stopped", changed);
-    const notes = graceNotes(force ? [] : stopWarnings(changed, seen), graceMs);
+    const notes = graceNotes(force ? [] : killWarnings([seen.vm], changed.index), graceMs);
     await this.print(flags, { ...vmChanged(name, isUnchanged ? "is stopped" : "stopped", seen), notes });
   }
 }

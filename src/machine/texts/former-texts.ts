@@ -130,9 +130,6 @@ export function subjectValue(subject: string, kind: keyof typeof subjects): stri
   return subjects[kind].exec(subject)?.[1];
 }
 
-/** Former daemons name their accelerator only in the detail of a driver. */
-export const reportsEmulation = (detail: string): boolean => detail.endsWith(" tcg");
-
 /** Puts a title before any message that does not begin with it. */
 export const titled = (title: string, message: string): string =>
   message.startsWith(title) ? message : `${title}: ${message}`;

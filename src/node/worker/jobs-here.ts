@@ -1,4 +1,4 @@
-/** What the worker of a VM says about its jobs. Workers of earlier releases say nothing. */
+/** What the worker of a VM says about its jobs. */
 
 import type { MoveObstacle } from "../../machine/decisions/migrations/planned-move.ts";
 import type { JobStatus } from "../../shell/executor.ts";

@@ -33,7 +33,7 @@ export interface Listing extends Reading {
 
 export interface GroupPage extends KvPage {
   readonly freshness: Init<Freshness>;
-  /** Absent in a cluster without shards, and in the answers of older daemons. */
+  /** Absent in a cluster without shards. */
   readonly finished?: FinishedBatches | undefined;
 }
 

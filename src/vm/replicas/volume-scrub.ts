@@ -25,7 +25,7 @@ export interface Scrub {
   readonly link: Pick<VmLink, "amongDisks" | "whilePaused">;
   /** Returns the hashes of these chunks of the copy. With `isUrgent`, the guest waits for the answer. */
   readonly hashesOfCopy: (chunkIndexes: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
-  /** Lists the data of the copy from chunk `first` on. A worker of an earlier release answers with `until` 0. */
+  /** Lists the data of the copy from chunk `first` on. */
   readonly dataOfCopy: (first: number) => Promise<DataList>;
   /** Returns the disks that the VM has by the latest entry of the log. */
   readonly latestLayout: () => Promise<Volume>;

@@ -9,7 +9,6 @@ import type { PoolPart, PoolRow, StoredRow } from "../storage-data.ts";
 
 const byName = (one: string, other: string): number => one.localeCompare(other, "en", { numeric: true });
 
-/** An older daemon names only pools in Ceph. */
 export const poolOfVolume = ({ pool, sharedPool }: VolumeView): string => sharedPool || pool || "default";
 
 export function poolRows(pools: readonly PoolView[], volumes: readonly VolumeView[]): readonly PoolRow[] {

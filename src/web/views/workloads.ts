@@ -163,7 +163,7 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
   const observed = restingState(view);
   const word = kind === "task" ? (details.state ?? observed) : observed;
   const group = groupOf(word);
-  const troubles = kind === "task" ? [] : troublesOf(view, details);
+  const troubles = kind === "task" ? [] : troublesOf(view);
   const [trouble] = troubles;
   const state = withTrouble(usualState(word, group, view, details), trouble);
   const reachedAt = [

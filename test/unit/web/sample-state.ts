@@ -1,5 +1,7 @@
 /** A cluster of three workers, as the server of the page knows it. */
 
+import { findingsBy, troublesFrom } from "../../../src/machine/model/troubles/trouble.ts";
+import { vmTroubleTable } from "../../../src/machine/model/troubles/vm-troubles.ts";
 import {
   type ClusterEvent,
   type NodeStatusResponse,
@@ -21,7 +23,15 @@ export const settings = { isReadOnly: false, context: null, commandFlags: [] };
 
 export function vmOf(name: string, fields: Partial<VmView> = {}, details = {}): VmView {
   const usual = { ownerId: "n1", ownerName: "n1", desired: "running", observed: "running", cpus: 1, memoryMib: 1024 };
-  return { ...decode(readVmView, nothing), name, ...usual, details: JSON.stringify(details), ...fields };
+  return withTroubles({ ...decode(readVmView, nothing), name, ...usual, details: JSON.stringify(details), ...fields });
+}
+
+/** Unless the view has troubles, adds those that a daemon finds in its state and details. */
+export function withTroubles(vm: VmView): VmView {
+  const { troubles = [], observed, desired, failure, failurePhrase, details } = vm;
+  const facts = { ...JSON.parse(details || "{}"), observed, desired, failure, failurePhrase };
+  const found = troublesFrom(vmTroubleTable, findingsBy(vmTroubleTable, facts));
+  return troubles.length > 0 ? vm : { ...vm, troubles: found.map((trouble) => ({ reasonPhrase: "", ...trouble })) };
 }
 
 export const eventOf = (fields: Partial<ClusterEvent>): ClusterEvent => ({

@@ -6,7 +6,7 @@ import type { Answer } from "../../terminal/answer.ts";
 import { checkText } from "../check-view.ts";
 import { groupJson, leaderText } from "./cluster-view.ts";
 import { unlessHidden, withHiddenAsNull } from "../hidden-fields.ts";
-import { driverWithoutKvm, kvmFields } from "./kvm-view.ts";
+import { kvmFields } from "./kvm-view.ts";
 import { formatDuration } from "../../../client/values/duration.ts";
 import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "../listing.ts";
 import { formatBytes } from "../../../client/values/size.ts";
@@ -29,7 +29,7 @@ export function nodeStatus(status: NodeStatusResponse): Answer {
       nextLevel: nextLevel || null,
       clusterId: clusterId || null,
       groups: groups.map(groupJson),
-      drivers: status.drivers.map((driver) => ({ ...driver, withoutKvm: driverWithoutKvm(driver) })),
+      drivers: status.drivers,
     }),
     text: (paint) => renderFields(withTroubles(fieldsOf(status), "address", status.troubles), paint),
   };
@@ -184,6 +184,6 @@ function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell]
       ({ name, available, detail }) =>
         [`driver ${name}`, `${available ? "available" : "not available"}${detail && `: ${detail}`}`] as const,
     ),
-    ...status.drivers.flatMap((driver) => kvmFields(driverWithoutKvm(driver))),
+    ...status.drivers.flatMap((driver) => kvmFields(driver.withoutKvm)),
   ];
 }

@@ -11,7 +11,7 @@ import type {
 import type { Answer } from "../../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { unlessHidden, withHiddenAsNull } from "../hidden-fields.ts";
-import { kvmNotes, workerWithoutKvm } from "./kvm-view.ts";
+import { kvmNotes } from "./kvm-view.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "../listing.ts";
 import { renderCapacityTaken } from "../vms/reservation-view.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
@@ -96,9 +96,7 @@ export function workerStatus(node: string, response: WorkerListResponse, taken: 
   };
 }
 
-export function workerRegistered(response: WorkerResponse): Answer {
-  const { worker, index } = response;
-  const withoutKvm = workerWithoutKvm(response);
+export function workerRegistered({ worker, index, withoutKvm }: WorkerResponse): Answer {
   if (worker === null) return { json: { worker: null, index, withoutKvm }, text: () => `registered, index ${index}` };
   return {
     json: { worker: workerJson(worker), index, withoutKvm },

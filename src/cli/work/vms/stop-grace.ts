@@ -1,24 +1,13 @@
 /** What commands say about a guest that was killed during its shutdown, or will be. */
 
 import type { ImageManifest } from "../../../machine/model/vms/image-record.ts";
-import type { VmResponse, VmView } from "../../../transport/messages.generated.ts";
+import type { VmView } from "../../../transport/messages.generated.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
-import { exitText } from "../../../client/vms/vm-details.ts";
 import { importedImages } from "../../../client/disks/imported-images.ts";
 import { listWorkloads } from "../../../client/vms/workload-list.ts";
-import { detailsOf, killWarnings } from "../../../client/vms/stop-time.ts";
+import { detailsOf } from "../../../client/vms/stop-time.ts";
 
 const mostNamed = 10;
-
-/** Returns warnings if a stop has killed the guest. Below level 7, only the exit of the process shows a kill. */
-export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly string[] {
-  const recorded = killWarnings([vm], change.index);
-  const isKilled = change.vm?.observed === "stopping" && exitText(vm?.exit ?? "")?.startsWith("host-kill") === true;
-  if (recorded.length > 0 || !isKilled) return recorded;
-  return [
-    `warning: VM ${vm?.name}: its guest was killed before it had shut down; --grace or the setting --stop-timeout gives it more time`,
-  ];
-}
 
 /** Adds a note to the warnings about a kill if `--grace` has overridden the stop timeout. */
 export function graceNotes(warnings: readonly string[], graceMs: number): readonly string[] {

@@ -2,7 +2,7 @@
  * Removes the names of foreign workloads from the answers and refusals that a user of projects gets. The state of the
  * user's own VM can name them: a port is taken by one, or the VM was preempted by one.
  *
- * A phrase loses these values, and its text is made anew. Former daemons send only texts, so `former-texts.ts` also
+ * A phrase loses these values, and its text is made anew. Older entries have only texts, so `former-texts.ts` also
  * searches each text for their wordings.
  */
 

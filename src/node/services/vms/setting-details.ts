@@ -17,7 +17,7 @@ export interface SettingDetails extends Partial<Omit<VmSpec, (typeof elsewhere)[
   readonly hiddenSettings?: readonly SettingName[] | undefined;
   /** What the VM gets at its next start. It never has `cloudInit`, which may contain secrets. */
   readonly nextStart?: (Pick<VmSpec, "cpus" | "memoryMib"> & SpecPatch) | undefined;
-  /** The value of `start` in a file of `apply` that changes nothing; see `isStarted`. Older daemons send none. */
+  /** The value of `start` in a file of `apply` that changes nothing; see `isStarted`. */
   readonly start?: boolean | null;
 }
 

@@ -51,6 +51,6 @@ async function askOwner(options: Options, uuid: string): Promise<OwnFileFinding 
   if (hasData === undefined || isChecking === true || hasMoved) return undefined;
   if (ownFile !== undefined) return { ownFile, stamp: ownStamp };
   if (!hasData) return { ownFile: "damaged" };
-  // Release 0.5.0 says only whether the file exists. So does a later one that has not applied the copy's row yet.
+  // A worker that has not applied the copy's row yet says only whether the file exists.
   return levelOf(options.machine()) < argumentTraceLevel ? { ownFile: "sound" } : undefined;
 }

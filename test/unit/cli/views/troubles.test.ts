@@ -77,7 +77,7 @@ test("the manual lists every kind with its severity", () => {
   expect(listed).toEqual(rows.map(([kind, { severity }]) => `${kind} ${severity}`));
 });
 
-test("health names ten unhealthy VMs and counts the rest, also for a daemon that sends no troubles", () => {
+test("health names ten unhealthy VMs and counts the rest", () => {
   const vms = Array.from({ length: 25 }, (_, at) => vmOf(`v${at}`, {}, { health: "unhealthy", healthDetail: "why" }));
   const warnings = warningsAbout([vmOf("fine"), ...vms]);
   expect(warnings).toHaveLength(11);

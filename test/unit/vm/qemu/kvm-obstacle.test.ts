@@ -64,15 +64,14 @@ function answersFor(driver: Omit<DriverStatus, "name">) {
   return { json: [shown.json, registered.json], texts: [shown.text(plain), registered.notes?.join("\n")] };
 }
 
-test.each([
-  ["gives a reason", deviceObstacle("/dev/kvm", "ENOENT", ""), "no-device", /\/dev\/kvm is missing\n.*modprobe/],
-  ["is too old for that", null, "unknown", /too old to say why\n.*Check that/],
-])("both commands warn of slow guests if the daemon %s", (_title, withoutKvm, code, reason) => {
+test("both commands warn of slow guests, with the reason of the daemon", () => {
+  const withoutKvm = deviceObstacle("/dev/kvm", "ENOENT", "");
+  const code = "no-device";
   const { json, texts } = answersFor({ available: true, detail: "7.2.22 tcg", withoutKvm });
   expect(json).toMatchObject([{ drivers: [{ detail: "7.2.22 tcg", withoutKvm: { code } }] }, { withoutKvm: { code } }]);
   for (const text of texts) {
     expect(text).toContain("many times slower");
-    expect(text).toMatch(reason);
+    expect(text).toMatch(/\/dev\/kvm is missing\n.*modprobe/);
   }
 });
 

@@ -17,11 +17,12 @@ import type {
   VmView,
   WorkerListResponse,
 } from "../../../../../src/transport/messages.generated.ts";
+import { withTroubles } from "../../../web/sample-state.ts";
 
 const parseColumns = (text: string) => columnsOf(vmListing, text);
 const parseFilter = (text: string) => filterOf(vmListing, text);
 const view = (name: string, part: Partial<VmView> = {}): VmView =>
-  ({
+  withTroubles({
     name,
     observed: "running",
     desired: "running",
@@ -35,7 +36,7 @@ const view = (name: string, part: Partial<VmView> = {}): VmView =>
     exit: "",
     failure: "",
     ...part,
-  }) as VmView;
+  } as VmView);
 const response = {
   vms: [
     view("web"),
