@@ -174,7 +174,7 @@ describe.skipIf(missing !== undefined)("a cluster of an older release", () => {
     await cluster.workersAreHealthy();
   });
 
-  test("has copies of unknown order: the operator chooses, and a move keeps the one that it replaces", async () => {
+  test("has started a VM from one of two copies of unknown order: a move keeps the other one as a snapshot", async () => {
     const cluster = await run.cluster(3, { ...steadyLeader, program: await buildOf(level6Commit) });
     const [n1, , n3] = cluster.nodes as [TestNode, TestNode, TestNode];
     await cluster.work();
@@ -184,14 +184,14 @@ describe.skipIf(missing !== undefined)("a cluster of an older release", () => {
       writeFileSync(join(dataDir, "vms", uuid, "disk.raw"), name, { flag: "r+" });
     }
     await give(n1, "vm stop db --wait");
-    await replaceAll(cluster, steadyLeader);
-    await allAt(cluster, workingLevel);
     await n3.stop();
     await eventually(() => give(n1, "worker drain n3 --dead --assert off --yes"), 120_000, "n3 is off");
+    expect((await give(n1, "vm start db --accept-data-loss --wait")).vm.ownerName).toBe("n2");
+    await give(n1, "vm stop db --wait");
+    await n3.start();
+    await replaceAll(cluster, steadyLeader);
+    await allAt(cluster, workingLevel);
 
-    const start = "vm start db --accept-data-loss";
-    expect((await n1.cli(wordsOf(start))).stderr).toMatch(/not known which copy .* there are copies on n1, n2/);
-    await give(n1, `${start} --from n2 --wait`);
     await give(n1, "vm migrate db --to n1 --wait");
     const directory = join(n1.dataDir, "vms", uuid);
     const [kept = ""] = readdirSync(join(directory, "snapshots")).filter((name) => !name.endsWith(".json"));
