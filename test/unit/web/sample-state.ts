@@ -31,7 +31,7 @@ export function withTroubles(vm: VmView): VmView {
   const { troubles = [], observed, desired, failure, failurePhrase, details } = vm;
   const facts = { ...JSON.parse(details || "{}"), observed, desired, failure, failurePhrase };
   const found = troublesFrom(vmTroubleTable, findingsBy(vmTroubleTable, facts));
-  return troubles.length > 0 ? vm : { ...vm, troubles: found.map((trouble) => ({ reasonPhrase: "", ...trouble })) };
+  return troubles.length > 0 ? vm : { ...vm, troubles: found as VmView["troubles"] };
 }
 
 export const eventOf = (fields: Partial<ClusterEvent>): ClusterEvent => ({
