@@ -1,7 +1,6 @@
 /**
- * Former programs keep their meaning. Recorded requests and commands go to daemons of `7f81afda`, `8652f09e`,
- * `31489f4a`, `7072aec3` and the present release, and must have the same effects there.
- * `former-calls.test.ts` compares only the form of answers.
+ * Former programs keep their meaning. Recorded requests and commands go to daemons of 0.6.0 and of the present
+ * release, and must have the same effects there. `former-calls.test.ts` compares only the form of answers.
  */
 
 import { randomUUID } from "node:crypto";

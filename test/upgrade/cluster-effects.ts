@@ -1,4 +1,4 @@
-/** Reads the effect of a change through the API of `7f81afda`, without ids, times and whatever a worker does later. */
+/** Reads the effect of a change through the API of 0.6.0, without ids, times and whatever a worker does later. */
 
 import type { FormerClient } from "../system/former-client.ts";
 import type { Json } from "../system/program.ts";
@@ -25,7 +25,10 @@ const topics = {
     return { ...only(worker, "cpus", "memoryMib", "labels"), admin, diskMib };
   },
   key: async (ask: Ask, name: string) => only((await ask("Kv.Get", { key: `/${name}` })).item, "value", "version"),
-  project: async (ask: Ask, name: string) => named((await ask("Cluster.ListProjects")).projects, name),
+  async project(ask: Ask, name: string) {
+    const project = named((await ask("Cluster.ListProjects")).projects, name);
+    return project && { ...project, id: undefined, createdMs: undefined };
+  },
   network: async (ask: Ask, name: string) => named((await ask("Cluster.ListNetworks")).networks, name)?.settings,
   async schedules(ask: Ask) {
     const { schedules = [] } = await ask("Cluster.ListBackups");

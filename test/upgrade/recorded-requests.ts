@@ -245,6 +245,10 @@ export const notReplayed: Readonly<Record<string, readonly string[]>> = {
   ],
   "starts long work, or needs its result": [
     "Cluster.AcknowledgeViolation",
+    "Cluster.BeginShutdown",
+    "Cluster.BeginStartup",
+    "Cluster.BeginValidation",
+    "Cluster.EndValidation",
     "Cluster.RecordCheckpoint",
     "Cluster.ReportViolation",
     "Cluster.RestoreBackup",
@@ -256,6 +260,7 @@ export const notReplayed: Readonly<Record<string, readonly string[]>> = {
     "Image.Remove",
     "Vm.CreateWithDisk",
   ],
+  "needs a damaged disk, or one of a former worker": ["Vm.AcknowledgeDamage", "Vm.ImportVolume", "Vm.SalvageDisk"],
   "has the request of a call that is replayed": [
     "Service.Remove",
     "Service.Restart",
