@@ -84,7 +84,7 @@ test.skipIf(former.missing !== undefined)(
     n1.launchOptions = { program };
     n1.launch();
     expect((await within(n1.ended, 60_000, "the former program refuses the data")).status).toBe(6);
-    expect(n1.log).toMatch(/has format \d+; this program knows 11/);
+    expect(n1.log).toMatch(/has format \d+; this program knows 3 to 11/);
     n1.launchOptions = newer("1h");
     await n1.start();
     await cluster.converged();
