@@ -293,11 +293,17 @@ export function missingAnswers(answers: Answers): readonly string[] {
   return differences(former, answers);
 }
 
-/** Compares only the commands in `answers`. */
+/** A guest has a reason for a kill only while it starts, and samples only after some seconds. */
+const momentary = [".killReason", ".vm.killReason", ".points[]"];
+
+/** Compares only the commands in `answers`, and momentary fields only if they are there. */
 export function differences(former: Answers, answers: Answers): readonly string[] {
-  return Object.entries(answers).flatMap(([id, fields]) =>
-    missingFields(former[id] ?? {}, fields).map((text) => `${id}: ${text}`),
-  );
+  return Object.entries(answers).flatMap(([id, fields]) => {
+    const absent = momentary.filter((path) => fields[path] === undefined);
+    return missingFields(former[id] ?? {}, fields)
+      .filter((text) => !absent.some((path) => text.startsWith(path)))
+      .map((text) => `${id}: ${text}`);
+  });
 }
 
 /** Exit status of a command that was run during an election, which may happen on a busy machine. It had no effect. */

@@ -71,7 +71,9 @@ test.skipIf(isSkipped)(`commands of 0.6.0 work with present daemons${reason}`, a
   const refusing = ["cluster:restore", "trace:show"];
   const answers = await answersOf("former-commands", { commands: former, without: [...withoutDaemon, ...refusing] });
   expect(idsIn(answers)).toEqual(idsIn(formerCommands).filter((id) => !refusing.includes(id)));
-  expect(missingAnswers(answers)).toEqual([]);
+  // For the same reason, the last check of `cluster validate` counts no steps.
+  const missed = missingAnswers(answers).filter((text) => !text.startsWith("cluster:validate: .checks[].figures"));
+  expect(missed).toEqual([]);
 });
 
 test.skipIf(isSkipped)(`present commands work with daemons of 0.6.0${reason}`, async () => {
