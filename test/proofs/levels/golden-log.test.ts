@@ -123,7 +123,8 @@ test("the data of former versions has less than 200 kB up to level 6, and less t
       .map((name) => `${directory}/${name}`),
   );
   const bytes = files.reduce((sum, path) => sum + statSync(path).size, 0);
-  const later = [7, 8, 9].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
+  const logs = [7, 8, 9].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
+  const later = [...logs, statSync(`${directories[1]}/7072aec3-answers.json.br`).size];
   expect(later.reduce((rest, size) => rest - size, bytes)).toBeLessThan(200_000);
   expect(Math.max(...later)).toBeLessThan(20_000);
 });
