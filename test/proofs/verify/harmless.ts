@@ -202,6 +202,11 @@ export const reasons: Readonly<Record<string, string>> = {
     "field ObserveGuest.uuid",
     "field ObserveLink.uuid",
   ),
+  ...because(
+    "cannot be seen: only the driver knows why it has paused the guest, and a pause only forbids later lines",
+    "omit ObserveGuest.pauses",
+    "omit ObserveGuest.pauses[]",
+  ),
   "field ObserveGuest.status": "the guest stands still in this state, too, and it may stop at any time",
   ...because(
     "cannot be seen: only the owner has read the stamp, and the file is still as new as the log has it",
