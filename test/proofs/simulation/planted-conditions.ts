@@ -5,6 +5,7 @@
 
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
 import type { RaftOptions } from "../../../src/raft/state.ts";
+import type { Command } from "../../../src/machine/model/commands.ts";
 import { levelOf, workingLevel } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
@@ -148,23 +149,26 @@ function writeBatches({ world }: SimulationParts): void {
   }
 }
 
-/** Sends commands with a field that no level supports yet. */
-function newCommands({ world }: SimulationParts): void {
+/** Sends a command to the leader every 100 ms. */
+function sendEach({ world }: SimulationParts, commandOf: (at: number) => Command): void {
   for (let at = 1; at < 80; at += 1) {
     world.scheduler.after(at * 100, () => {
-      const token = {
-        kind: "token-create",
-        tokenId: `token-${at}`,
-        sha256: "0".repeat(64),
-        name: "n99" as Name,
-        ttlMs: 60_000,
-        uses: 2,
-      } as const;
-      const envelope = { client: "tokens", sequence: at, acknowledged: Math.max(1, at - 16), command: token } as const;
+      const envelope = { client: "tokens", sequence: at, acknowledged: Math.max(1, at - 16), command: commandOf(at) };
       const leader = leaderOf(world);
       leader?.enter(() => leader.ask({ kind: "submit", envelope }, () => {}));
     });
   }
+}
+
+/** Sends commands with a field that no level supports yet. */
+function newCommands(parts: SimulationParts): void {
+  const token = { kind: "token-create", sha256: "0".repeat(64), name: "n99" as Name, ttlMs: 60_000, uses: 2 } as const;
+  sendEach(parts, (at) => ({ ...token, tokenId: `token-${at}` }));
+}
+
+/** Sends commands of the newest level. */
+function newestCommands(parts: SimulationParts): void {
+  sendEach(parts, () => ({ kind: "guest-access", enforces: true }));
 }
 
 /** Tries to return to the old program on all nodes when the first node has reached the new level. */
@@ -234,6 +238,7 @@ const scripts = {
   oldIdTriesAgain: rejoinWithOldId,
   writeBatches,
   newCommands,
+  newestCommands,
   goBackOnceRaised,
   takenForGone: reportLeaderOff,
 } as const;
@@ -439,7 +444,7 @@ const special: Readonly<Record<string, Partial<Conditions>>> = {
   "lease-kept-after-a-transfer": { ...leases, script: "handOnAndOn" },
   "lease-counted-from-the-answer": leases,
   "lease-not-shortened-by-drift": leases,
-  "level-read-from-program": upgrade,
+  "level-read-from-program": { ...upgrade, script: "newestCommands" },
   "level-raised-without-a-fence": { ...upgrade, script: "goBackOnceRaised" },
   "removed-nodes-counted-before-a-raise": { ...upgrade, faults: ["churn"] },
   "new-command-at-the-old-level": { ...upgrade, script: "newCommands" },

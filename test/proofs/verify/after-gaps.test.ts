@@ -14,14 +14,20 @@ import { RunWithGap, type Story } from "./run-with-gap.ts";
 const [n1 = "", n2 = "", n3 = ""] = [1, 2, 3].map((number) => `00000000-0000-4000-8000-00000000000${number}`);
 const web = { vm: "web", uuid: "uuid-of-web" };
 const clocks = { localMs: 1_000_000, heardMs: 1_000_000 };
-const {
-  requests,
-  refusals,
-  recovery,
-  "long-lease": failover,
-  "live-migrations": moves,
-  "ceph-writers": ceph,
-} = stories;
+const { requests, refusals, recovery, "live-migrations": moves, "ceph-writers": ceph } = stories;
+
+const failover: Story = {
+  *steps(it) {
+    yield* it.start();
+    yield 500;
+    const repair = it.isolate(it.owner);
+    yield* it.untilVm(({ owner, observed }) => owner !== it.owner.id && observed === "running");
+    repair();
+    yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
+    yield 500;
+  },
+  options: { raft: { keepEntries: 2 } },
+};
 
 type Edit = (run: RunWithGap) => unknown;
 type Lie = readonly [what: string, rejected: string, story: Story, edit: Edit];
