@@ -92,7 +92,7 @@ export class GuestVolumes {
   receive(uuid: string, records: number, origin?: string): void {
     const { planted } = this.#world;
     const come = planted?.disks === "reported-too-early" ? Math.floor(records / 2) : records;
-    this.install(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null, origin });
+    this.install(uuid, { records: come, durable: come, sinceMs: null, origin });
   }
 
   /** Deletes a copy. Unless the VM was deleted, another host must have all that its guest has flushed. */

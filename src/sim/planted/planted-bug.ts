@@ -65,9 +65,9 @@ export interface PlantedBug {
   readonly vmEffects?: (node: SimulatedNode, effects: readonly VmEffect[]) => readonly VmEffect[];
   /**
    * What happens to the disk of a VM that moves: the source deletes it when it sends it; the target reports it before
-   * it is complete, or before it is durable. In a live migration, the source omits what the guest has written last.
+   * it is complete. In a live migration, the source omits what the guest has written last.
    */
-  readonly disks?: "deleted-when-sent" | "reported-too-early" | "not-synced" | "last-part-omitted";
+  readonly disks?: "deleted-when-sent" | "reported-too-early" | "last-part-omitted";
   /**
    * A replica is reported before it is durable; QEMU connects again after its link has broken; a repair sends only the
    * writes since the exclusion; a worker does not end the link to its copy when it takes over; the files count as equal

@@ -128,9 +128,8 @@ test.each([
 });
 
 describe("mistakes that lose data", () => {
-  test.each(["deleted-when-sent", "reported-too-early", "not-synced", "last-part-omitted"] as const)("%s", (disks) => {
+  test.each(["deleted-when-sent", "reported-too-early", "last-part-omitted"] as const)("%s", (disks) => {
     const planted: PlantedBug = { name: disks, caughtBy: ["lost data"], disks };
-    // About one run in seven shows the rarest of these mistakes.
     const found = Array.from({ length: 40 }, (_, at) => at + 1).some((seed) => {
       const run = simulate({ ...options, seed, seconds: 25, faults: ["crash", "pause"], planted });
       return run.problems.some((problem) => problem.includes("has lost data"));

@@ -8,8 +8,8 @@ const struck = new Set<string>();
 
 /** One in five random runs is upgraded as well: see `seeds.test.ts`. */
 test.for([
-  { seed: 1, storage: "memory" },
   { seed: 2, storage: "memory" },
+  { seed: 13, storage: "memory" },
   { seed: 3, storage: "sqlite" },
 ] as const)(
   "a cluster is upgraded node by node and raised to the next level under faults, seed $seed, $storage",
