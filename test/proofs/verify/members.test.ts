@@ -6,6 +6,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { verifyLines } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import type { Files, Line, NewLine } from "../../conformance/sample-files.ts";
+import { readCompressed } from "../../upgrade/golden-log.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { applied, invariantBrokenBy } from "./changed-run.ts";
 import { again, consensusOf, RecordedRun } from "./recorded-run.ts";
@@ -180,7 +181,9 @@ describe("a VM for a worker that was removed, and still has its record and its l
 
   test("is placed there below level 9, with a warning", async () => {
     const warning = /^entry \d+ places VM late on n\d, which entry \d+ has removed$/;
-    expect(await verdictOf(runAt(8))).toMatchObject({ kind: "accepted", warnings: [expect.stringMatching(warning)] });
+    // The same story, as workers of level 8 have played it.
+    const files: Files = new Map(JSON.parse(readCompressed(new URL("placed-at-level-8.json.br", import.meta.url))));
+    expect(await verdictOf(files)).toMatchObject({ kind: "accepted", warnings: [expect.stringMatching(warning)] });
   });
 
   test("is rejected if it is placed there at level 9", async () => {
