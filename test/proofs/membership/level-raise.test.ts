@@ -102,7 +102,7 @@ test("a cluster is raised when all members support the level, and older programs
   await running.get("n1")!.stop();
   running.delete("n1");
   await expect(startOld("n1")).rejects.toMatchObject({
-    message: expect.stringContaining("has format 12; this program knows 11"),
+    message: expect.stringContaining("has format 12; this program knows 3 to 11"),
   });
 });
 
