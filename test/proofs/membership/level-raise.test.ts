@@ -124,7 +124,7 @@ test("a held level is raised only on request, also by a new leader", async () =>
   await until(async () => expect((await statusOf(leader)).groups[0]?.leaderId).not.toBe(""));
   await again.cluster.transferLeadership({ node: leader });
   await until(async () => expect((await statusOf(leader)).groups[0]?.role).toBe("leader"));
-  await again.kv.put({ request, key: "/a", value: "1" });
+  await again.kv.put({ request: { ...request, client: "writer" }, key: "/a", value: "1" });
   expect(await levels()).toEqual([9, 9]);
   await until(async () => void (await again.cluster.raiseLevel({})));
   await until(async () => expect(await levels()).toEqual([10, 10]));
@@ -145,7 +145,9 @@ test("an offline member may be left out: when it returns, its old program is ref
 
   const old = await start("n3");
   await until(async () => expect((await statusOf("n1")).program?.level).toBe(10));
-  await expect(old.kv.put({ request, key: "/a", value: "1" }, { timeoutMs: 2_000 })).rejects.toMatchObject({
+  await expect(
+    old.kv.put({ request: { ...request, client: "writer" }, key: "/a", value: "1" }, { timeoutMs: 2_000 }),
+  ).rejects.toMatchObject({
     code: expect.stringMatching(/NO_LEADER|TIMEOUT|OUTCOME_UNKNOWN/),
   });
   expect((await statusOf("n1")).groups[0]?.members.find(({ name }) => name === "n3")?.lostMs).toBeGreaterThan(0);

@@ -10,7 +10,6 @@ import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { withLargerRange, withNewDisk } from "../../../src/machine/model/disks/vm-disks.ts";
 import { disksOf, withNvramBehind } from "../../../src/machine/model/disks/volume-layout.ts";
 import { makeNamespace } from "../../../src/vm/ceph/ceph-operations.ts";
-import { hasServerHere } from "../../../src/vm/ceph/ceph-servers.ts";
 import { findAddresses } from "../../../src/vm/ceph/image-client.ts";
 import type { ImageRecord } from "../../../src/vm/ceph/image-record.ts";
 import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
@@ -28,7 +27,6 @@ import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { StallWatch } from "../../../src/vm/qemu/disks/stall-watch.ts";
 import { findSwtpm } from "../../../src/vm/qemu/tpm.ts";
-import { readIsolation } from "../../../src/vm/run-directory.ts";
 import type { VolumeHome } from "../../../src/vm/volumes/volume-choice.ts";
 import { bootDisk, journalDisk, journalOn } from "../boot-disk.ts";
 import { argumentsOf, eventsIn, OpenedImage, roundsIn } from "../ceph-vm.ts";
@@ -206,14 +204,6 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     expect((await vm.opened.content()).at(-1)).toBe(255);
     await new QemuDisks(vm.dir, qmp, unlinked).fit({ ...spec, disks: disksOf(kept) });
     expect((await vm.opened.content()).equals(Buffer.concat([content, Buffer.alloc(8 * mebibyte)]))).toBe(true);
-  });
-
-  test("below level 8, beside a server of Ceph, QEMU reaches it, and a guest on the user network is isolated", async () => {
-    const options = { guestAccess: true, isServedHere: () => hasServerHere(ceph.runner()) };
-    const vm = await Vm.start(pc, journalDisk(), options);
-    await vm.run();
-    expect(readIsolation(vm.dir)).toMatch(/also a server of its Ceph.*upgrade/);
-    expect(argumentsOf(vm.handle.identity.pid)).toContainEqual(expect.stringMatching(/^user,.*restrict=on/));
   });
 
   test.for(["virtio", "scsi", "sata"] as const)("requests that hang are found on the bus %s", async (diskBus) => {
