@@ -22,8 +22,9 @@ export async function withDefaultSpace(daemon: DaemonSession, pools: readonly Po
       .catch(fallBack(null, "UserError"));
     if (status?.nodeId !== nodeId || status.use === null) return;
     const { freeDiskBytes, usedDiskBytes } = status.use;
+    if (usedDiskBytes === null) return;
     // As in other pools, the total lacks the blocks that are reserved for root.
-    const totalBytes = (usedDiskBytes ?? 0) + freeDiskBytes;
+    const totalBytes = usedDiskBytes + freeDiskBytes;
     all[index] = { ...pool, totalMib: Math.floor(totalBytes / mib), freeMib: Math.floor(freeDiskBytes / mib) };
   });
   return all;
