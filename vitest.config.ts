@@ -11,17 +11,17 @@ import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 
 /** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
 const isolated = [
-  "test/unit/node/services/projects/reworded-views.test.ts",
+  "test/unit/daemon/services/projects/reworded-views.test.ts",
   "test/unit/trace/writer-disk.test.ts",
-  "test/unit/vm/pools/volume-relocation.test.ts",
+  "test/unit/drivers/pools/volume-relocation.test.ts",
   "test/unit/transport/socket-owner-errors.test.ts",
-  "test/unit/importers/disk-image-full.test.ts",
-  "test/unit/vm/qemu/disks/disk-errors.test.ts",
-  "test/unit/vm/qemu/disks/qemu-view.test.ts",
-  "test/unit/node/host/v8-flags.test.ts",
-  "test/unit/node/notifier.test.ts",
-  "test/unit/vm/snapshots/unexamined-volume.test.ts",
-  "test/unit/node/mail-recipients.test.ts",
+  "test/unit/client/importers/disk-image-full.test.ts",
+  "test/unit/drivers/qemu/disks/disk-errors.test.ts",
+  "test/unit/drivers/qemu/disks/qemu-view.test.ts",
+  "test/unit/daemon/host/v8-flags.test.ts",
+  "test/unit/daemon/notifier.test.ts",
+  "test/unit/drivers/snapshots/unexamined-volume.test.ts",
+  "test/unit/daemon/mail-recipients.test.ts",
 ];
 
 /** Tests that compute. */

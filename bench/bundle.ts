@@ -15,10 +15,10 @@ const built = join(root, "node_modules/.cache/blixard-bench");
  */
 export async function bundleForNode(first: string, ...others: readonly string[]): Promise<string> {
   mkdirSync(built, { recursive: true });
-  // The program starts threads by their paths below src/verify.
+  // The program starts threads by their paths below src/checker/verify.
   const entryPoints = [first, ...others].map((path) => ({
     in: join(root, path),
-    out: path.replace(/^(src\/verify|bench)\//, "").replace(/\.ts$/, ""),
+    out: path.replace(/^(src\/checker\/verify|bench)\//, "").replace(/\.ts$/, ""),
   }));
   await build({
     entryPoints,

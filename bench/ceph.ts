@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
-import { GuestAgent } from "../src/vm/guests/guest-agent.ts";
+import { GuestAgent } from "../src/drivers/guests/guest-agent.ts";
 import { argumentsOf, OpenedImage } from "../test/system/ceph-vm.ts";
 import { TestCeph } from "../test/system/ceph.ts";
 import { Cluster, steadyVms } from "../test/system/cluster.ts";

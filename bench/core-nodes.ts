@@ -4,14 +4,14 @@
  */
 
 import { join } from "node:path";
-import { encodeEnvelope } from "../src/machine/envelope.ts";
-import type { Reply } from "../src/machine/model/commands.ts";
-import { newestLevel } from "../src/machine/model/level.ts";
-import { ProposalCount } from "../src/node/metrics/proposal-count.ts";
-import type { RaftEvent } from "../src/raft/event.ts";
-import { seededRandom } from "../src/raft/random.ts";
-import { defaultRaftOptions } from "../src/raft/state.ts";
-import { GroupMember, type Output } from "../src/member/group-member.ts";
+import { encodeEnvelope } from "../src/core/state-machine/envelope.ts";
+import type { Reply } from "../src/core/state-machine/model/commands.ts";
+import { newestLevel } from "../src/core/state-machine/model/level.ts";
+import { ProposalCount } from "../src/daemon/metrics/proposal-count.ts";
+import type { RaftEvent } from "../src/core/raft/event.ts";
+import { seededRandom } from "../src/core/raft/random.ts";
+import { defaultRaftOptions } from "../src/core/raft/state.ts";
+import { GroupMember, type Output } from "../src/core/member/group-member.ts";
 import { openTraceWriter } from "../src/trace/writing/writer.ts";
 import type { TraceWriter } from "../src/trace/writing/writer-contract.ts";
 import { EntryPacker, fromFrame, toFrame } from "../src/transport/peers/codec.ts";

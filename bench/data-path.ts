@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 
-import { directIo, frontOf, rangeOf, volumeBlockdev, volumeNode } from "../src/vm/qemu/qemu-arguments.ts";
+import { directIo, frontOf, rangeOf, volumeBlockdev, volumeNode } from "../src/drivers/qemu/qemu-arguments.ts";
 import { eventually } from "../test/system/eventually.ts";
 import { median } from "./medians.ts";
 

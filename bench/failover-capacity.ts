@@ -5,11 +5,11 @@
 
 import { parseArgs } from "node:util";
 
-import { planFailover } from "../src/machine/decisions/failover/failover-plan.ts";
-import { surveyFailovers } from "../src/machine/decisions/failover/failover-survey.ts";
-import { placeNew } from "../src/machine/decisions/placement/placement.ts";
-import { FailoverCluster, finish, replicated } from "../test/unit/machine/decisions/failover-cluster.ts";
-import { spec } from "../test/unit/machine/machine-log.ts";
+import { planFailover } from "../src/core/state-machine/decisions/failover/failover-plan.ts";
+import { surveyFailovers } from "../src/core/state-machine/decisions/failover/failover-survey.ts";
+import { placeNew } from "../src/core/state-machine/decisions/placement/placement.ts";
+import { FailoverCluster, finish, replicated } from "../test/unit/core/state-machine/decisions/failover-cluster.ts";
+import { spec } from "../test/unit/core/state-machine/machine-log.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({

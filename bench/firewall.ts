@@ -12,9 +12,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
-import { ruleLimit } from "../src/machine/model/networks/firewall.ts";
-import { TapFirewall } from "../src/vm/network/tap-firewall.ts";
-import { runTool } from "../src/vm/network/tools.ts";
+import { ruleLimit } from "../src/core/state-machine/model/networks/firewall.ts";
+import { TapFirewall } from "../src/drivers/network/tap-firewall.ts";
+import { runTool } from "../src/drivers/network/tools.ts";
 import { makeNetwork } from "../test/system/machine-network.ts";
 import { succeeded } from "../test/system/program.ts";
 import { SmallMachine } from "../test/system/small-machine.ts";

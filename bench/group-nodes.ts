@@ -1,23 +1,23 @@
 /**
- * Three nodes with many groups in one process. They use the daemon's loops, storage, traces and group members; messages are
- * passed in memory.
+ * Three nodes with many groups in one process. They use the daemon's loops, storage, traces and group members; messages
+ * are passed in memory.
  */
 
 import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { encodeEnvelope } from "../src/machine/envelope.ts";
-import { type Attempt, Attempts } from "../src/shell/attempts.ts";
-import { ProposalCount } from "../src/node/metrics/proposal-count.ts";
-import { timers } from "../src/node/host/timers.ts";
-import { Loop } from "../src/shell/loop.ts";
-import type { Member, ConfigurationChange } from "../src/raft/configuration.ts";
-import type { GroupId, RaftMessage } from "../src/raft/message.ts";
-import { seededRandom } from "../src/raft/random.ts";
-import { defaultRaftOptions } from "../src/raft/state.ts";
-import { GroupMember } from "../src/member/group-member.ts";
-import { openSqliteStorage } from "../src/storage/sqlite.ts";
-import type { Storage } from "../src/storage/storage.ts";
+import { encodeEnvelope } from "../src/core/state-machine/envelope.ts";
+import { type Attempt, Attempts } from "../src/core/loops/attempts.ts";
+import { ProposalCount } from "../src/daemon/metrics/proposal-count.ts";
+import { timers } from "../src/daemon/host/timers.ts";
+import { Loop } from "../src/core/loops/loop.ts";
+import type { Member, ConfigurationChange } from "../src/core/raft/configuration.ts";
+import type { GroupId, RaftMessage } from "../src/core/raft/message.ts";
+import { seededRandom } from "../src/core/raft/random.ts";
+import { defaultRaftOptions } from "../src/core/raft/state.ts";
+import { GroupMember } from "../src/core/member/group-member.ts";
+import { openSqliteStorage } from "../src/log-store/sqlite.ts";
+import type { Storage } from "../src/log-store/storage.ts";
 import { openTraceWriter } from "../src/trace/writing/writer.ts";
 import type { TraceWriter } from "../src/trace/writing/writer-contract.ts";
 import type { GroupsSetting } from "./growth-axes.ts";

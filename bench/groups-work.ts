@@ -4,8 +4,8 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { encodeEnvelope } from "../src/machine/envelope.ts";
-import type { Attempts } from "../src/shell/attempts.ts";
+import { encodeEnvelope } from "../src/core/state-machine/envelope.ts";
+import type { Attempts } from "../src/core/loops/attempts.ts";
 import { machineCpuSeconds, usageOf } from "./children.ts";
 import { GroupNodes } from "./group-nodes.ts";
 import type { GroupsFigures, GroupsPoint, GroupsSetting } from "./growth-axes.ts";

@@ -11,10 +11,10 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { EventLogDirectory } from "../src/event-log/event-log-directory.ts";
-import { encodeSegment } from "../src/event-log/segment-format.ts";
-import { segmentOf } from "../src/event-log/segment.ts";
-import type { ShownEvent } from "../src/machine/state/events.ts";
+import { EventLogDirectory } from "../src/monitoring/event-log/event-log-directory.ts";
+import { encodeSegment } from "../src/monitoring/event-log/segment-format.ts";
+import { segmentOf } from "../src/monitoring/event-log/segment.ts";
+import type { ShownEvent } from "../src/core/state-machine/state/events.ts";
 import { connectClient } from "../src/transport/client.ts";
 
 const vms = Array.from({ length: 1_000 }, (_, at) => ({ name: `vm-${at}`, uuid: randomUUID() }));

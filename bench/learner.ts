@@ -2,12 +2,12 @@
 
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { type Configuration, isVoter, type Member } from "../src/raft/configuration.ts";
-import type { Effect, RaftEvent } from "../src/raft/event.ts";
-import type { RaftLog } from "../src/raft/log.ts";
-import { seededRandom } from "../src/raft/random.ts";
-import { type RaftState, defaultRaftOptions, emptyRestoredState, restoreRaft } from "../src/raft/state.ts";
-import { step } from "../src/raft/step.ts";
+import { type Configuration, isVoter, type Member } from "../src/core/raft/configuration.ts";
+import type { Effect, RaftEvent } from "../src/core/raft/event.ts";
+import type { RaftLog } from "../src/core/raft/log.ts";
+import { seededRandom } from "../src/core/raft/random.ts";
+import { type RaftState, defaultRaftOptions, emptyRestoredState, restoreRaft } from "../src/core/raft/state.ts";
+import { step } from "../src/core/raft/step.ts";
 import { local } from "../src/transport/access/caller.ts";
 import { type RunningPeerTransport, startPeerTransport } from "../src/transport/peers/peer.ts";
 import type { PeerHandlers } from "../src/transport/peers/transport.ts";

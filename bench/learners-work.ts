@@ -1,7 +1,7 @@
 /** Runs the members of `learners.ts` that only acknowledge, all in this process. */
 
 import { randomUUID } from "node:crypto";
-import type { Configuration } from "../src/raft/configuration.ts";
+import type { Configuration } from "../src/core/raft/configuration.ts";
 import { Learner, type LogEnd } from "./learner.ts";
 
 export type MembersOrder =

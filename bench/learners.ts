@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import type { Configuration } from "../src/raft/configuration.ts";
+import type { Configuration } from "../src/core/raft/configuration.ts";
 import { bundleForNode } from "./bundle.ts";
 import { run, startChild, temporaryDirectory } from "./children.ts";
 import type { LogEnd } from "./learner.ts";

@@ -10,10 +10,10 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
-import { rawOver, volumeBlockdev, volumeFileNode, volumeNode } from "../src/vm/qemu/qemu-arguments.ts";
-import { keyName, writeKey } from "../src/vm/qemu/replicas/link-key.ts";
-import { quorumOptions } from "../src/vm/qemu/replicas/link-nodes.ts";
-import { NbdProcess, priority } from "../src/vm/qemu/replicas/nbd-process.ts";
+import { rawOver, volumeBlockdev, volumeFileNode, volumeNode } from "../src/drivers/qemu/qemu-arguments.ts";
+import { keyName, writeKey } from "../src/drivers/qemu/replicas/link-key.ts";
+import { quorumOptions } from "../src/drivers/qemu/replicas/link-nodes.ts";
+import { NbdProcess, priority } from "../src/drivers/qemu/replicas/nbd-process.ts";
 import { eventually } from "../test/system/eventually.ts";
 import { freeAddress } from "../test/system/free-port.ts";
 import { median } from "./medians.ts";

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { processorTimes } from "../src/checks/work-share.ts";
+import { processorTimes } from "../src/cli/checks/work-share.ts";
 import { blixard, type Cluster, startBlixard } from "./clusters.ts";
 import { LoadGenerator } from "./measure.ts";
 

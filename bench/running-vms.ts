@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { sinceBootMs } from "../src/vm/boot-clock.ts";
+import { sinceBootMs } from "../src/drivers/boot-clock.ts";
 import { echoDisk } from "../test/system/boot-disk.ts";
 import { Cluster } from "../test/system/cluster.ts";
 import { eventually } from "../test/system/eventually.ts";

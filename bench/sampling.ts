@@ -13,13 +13,13 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { guestNics } from "../src/machine/model/vms/guest-identity.ts";
-import type { Name } from "../src/machine/model/records.ts";
-import type { MachineState } from "../src/machine/state/state.ts";
-import { usageEveryMs } from "../src/node/worker/usage-keeper.ts";
-import { guestsInRound, UsageSampler } from "../src/node/worker/usage-sampler.ts";
-import { TimeSeriesFiles } from "../src/usage/time-series-files.ts";
-import type { VmHandle } from "../src/vm/driver.ts";
+import { guestNics } from "../src/core/state-machine/model/vms/guest-identity.ts";
+import type { Name } from "../src/core/state-machine/model/records.ts";
+import type { MachineState } from "../src/core/state-machine/state/state.ts";
+import { usageEveryMs } from "../src/daemon/worker/usage-keeper.ts";
+import { guestsInRound, UsageSampler } from "../src/daemon/worker/usage-sampler.ts";
+import { TimeSeriesFiles } from "../src/monitoring/usage/time-series-files.ts";
+import type { VmHandle } from "../src/drivers/driver.ts";
 import { bootMs, Fixture, start } from "../test/conformance/vm/fixture.ts";
 
 const { values } = parseArgs({

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { shardOf } from "../src/machine/model/kv/shard-layout.ts";
+import { shardOf } from "../src/core/state-machine/model/kv/shard-layout.ts";
 import { openSession } from "../src/transport/session.ts";
 import { Cluster } from "../test/system/cluster.ts";
 import { eventually } from "../test/system/eventually.ts";

@@ -1,6 +1,6 @@
 /** One run for `simulate.ts`. It has a process of its own, so that its start and memory are measured separately. */
 
-import { checkedRun, failureOf } from "../src/checks/simulated-run.ts";
+import { checkedRun, failureOf } from "../src/cli/checks/simulated-run.ts";
 import { runWithoutLines } from "../src/sim/line-stream.ts";
 import { simulateWithSql } from "../src/sim/sql-disks.ts";
 import type { SimulationOptions } from "../src/sim/simulation.ts";

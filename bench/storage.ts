@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { makeEntry, type Entry } from "../src/base/entry.ts";
-import { openSqliteStorage } from "../src/storage/sqlite.ts";
-import type { RowWrite, Storage } from "../src/storage/storage.ts";
+import { openSqliteStorage } from "../src/log-store/sqlite.ts";
+import type { RowWrite, Storage } from "../src/log-store/storage.ts";
 
 const value = "v".repeat(256);
 const payload = Buffer.from(value);

@@ -4,12 +4,12 @@ import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { simulate } from "../src/sim/simulate.ts";
 import { writeTraces } from "../src/sim/write-traces.ts";
-import { fromJson } from "../src/tla/values/values.ts";
-import { verifyTraces } from "../src/verify/check.ts";
-import { verifyForeignRuns } from "../src/verify/foreign/foreign-runs.ts";
-import { runModel } from "../src/verify/model/model-run.ts";
-import { LongTrace } from "../test/unit/verify/long-trace.ts";
-import { changesVm, otherVms, stretchOf, withNewVms, withVms } from "../test/unit/verify/many-vms.ts";
+import { fromJson } from "../src/checker/tla/values/values.ts";
+import { verifyTraces } from "../src/checker/verify/check.ts";
+import { verifyForeignRuns } from "../src/checker/verify/foreign/foreign-runs.ts";
+import { runModel } from "../src/checker/verify/model/model-run.ts";
+import { LongTrace } from "../test/unit/checker/verify/long-trace.ts";
+import { changesVm, otherVms, stretchOf, withNewVms, withVms } from "../test/unit/checker/verify/many-vms.ts";
 import { median } from "./medians.ts";
 
 const [work = "", ...args] = process.argv.slice(2);

@@ -3,8 +3,8 @@
  * trace that one thread checks against `spec/`, also for the first and last tenth; the distinct states per minute of
  * several models; and the speed of a trace specification that was written for a model checker. Each has a process of
  * its own. CPU seconds are printed too, because other work may run on the machine. `vms` measures a change of
- * one VM among many, `follow` continuous verification of a real cluster, `lock` the system of the tutorial, and `former` the speed beside that of the last
- * release.
+ * one VM among many, `follow` continuous verification of a real cluster, `lock` the system of the tutorial, and
+ * `former` the speed beside that of the last release.
  */
 
 import { execFileSync } from "node:child_process";
@@ -33,9 +33,9 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const scratch = mkdtempSync(join(tmpdir(), "blixard-bench-"));
 const program = await bundleForNode(
   "bench/verify-work.ts",
-  "src/verify/model/model-thread.ts",
-  "src/verify/check-thread.ts",
-  "src/verify/foreign/foreign-thread.ts",
+  "src/checker/verify/model/model-thread.ts",
+  "src/checker/verify/check-thread.ts",
+  "src/checker/verify/foreign/foreign-thread.ts",
 );
 const chosen = values.only.split(",");
 

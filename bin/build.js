@@ -45,9 +45,9 @@ const inputs = [
 /** The bundles. Each contains the commands and these modules; `bin/blixard.js` loads one of them. */
 const includedModules = {
   // One apply starts the provider four times.
-  commands: ["provider/plugin-server.js"],
-  verify: ["checks/trace-verification.js"],
-  daemon: ["node/daemon.js"],
+  commands: ["cli/provider/plugin-server.js"],
+  verify: ["cli/checks/trace-verification.js"],
+  daemon: ["daemon/daemon.js"],
 };
 
 const progressEveryMs = 15_000;
@@ -119,8 +119,8 @@ async function make() {
   await step("compile", () => compile("tsconfig.build.json"));
   await step("write the types of the client", () => compile("tsconfig.client.json"));
   copyAssets(join(root, "src"), next);
-  copyFileSync(grammar, join(next, "verify", basename(grammar)));
-  copyFileSync(join(dirname(grammar), "LICENSE"), join(next, "verify", "tree-sitter-tlaplus.LICENSE"));
+  copyFileSync(grammar, join(next, "checker/verify", basename(grammar)));
+  copyFileSync(join(dirname(grammar), "LICENSE"), join(next, "checker/verify", "tree-sitter-tlaplus.LICENSE"));
   await step("read the specification", readSpecification);
   await step("bundle the program", () => bundle(root, next, includedModules));
   await step("bundle the web page", () => bundlePage(root, join(next, "web/page")));
@@ -141,7 +141,7 @@ export async function warmCaches(directory, location) {
 async function readSpecification() {
   const [{ ownSpecDirectory, readModules }, { keepParsedModules }] = await Promise.all(
     ["load-specification", "parsed-modules"].map(
-      (name) => import(pathToFileURL(join(next, "verify", `${name}.js`)).href),
+      (name) => import(pathToFileURL(join(next, "checker/verify", `${name}.js`)).href),
     ),
   );
   await keepParsedModules(readModules(ownSpecDirectory(), "BlixardTrace"));

@@ -45,13 +45,13 @@ export async function bundlePage(root, directory) {
 
 /** `dist` must already contain the compiled modules. */
 export async function bundleReportScripts(root, dist) {
-  const module = pathToFileURL(join(dist, "verify/report/report-script.js"));
+  const module = pathToFileURL(join(dist, "checker/verify/report/report-script.js"));
   const { bundleReportScript, reportScripts } = await import(module.href);
-  const directory = join(dist, "verify/report/browser");
+  const directory = join(dist, "checker/verify/report/browser");
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory);
   for (const name of reportScripts) {
-    const source = join(root, "src/verify/report/browser", `${name}.ts`);
+    const source = join(root, "src/checker/verify/report/browser", `${name}.ts`);
     writeFileSync(join(directory, `${name}.js`), bundleReportScript(source));
   }
 }

@@ -53,7 +53,7 @@ export async function bundle(root, dist, includedModules) {
   const bundles = Object.entries(includedModules).map(([name, included]) =>
     build({
       ...options,
-      entryPoints: [join(root, "src/program/program.ts")],
+      entryPoints: [join(root, "src/cli/program/program.ts")],
       outfile: join(dist, `${name}.cjs`),
       plugins: [...plugins, outside(root, included)],
     }),
@@ -62,8 +62,8 @@ export async function bundle(root, dist, includedModules) {
 }
 
 /**
- * Bundles the thread that compresses traces in place of its module. Every daemon starts it soon after its own start, and
- * loading the modules and packages one by one would triple the processor time that it needs for a small file.
+ * Bundles the thread that compresses traces in place of its module. Every daemon starts it soon after its own start,
+ * and loading the modules and packages one by one would triple the processor time that it needs for a small file.
  */
 function bundleThread(build, root, dist, schema) {
   const thread = "trace/writing/upkeep-thread";
@@ -131,7 +131,7 @@ function outside(root, included) {
       builder.onResolve({ filter: /^\./ }, ({ kind, path, importer, resolveDir }) => {
         if (
           kind !== "dynamic-import" ||
-          importer.endsWith("/src/program/registry.ts") ||
+          importer.endsWith("/src/cli/program/registry.ts") ||
           importer.includes("/node_modules/")
         )
           return undefined;

@@ -1,5 +1,5 @@
-// Writes the commit id of a build, for `blixard --version`, `node status` and traces (src/system/build-info.ts), because an
-// installed package has no `.git`.
+// Writes the commit id of a build, for `blixard --version`, `node status` and traces (src/base/os/build-info.ts),
+// because an installed package has no `.git`.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

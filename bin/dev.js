@@ -6,5 +6,5 @@ import { register } from "tsx/esm/api";
 
 register();
 (await import("../src/transport/generate.ts")).writeMessages();
-const { runProgram } = await import("../src/program/program.ts");
+const { runProgram } = await import("../src/cli/program/program.ts");
 process.exit(await runProgram(process.argv.slice(2), dirname(dirname(fileURLToPath(import.meta.url)))));

@@ -6,7 +6,7 @@
 (*                                                                         *)
 (* In any state, any set of machines may survive.  They join and say what  *)
 (* their logs have, and the others are declared dead.  `Sources` is the    *)
-(* rule of machine/decisions/disks/brought-disk.ts.  The start itself is the     *)
+(* rule of core/state-machine/decisions/disks/brought-disk.ts.  The start itself is the     *)
 (* volume-give-up and the vm-reassign of Disks and Cluster, whose laws say *)
 (* that it happens once, and overwrites no other file.                     *)
 (***************************************************************************)
@@ -85,7 +85,7 @@ IsLastCopy(views, m) ==
 Brought(joined) == {m \in joined : data[m] > 0 /\ m # rolled}
 
 (* Only a pool is left of m.  If it has a file, m may have been the last   *)
-(* owner, and no log outdates this (machine/decisions/disks/left-disks.ts).      *)
+(* owner, and no log outdates this (core/state-machine/decisions/disks/left-disks.ts).      *)
 Logless(m) == IF data[m] = 0 THEN {} ELSE {[entry |-> Entry(m, Nil, 0), last |-> MaxEntries + 1, sure |-> 0]}
 
 Sources(joined, logless) ==

@@ -1,7 +1,7 @@
 /** Holds advice to the registry of commands. */
 
-import { findCommand } from "../src/program/program.ts";
-import { registry } from "../src/program/registry.ts";
+import { findCommand } from "../src/cli/program/program.ts";
+import { registry } from "../src/cli/program/registry.ts";
 
 const flagsOfAll = ["--help", "--version"];
 

@@ -1,6 +1,7 @@
 /**
- * Only `src/vm/permits/destructive-calls.ts` can destroy data in the files of VMs, and only with a permit of the gate
- * (row D2). So no other code that knows where these files are may delete, rename, truncate or open one for writing.
+ * Only `src/drivers/permits/destructive-calls.ts` can destroy data in the files of VMs, and only with a permit of the
+ * gate (row D2). So no other code that knows where these files are may delete, rename, truncate or open one for
+ * writing.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -14,8 +15,8 @@ const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
   .sort()
   .map((path) => ({ path, text: readFileSync(join(src, path), "utf8") }));
 
-const calls = "vm/permits/destructive-calls.ts";
-const dataFolder = /^vm\/(?:volumes|snapshots|replicas|pools)\//;
+const calls = "drivers/permits/destructive-calls.ts";
+const dataFolder = /^drivers\/(?:volumes|snapshots|replicas|pools)\//;
 const dataPath =
   /\b(?:volumePath|volumeDirectory|volumeFile|snapshotPath|snapshotFolder(?:Name)?|patchDirectory|linkTarget)\b|["`/]disk\.raw["`]/;
 const destructive = /^(?:rm|unlink|rename|truncate|copyFile|cp|createWriteStream|writeWhole)(?:Sync)?$/;
@@ -24,18 +25,21 @@ const harmlessFlags = /^(?:"r"|"wx"|constants\.O_RDONLY(?: \| constants\.O_(?:NO
 
 /** Calls that name a small file or a device, or create a file that cannot exist. */
 const exempt: Readonly<Record<string, readonly RegExp[]>> = {
-  "node/host/set-aside.ts": [/^(?:writeWhole|rm)\(markerOf/, /^rename\(join\((?:dataDir, name|target, broughtName)\)/],
-  "vm/qemu/qemu-driver.ts": [/^open\(path, "r\+"\)$/],
-  "vm/local-driver.ts": [/^openSync\(join\(dir\.path, command\.stdout/],
-  "vm/pools/machine-pools.ts": [/^writeWhole\(/],
-  "vm/pools/pool-directory.ts": [/^writeWhole\(join\(directory, markerFile\)/],
-  "vm/pools/volume-relocation.ts": [/^renameSync\(at\(\w+Link\), at\(\w+Link\)\)$/, /^copyFile\(from, to\)$/],
-  "vm/replicas/file-users.ts": [/^open\(join\(folderOf\(dir\), user\)/],
-  "vm/replicas/stamp-file.ts": [/^writeWhole\(path, sector/],
-  "vm/replicas/volume-patch.ts": [/^writeWhole\(join\(patchDirectory\(volume\), markerFile\)/],
-  "vm/run-directory.ts": [/^unlinkSync\(join\(dir\.path, socketName\)\)$/, /^writeWhole\(join\(dir\.path, file\)/],
-  "vm/snapshots/dirty-bitmaps.ts": [/^unlink\(join\(dir\.path, restingFile\)\)$/, /^writeWhole\(join\(dir\.path/],
-  "vm/snapshots/reflink.ts": [/^copyFile\(from, to, constants\.COPYFILE_EXCL/],
+  "daemon/host/set-aside.ts": [
+    /^(?:writeWhole|rm)\(markerOf/,
+    /^rename\(join\((?:dataDir, name|target, broughtName)\)/,
+  ],
+  "drivers/qemu/qemu-driver.ts": [/^open\(path, "r\+"\)$/],
+  "drivers/local-driver.ts": [/^openSync\(join\(dir\.path, command\.stdout/],
+  "drivers/pools/machine-pools.ts": [/^writeWhole\(/],
+  "drivers/pools/pool-directory.ts": [/^writeWhole\(join\(directory, markerFile\)/],
+  "drivers/pools/volume-relocation.ts": [/^renameSync\(at\(\w+Link\), at\(\w+Link\)\)$/, /^copyFile\(from, to\)$/],
+  "drivers/replicas/file-users.ts": [/^open\(join\(folderOf\(dir\), user\)/],
+  "drivers/replicas/stamp-file.ts": [/^writeWhole\(path, sector/],
+  "drivers/replicas/volume-patch.ts": [/^writeWhole\(join\(patchDirectory\(volume\), markerFile\)/],
+  "drivers/run-directory.ts": [/^unlinkSync\(join\(dir\.path, socketName\)\)$/, /^writeWhole\(join\(dir\.path, file\)/],
+  "drivers/snapshots/dirty-bitmaps.ts": [/^unlink\(join\(dir\.path, restingFile\)\)$/, /^writeWhole\(join\(dir\.path/],
+  "drivers/snapshots/reflink.ts": [/^copyFile\(from, to, constants\.COPYFILE_EXCL/],
 };
 
 function destructiveCalls(path: string, text: string): readonly string[] {
@@ -81,17 +85,17 @@ test.each([
 
 test.each([
   ["as Permit", [calls]],
-  ["as DiskPermit", ["vm/volumes/disk-gate.ts"]],
-  ["forMarkedPatch", [calls, "vm/replicas/volume-patch.ts"]],
+  ["as DiskPermit", ["drivers/volumes/disk-gate.ts"]],
+  ["forMarkedPatch", [calls, "drivers/replicas/volume-patch.ts"]],
   [
     "forDraft",
     [
       calls,
-      "vm/pools/volume-relocation.ts",
-      "vm/snapshots/view-copy.ts",
-      "vm/snapshots/view-reading.ts",
-      "vm/volumes/file-volume.ts",
-      "vm/volumes/incoming-volume.ts",
+      "drivers/pools/volume-relocation.ts",
+      "drivers/snapshots/view-copy.ts",
+      "drivers/snapshots/view-reading.ts",
+      "drivers/volumes/file-volume.ts",
+      "drivers/volumes/incoming-volume.ts",
     ],
   ],
 ])("only few files have `%s`, which is a permit without a check", (words, paths) => {

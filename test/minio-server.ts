@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type ListObject, S3mini } from "s3mini";
 import { onTestFinished } from "vitest";
-import type { S3Access } from "../src/machine/model/disks/schedule-record.ts";
+import type { S3Access } from "../src/core/state-machine/model/disks/schedule-record.ts";
 import { s3Key } from "./s3-server.ts";
 import { eventually } from "./system/eventually.ts";
 import { freeAddress } from "./system/free-port.ts";

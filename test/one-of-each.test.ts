@@ -9,7 +9,7 @@ const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
   .map((path) => ({ path, text: readFileSync(new URL(path, src), "utf8") }));
 
 /** These programs are copied as single files, so they cannot import anything. */
-const standalone = ["vm/process-guest.ts", "vm/program-runner.ts"];
+const standalone = ["drivers/process-guest.ts", "drivers/program-runner.ts"];
 
 interface Rule {
   readonly rule: string;
@@ -25,7 +25,7 @@ const constant = String.raw`\(\)(?:: [\w[\]]+)? => (?:undefined|null|true|false|
 
 const rules: readonly Rule[] = [
   {
-    rule: "a catch names the errors that it expects, with system/expected-errors.ts",
+    rule: "a catch names the errors that it expects, with base/os/expected-errors.ts",
     pattern: new RegExp(
       [
         String.raw`\.catch\(\s*${constant}`,
@@ -50,24 +50,24 @@ const rules: readonly Rule[] = [
     except: [...standalone, "web/page/"],
   },
   {
-    rule: "a file is written whole by system/whole-file.ts",
+    rule: "a file is written whole by base/os/whole-file.ts",
     pattern: /\bwriteFile(?:Sync)?\(([^,]+),[^]{0,400}?\brename(?:Sync)?\(\1,/,
     samples: ["await writeFile(`${path}.new`, text);\nawait rename(`${path}.new`, path);"],
     // The copy of a trace arrives in pieces, over several calls.
-    except: [...standalone, "system/whole-file.ts", "trace/transfer/trace-copy.ts"],
+    except: [...standalone, "base/os/whole-file.ts", "trace/transfer/trace-copy.ts"],
   },
   {
     rule: "a program beside the daemon runs as a ChildProgram",
     pattern: /\bsetPriority\([\w.]*\.pid/,
     samples: ["setPriority(child.pid, 10);"],
     // Drivers start processes that outlive the daemon, and the command line starts the daemon.
-    except: ["node/host/child-program.ts", "vm/", "cli/"],
+    except: ["daemon/host/child-program.ts", "drivers/", "cli/demo/", "cli/work/"],
   },
   {
-    rule: "the silence of a stream is limited by system/silence-limit.ts",
+    rule: "the silence of a stream is limited by base/os/silence-limit.ts",
     pattern: /new SilenceTimer\(/,
     samples: ["const timer = new SilenceTimer(silenceMs, abort);"],
-    except: ["system/silence-limit.ts"],
+    except: ["base/os/silence-limit.ts"],
   },
   {
     rule: "work on a few items at a time uses `inParallel`",
@@ -76,23 +76,27 @@ const rules: readonly Rule[] = [
     except: ["base/serial-queue.ts"],
   },
   {
-    rule: "an event finds the life of its VM by machine/model/vms/life-index.ts",
+    rule: "an event finds the life of its VM by core/state-machine/model/vms/life-index.ts",
     pattern: /new Map<string[^>]*Life\b/,
     samples: ["readonly #byName = new Map<string, VmLife>();"],
-    except: ["machine/model/vms/life-index.ts"],
+    except: ["core/state-machine/model/vms/life-index.ts"],
   },
   {
     rule: "the former name of a VM is read by `renamedFrom`",
     pattern: /matchText\([\w.]+, "vm-renamed"/,
     samples: ['matchText(event.text, "vm-renamed")?.[1]'],
-    except: ["machine/texts/former-texts.ts"],
+    except: ["core/state-machine/texts/former-texts.ts"],
   },
   {
     rule: "the renames of VMs are followed by `LifeIndex`",
     pattern: /\brenamedFrom\(/,
     samples: ["lives.find(null, renamedFrom(event) ?? subject)"],
     // The redaction replaces the name in one event, and follows nothing.
-    except: ["machine/model/vms/life-index.ts", "machine/texts/former-texts.ts", "audit/record-redaction.ts"],
+    except: [
+      "core/state-machine/model/vms/life-index.ts",
+      "core/state-machine/texts/former-texts.ts",
+      "audit/record-redaction.ts",
+    ],
   },
   {
     rule: "the voters are asked to copy files by `askNextVoters`",

@@ -24,80 +24,117 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
 /** The records, values and texts of the cluster. They load no state, so all but the generic folders may use them. */
-const isVocabulary = (path: string): boolean => /^machine\/(?:model|texts)\//.test(path);
-const genericFolders = ["raft", "storage", "trace", "tla", "verify"];
+const isVocabulary = (path: string): boolean => /^core\/state-machine\/(?:model|texts)\//.test(path);
+const genericFolders = ["core/raft", "log-store", "trace", "checker/tla", "checker/verify"];
 
 /** The client, and what stands on it beside the command line or below it. */
-const withoutCommandLine = ["client", "backup", "forms", "importers", "apply", "web"];
+const withoutCommandLine = ["client", "client/backup", "client/settings", "client/importers", "client/apply", "web"];
 
 /** The allowed dependencies of each folder: `uses` for any import, `types` for imports of types only. */
 const folderRules: Readonly<Record<string, { uses: readonly string[]; types: readonly string[] }>> = {
   base: { uses: [], types: [] },
-  system: { uses: [], types: [] },
-  metrics: { uses: [], types: [] },
-  raft: { uses: [], types: [] },
-  machine: { uses: [], types: ["raft"] },
-  tla: { uses: [], types: [] },
-  schedule: { uses: [], types: ["machine"] },
-  usage: { uses: [], types: ["machine"] },
-  "event-log": { uses: ["machine"], types: [] },
-  notify: { uses: [], types: ["machine"] },
-  worker: { uses: ["machine"], types: ["raft", "trace"] },
-  member: { uses: ["raft", "machine"], types: ["storage", "trace"] },
-  shell: { uses: ["raft", "machine", "worker", "member", "schedule"], types: ["storage", "trace", "transport"] },
-  storage: { uses: [], types: ["raft"] },
-  trace: { uses: [], types: ["raft"] },
-  transport: { uses: [], types: ["raft", "machine", "storage"] },
-  vm: { uses: [], types: ["machine", "usage"] },
-  verify: { uses: ["tla", "trace"], types: [] },
+  "base/os": { uses: [], types: [] },
+  "monitoring/metrics": { uses: [], types: [] },
+  "core/raft": { uses: [], types: [] },
+  "core/state-machine": { uses: [], types: ["core/raft"] },
+  "checker/tla": { uses: [], types: [] },
+  "core/retention": { uses: [], types: ["core/state-machine"] },
+  "monitoring/usage": { uses: [], types: ["core/state-machine"] },
+  "monitoring/event-log": { uses: ["core/state-machine"], types: [] },
+  "monitoring/notify": { uses: [], types: ["core/state-machine"] },
+  "core/worker": { uses: ["core/state-machine"], types: ["core/raft", "trace"] },
+  "core/member": { uses: ["core/raft", "core/state-machine"], types: ["log-store", "trace"] },
+  "core/loops": {
+    uses: ["core/raft", "core/state-machine", "core/worker", "core/member", "core/retention"],
+    types: ["log-store", "trace", "transport"],
+  },
+  "log-store": { uses: [], types: ["core/raft"] },
+  trace: { uses: [], types: ["core/raft"] },
+  transport: { uses: [], types: ["core/raft", "core/state-machine", "log-store"] },
+  drivers: { uses: [], types: ["core/state-machine", "monitoring/usage"] },
+  "checker/verify": { uses: ["checker/tla", "trace"], types: [] },
   sim: {
-    uses: ["raft", "machine", "worker", "member", "shell", "trace", "storage", "schedule"],
+    uses: [
+      "core/raft",
+      "core/state-machine",
+      "core/worker",
+      "core/member",
+      "core/loops",
+      "trace",
+      "log-store",
+      "core/retention",
+    ],
     types: ["transport"],
   },
-  node: {
+  daemon: {
     uses: [
       "audit",
-      "raft",
-      "machine",
-      "worker",
-      "member",
-      "shell",
-      "storage",
+      "core/raft",
+      "core/state-machine",
+      "core/worker",
+      "core/member",
+      "core/loops",
+      "log-store",
       "transport",
-      "vm",
+      "drivers",
       "trace",
-      "metrics",
-      "schedule",
-      "notify",
-      "usage",
-      "event-log",
+      "monitoring/metrics",
+      "core/retention",
+      "monitoring/notify",
+      "monitoring/usage",
+      "monitoring/event-log",
     ],
     types: [],
   },
-  client: { uses: ["transport", "schedule", "usage"], types: ["machine", "node"] },
-  backup: { uses: ["client", "schedule", "transport", "vm"], types: ["machine", "node"] },
-  forms: { uses: ["client", "backup", "schedule"], types: ["machine", "transport"] },
-  importers: { uses: ["client", "backup", "forms"], types: ["machine", "transport"] },
-  apply: { uses: ["client", "backup", "forms", "importers", "schedule"], types: ["machine", "node", "transport"] },
-  web: { uses: ["client", "backup", "forms", "importers", "trace", "usage"], types: ["machine", "node", "transport"] },
+  client: { uses: ["transport", "core/retention", "monitoring/usage"], types: ["core/state-machine", "daemon"] },
+  "client/backup": {
+    uses: ["client", "core/retention", "transport", "drivers"],
+    types: ["core/state-machine", "daemon"],
+  },
+  "client/settings": {
+    uses: ["client", "client/backup", "core/retention"],
+    types: ["core/state-machine", "transport"],
+  },
+  "client/importers": {
+    uses: ["client", "client/backup", "client/settings"],
+    types: ["core/state-machine", "transport"],
+  },
+  "client/apply": {
+    uses: ["client", "client/backup", "client/settings", "client/importers", "core/retention"],
+    types: ["core/state-machine", "daemon", "transport"],
+  },
+  web: {
+    uses: ["client", "client/backup", "client/settings", "client/importers", "trace", "monitoring/usage"],
+    types: ["core/state-machine", "daemon", "transport"],
+  },
   cli: {
-    uses: ["client", "backup", "forms", "importers", "apply", "transport", "metrics", "schedule", "usage"],
-    types: ["machine", "node"],
+    uses: [
+      "client",
+      "client/backup",
+      "client/settings",
+      "client/importers",
+      "client/apply",
+      "transport",
+      "monitoring/metrics",
+      "core/retention",
+      "monitoring/usage",
+    ],
+    types: ["core/state-machine", "daemon"],
   },
-  audit: { uses: ["trace", "transport", "verify", "tla", "event-log"], types: [] },
-  checks: {
-    uses: ["cli", "client", "backup", "verify", "sim", "trace", "audit", "tla", "web"],
-    types: ["machine", "transport"],
+  audit: { uses: ["trace", "transport", "checker/verify", "checker/tla", "monitoring/event-log"], types: [] },
+  "cli/checks": {
+    uses: ["cli", "client", "client/backup", "checker/verify", "sim", "trace", "audit", "checker/tla", "web"],
+    types: ["core/state-machine", "transport"],
   },
-  commands: {
-    uses: [...withoutCommandLine, "cli", "checks", "verify", "sim", "node", "trace", "transport"],
-    types: ["machine"],
+  "cli/commands": {
+    uses: [...withoutCommandLine, "cli", "cli/checks", "checker/verify", "sim", "daemon", "trace", "transport"],
+    types: ["core/state-machine"],
   },
-  provider: {
-    uses: ["cli", "client", "commands", "forms", "importers", "backup", "transport"],
-    types: ["machine", "node"],
+  "cli/provider": {
+    uses: ["cli", "client", "cli/commands", "client/settings", "client/importers", "client/backup", "transport"],
+    types: ["core/state-machine", "daemon"],
   },
-  program: { uses: ["cli", "client", "forms", "commands", "provider"], types: [] },
+  "cli/program": { uses: ["cli", "client", "client/settings", "cli/commands", "cli/provider"], types: [] },
 };
 
 /**
@@ -105,29 +142,29 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
  * files directly in the folder.
  */
 const layers: Readonly<Record<string, readonly string[]>> = {
-  machine: ["texts", "model", "tables", "state", "decisions", ""],
-  worker: ["", "lease", "duties", "vms"],
-  node: ["host", "metrics", "requests", "worker", "leases", "membership", "shards", "services", ""],
+  "core/state-machine": ["texts", "model", "tables", "state", "decisions", ""],
+  "core/worker": ["", "lease", "duties", "vms"],
+  daemon: ["host", "metrics", "requests", "worker", "leases", "membership", "shards", "services", ""],
   cli: ["flags", "terminal", "session", "views", "work", "demo"],
   sim: ["world", "disk", "node", "upgrade", "faults", "clients", "shards", "", "planted"],
-  storage: ["disk", "log", "rows", ""],
-  tla: ["values", "parse", "compile", "builtins", "generate", "search", ""],
-  verify: ["history", "objects", "", "report", "follow", "foreign", "model"],
-  vm: ["permits", "images", "", "pools", "network", "qemu", "ceph"],
+  "log-store": ["disk", "log", "rows", ""],
+  "checker/tla": ["values", "parse", "compile", "builtins", "generate", "search", ""],
+  "checker/verify": ["history", "objects", "", "report", "follow", "foreign", "model"],
+  drivers: ["permits", "images", "", "pools", "network", "qemu", "ceph"],
   web: ["", "timeline", "views", "api", "server", "page"],
 };
 
 /** Folders that only sort the layer "" by topic. */
 const topics: Readonly<Record<string, readonly string[]>> = {
-  verify: ["checkpoints", "explanations", "gaps", "tlc"],
-  vm: ["confinement", "guests", "replicas", "snapshots", "volumes"],
+  "checker/verify": ["checkpoints", "explanations", "gaps", "tlc"],
+  drivers: ["confinement", "guests", "replicas", "snapshots", "volumes"],
 };
 
 /**
  * Folders whose files may import each other in a cycle. Expressions contain expressions, so the first two recurse. In
  * the others, parts name the type of what owns them; the linter refuses cycles of values there.
  */
-const areasWithCycles = ["tla/parse/", "tla/compile/", "machine/state/", "node/", "sim/"];
+const areasWithCycles = ["checker/tla/parse/", "checker/tla/compile/", "core/state-machine/state/", "daemon/", "sim/"];
 
 /** Files from which a process, a thread, a web page or a generator starts, and the client for programs. */
 const entryPoint =
@@ -166,7 +203,11 @@ function reachedFrom(files: readonly string[]): ReadonlySet<string> {
   return reached;
 }
 
-const folderOf = (path: string): string => (path.includes("/") ? (path.split("/")[0] ?? "") : "");
+/** Returns the innermost folder with rules that contains the file, or else its folder in `src`. */
+function folderOf(path: string): string {
+  const [first = "", second = ""] = path.split("/").slice(0, -1);
+  return `${first}/${second}` in folderRules ? `${first}/${second}` : first;
+}
 
 describe("folders", () => {
   test("every folder of src has rules", () => {
@@ -176,7 +217,7 @@ describe("folders", () => {
 
   test("the diagram has every folder before those that it may import, so folders form no cycle", () => {
     const [, diagram] = /```text\n([^`]*)/.exec(readFileSync(join(root, "docs/internals/architecture.md"), "utf8"))!;
-    const order: string[] = diagram!.replaceAll(/^.*? {2}/gm, "").match(/[a-z-]+/g)!;
+    const order: string[] = diagram!.replaceAll(/^.*? {2}/gm, "").match(/[a-z/-]+/g)!;
     expect(order.toSorted()).toEqual(Object.keys(folderRules).sort());
     const upwards = Object.entries(folderRules).flatMap(([folder, { uses, types }]) =>
       [...uses, ...types].filter((to) => order.indexOf(to) < order.indexOf(folder)).map((to) => `${folder} → ${to}`),
@@ -199,10 +240,10 @@ describe("folders", () => {
       const here = folderOf(from);
       const there = folderOf(to);
       if (here === there || there === "base") return false;
-      if (here === "system" || here === "base") return true;
-      if (there === "system" || (isVocabulary(to) && !genericFolders.includes(here))) return false;
+      if (here === "base/os" || here === "base") return true;
+      if (there === "base/os" || (isVocabulary(to) && !genericFolders.includes(here))) return false;
       // The client of the package is a front end, so it may use operations that stand on the rest of its folder.
-      if (from === "client/vm-operations.ts" && there === "backup") return false;
+      if (from === "client/vm-operations.ts" && there === "client/backup") return false;
       const rule = folderRules[here];
       return !(rule?.uses.includes(there) || (typeOnly && rule?.types.includes(there)));
     });
@@ -211,7 +252,7 @@ describe("folders", () => {
 
   test("inside a folder, code imports only its own layer and lower ones", () => {
     const layerOf = (path: string): string => {
-      const inner = path.split("/").slice(1, -1)[0] ?? "";
+      const inner = relative(folderOf(path), path).split("/").slice(0, -1)[0] ?? "";
       return topics[folderOf(path)]?.includes(inner) ? "" : inner;
     };
     const wrong = imports.filter(({ from, to, typeOnly }) => {
@@ -237,9 +278,18 @@ describe("folders", () => {
   });
 
   test("verify and tla import none of the code that they check", () => {
-    const checked = ["raft", "machine", "worker", "member", "shell", "node", "storage", "transport"];
+    const checked = [
+      "core/raft",
+      "core/state-machine",
+      "core/worker",
+      "core/member",
+      "core/loops",
+      "daemon",
+      "log-store",
+      "transport",
+    ];
     const wrong = imports.filter(
-      ({ from, to }) => ["verify", "tla"].includes(folderOf(from)) && checked.includes(folderOf(to)),
+      ({ from, to }) => ["checker/verify", "checker/tla"].includes(folderOf(from)) && checked.includes(folderOf(to)),
     );
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   });
@@ -256,33 +306,36 @@ describe("folders", () => {
 
   test("no file of the daemon is a barrel", () => {
     const barrels = sources.filter(({ text }) => (text.match(/^export (?:type )?[{*][^;]* from "/gm) ?? []).length > 3);
-    expect(barrels.map(({ path }) => path).filter((path) => folderOf(path) === "node")).toEqual([]);
+    expect(barrels.map(({ path }) => path).filter((path) => folderOf(path) === "daemon")).toEqual([]);
   });
 
   test("one function of the daemon adds a member to a group (row M8)", () => {
-    const adding = sources.filter(({ path, text }) => path.startsWith("node/") && /kind: "add-learner"/.test(text));
-    expect(adding.map(({ path }) => path)).toEqual(["node/membership/add-member.ts"]);
+    const adding = sources.filter(({ path, text }) => path.startsWith("daemon/") && /kind: "add-learner"/.test(text));
+    expect(adding.map(({ path }) => path)).toEqual(["daemon/membership/add-member.ts"]);
   });
 
   test("only the simulator and its checks can plant bugs", () => {
     const reaching = imports.filter(({ to }) => to.includes("/planted/")).map(({ from }) => from);
-    expect(reaching).toContain("checks/simulated-runs.ts");
-    expect(reaching.filter((path) => !path.startsWith("sim/") && !path.startsWith("checks/simulated-"))).toEqual([]);
+    expect(reaching).toContain("cli/checks/simulated-runs.ts");
+    expect(reaching.filter((path) => !path.startsWith("sim/") && !path.startsWith("cli/checks/simulated-"))).toEqual(
+      [],
+    );
   });
 
   test("among the commands, only `node start` imports the daemon, and a few others import its offline functions", () => {
     const offline: Readonly<Record<string, string>> = {
-      "commands/cluster/readdress.ts": "node/membership/offline-addresses.ts",
-      "commands/cluster/recover.ts": "node/host/offline.ts",
-      "commands/cluster/restore.ts": "node/host/offline.ts",
-      "commands/init.ts": "node/host/machine-check.ts",
-      "commands/join.ts": "node/host/machine-check.ts",
-      "commands/node/end-vms.ts": "node/host/end-vms.ts",
-      "commands/node/unfence.ts": "node/host/offline.ts",
+      "cli/commands/cluster/readdress.ts": "daemon/membership/offline-addresses.ts",
+      "cli/commands/cluster/recover.ts": "daemon/host/offline.ts",
+      "cli/commands/cluster/restore.ts": "daemon/host/offline.ts",
+      "cli/commands/init.ts": "daemon/host/machine-check.ts",
+      "cli/commands/join.ts": "daemon/host/machine-check.ts",
+      "cli/commands/node/end-vms.ts": "daemon/host/end-vms.ts",
+      "cli/commands/node/unfence.ts": "daemon/host/offline.ts",
     };
-    const mayReach = (from: string, to: string): boolean => from === "commands/node/start.ts" || offline[from] === to;
+    const mayReach = (from: string, to: string): boolean =>
+      from === "cli/commands/node/start.ts" || offline[from] === to;
     const wrong = imports.filter(
-      ({ from, to }) => folderOf(from) === "commands" && folderOf(to) === "node" && !mayReach(from, to),
+      ({ from, to }) => folderOf(from) === "cli/commands" && folderOf(to) === "daemon" && !mayReach(from, to),
     );
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   });
@@ -295,7 +348,7 @@ describe("front ends", () => {
     "%s does not reach the command line, not even through others or for types",
     (folder) => {
       const reached = [...reachedFrom(filesOf(folder).map(({ path }) => path))];
-      expect(reached.filter((path) => ["cli", "commands", "program"].includes(folderOf(path)))).toEqual([]);
+      expect(reached.filter((path) => ["cli", "cli/commands", "cli/program"].includes(folderOf(path)))).toEqual([]);
     },
   );
 
@@ -329,7 +382,15 @@ describe("front ends", () => {
 
 describe("pure folders", () => {
   const pure = handwritten.filter(({ path }) =>
-    ["raft", "machine", "worker", "tla", "member", "shell", "schedule"].includes(folderOf(path)),
+    [
+      "core/raft",
+      "core/state-machine",
+      "core/worker",
+      "checker/tla",
+      "core/member",
+      "core/loops",
+      "core/retention",
+    ].includes(folderOf(path)),
   );
   const banned: readonly (readonly [string, RegExp])[] = [
     ["async functions", /\basync\b|\bawait\b|\bPromise\b/],
@@ -345,9 +406,9 @@ describe("pure folders", () => {
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
-  test("import nothing from src/system", () => {
+  test("import nothing from src/base/os", () => {
     const paths = new Set(pure.map(({ path }) => path));
-    expect(imports.filter(({ from, to }) => paths.has(from) && folderOf(to) === "system")).toEqual([]);
+    expect(imports.filter(({ from, to }) => paths.has(from) && folderOf(to) === "base/os")).toEqual([]);
   });
 
   test("the simulator uses no clock and no unseeded random numbers", () => {
@@ -376,7 +437,7 @@ describe("files", () => {
 
   test("a field of the model that sounds like a credential is marked as one, or is known to be none", () => {
     const fields = sources
-      .filter(({ path }) => path.startsWith("machine/model/"))
+      .filter(({ path }) => path.startsWith("core/state-machine/model/"))
       .flatMap(({ path, text }) =>
         [...text.matchAll(/readonly (\w*(?:secret|passw|webhook|token|accessKey|apiKey)\w*)\??: string/gi)].map(
           ([, name]) => `${path.split("/").at(-1)} ${name}`,
@@ -417,7 +478,7 @@ describe("files", () => {
 
   test("only commands have a default export", () => {
     const wrong = handwritten.filter(
-      ({ path, text }) => /^export default\b/m.test(text) && !path.startsWith("commands/"),
+      ({ path, text }) => /^export default\b/m.test(text) && !path.startsWith("cli/commands/"),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

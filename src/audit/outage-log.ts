@@ -1,6 +1,6 @@
 /** Derives from the events of one VM when it did not run, although no user had stopped or paused it. */
 
-import { causeIn, matchText } from "../machine/texts/former-texts.ts";
+import { causeIn, matchText } from "../core/state-machine/texts/former-texts.ts";
 import type { ExportEvent, ExportOutage } from "./records.ts";
 
 type Cause = ExportOutage["cause"];

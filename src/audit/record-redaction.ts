@@ -4,7 +4,7 @@ import { fullName, shortName } from "../base/workload-name.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { LineRedactor, Pseudonyms } from "../trace/exports/redaction.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportProtection, ExportRole } from "./records.ts";
-import { refusalText } from "../machine/texts/credential-wording.ts";
+import { refusalText } from "../core/state-machine/texts/credential-wording.ts";
 import {
   causeIn,
   matchText,
@@ -12,8 +12,8 @@ import {
   requestIn,
   renamedFrom,
   subjectValue,
-} from "../machine/texts/former-texts.ts";
-import { phrase, textOf } from "../machine/texts/wording.ts";
+} from "../core/state-machine/texts/former-texts.ts";
+import { phrase, textOf } from "../core/state-machine/texts/wording.ts";
 
 export const redactedText = "redacted";
 

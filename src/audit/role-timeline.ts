@@ -3,9 +3,9 @@
  * may be granted long before the period. If that event is gone, a later one or the present state names the role.
  */
 
-import type { Rights } from "../machine/texts/rights-text.ts";
+import type { Rights } from "../core/state-machine/texts/rights-text.ts";
 import type { ExportEvent, ExportRole } from "./records.ts";
-import { rightsIn } from "../machine/texts/former-texts.ts";
+import { rightsIn } from "../core/state-machine/texts/former-texts.ts";
 
 export interface PresentUser extends Rights {
   readonly name: string;

@@ -5,7 +5,7 @@
  * its fact was known during the whole period. Otherwise it has just what the events show.
  */
 
-import { matchText } from "../machine/texts/former-texts.ts";
+import { matchText } from "../core/state-machine/texts/former-texts.ts";
 import { OutageLog } from "./outage-log.ts";
 import type { ExportEvent, ExportProtection } from "./records.ts";
 

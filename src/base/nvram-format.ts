@@ -1,5 +1,6 @@
 /**
- * The content of the NVRAM of a volume (`machine/model/vms/pc-settings.ts`). Zeros mean that a part was never used.
+ * The content of the NVRAM of a volume (`core/state-machine/model/vms/pc-settings.ts`). Zeros mean that a part was
+ * never used.
  *
  *     0 MiB: variables of `uefi` | 1 MiB: variables of `secure` | 2 MiB: two records of the TPM | 3 MiB: unused
  */

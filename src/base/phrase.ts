@@ -1,4 +1,6 @@
-/** A text as data. Errors, events and advice carry it beside their text; `machine/texts` has the wordings. */
+/**
+ * A text as data. Errors, events and advice carry it beside their text; `core/state-machine/texts` has the wordings.
+ */
 
 export type Value = string | number | null | Phrase;
 

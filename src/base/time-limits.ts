@@ -48,7 +48,10 @@ export function settlesWithin(ms: number, promise: Promise<unknown>): Promise<bo
   return within(ms, settled, false);
 }
 
-/** Means "no deadline", for pinned VMs (`machine/model/vms/pinning.ts`). It fills the 15 digits of a lease file. */
+/**
+ * Means "no deadline", for pinned VMs (`core/state-machine/model/vms/pinning.ts`). It fills the 15 digits of a lease
+ * file.
+ */
 export const noDeadlineMs = 999_999_999_999_999;
 
 /** A guest that is frozen for so long is killed. */

@@ -2,7 +2,7 @@
 /** What the package exports: `import { connect } from "blixard"`. See docs/how-to/typescript.md. */
 
 import { UserError } from "../base/errors.ts";
-import { ignore } from "../system/expected-errors.ts";
+import { ignore } from "../base/os/expected-errors.ts";
 import {
   type AnyCall,
   type ServiceName,

@@ -1,7 +1,7 @@
 /** The operations of the package's client that take several calls: `vm.wait` and `vm.clone`. */
 
-import { copyNotes } from "../backup/copy-notes.ts";
-import { cloneVm } from "../backup/vm-clone.ts";
+import { copyNotes } from "./backup/copy-notes.ts";
+import { cloneVm } from "./backup/vm-clone.ts";
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { VmView } from "../transport/messages.generated.ts";

@@ -1,11 +1,11 @@
 /**
  * Simulates a cluster whose keys move from `meta` into more and more shards, while clients send batches over them.
- * Consensus, state and all of `shell/shards` are the daemon's. The same seed gives the same run.
+ * Consensus, state and all of `core/loops/shards` are the daemon's. The same seed gives the same run.
  */
 
-import { mostShards } from "../machine/model/kv/shard-layout.ts";
-import { listShards } from "../machine/state/shards.ts";
-import { digest } from "../machine/state/state.ts";
+import { mostShards } from "../core/state-machine/model/kv/shard-layout.ts";
+import { listShards } from "../core/state-machine/state/shards.ts";
+import { digest } from "../core/state-machine/state/state.ts";
 import { traceHash } from "./node/memory-trace.ts";
 import { KeyClient } from "./shards/key-client.ts";
 import { ShardCluster } from "./shards/shard-cluster.ts";

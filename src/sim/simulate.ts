@@ -4,8 +4,8 @@
  */
 
 import { assert } from "../base/assert.ts";
-import { newestLevel, workingLevel } from "../machine/model/level.ts";
-import { defaultRaftOptions, type RaftOptions } from "../raft/state.ts";
+import { newestLevel, workingLevel } from "../core/state-machine/model/level.ts";
+import { defaultRaftOptions, type RaftOptions } from "../core/raft/state.ts";
 import { Ceph } from "./world/ceph.ts";
 import { Chance } from "./world/chance.ts";
 import { Client } from "./clients/client.ts";

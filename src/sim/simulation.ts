@@ -1,8 +1,8 @@
 /** The options and the result of a simulation. */
 
-import type { NodeId } from "../raft/message.ts";
-import type { RaftOptions } from "../raft/state.ts";
-import type { RowDelayLimits } from "../member/pending-write.ts";
+import type { NodeId } from "../core/raft/message.ts";
+import type { RaftOptions } from "../core/raft/state.ts";
+import type { RowDelayLimits } from "../core/member/pending-write.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { FaultKind } from "./faults/fault-kinds.ts";
 import type { ScheduledFault } from "./faults/faults.ts";

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { UserError } from "../base/errors.ts";
-import { ignore } from "../system/expected-errors.ts";
+import { ignore } from "../base/os/expected-errors.ts";
 import { Chance } from "./world/chance.ts";
 import { simulateOnDisks } from "./simulate.ts";
 import type { SimulationOptions, SimulationResult } from "./simulation.ts";

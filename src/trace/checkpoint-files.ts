@@ -1,6 +1,6 @@
 /**
- * The files of checkpoints in a directory (`verify/checkpoints/checkpoint.ts` knows their content). Members pass them
- * to each other, so that one can continue the check of another.
+ * The files of checkpoints in a directory (`checker/verify/checkpoints/checkpoint.ts` knows their content). Members
+ * pass them to each other, so that one can continue the check of another.
  */
 
 import { createHash } from "node:crypto";
@@ -8,8 +8,8 @@ import { createReadStream, existsSync, readdirSync } from "node:fs";
 import { mkdir, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseJson } from "../base/json.ts";
-import { ignore } from "../system/expected-errors.ts";
-import { withFile } from "../system/open-file.ts";
+import { ignore } from "../base/os/expected-errors.ts";
+import { withFile } from "../base/os/open-file.ts";
 import { TraceFault } from "./fault.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
 

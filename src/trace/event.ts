@@ -17,7 +17,7 @@ import type {
   TracedSubject,
 } from "./lines/traced-request.ts";
 import type { TracedShardStep, TracedShare } from "./lines/traced-shard.ts";
-import type { Role } from "../raft/message.ts";
+import type { Role } from "../core/raft/message.ts";
 
 export type { TracedCapacityChange as TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
 export type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
@@ -549,7 +549,8 @@ export type TracedClusterStep =
   | { readonly event: "HoldLease"; readonly epoch: number }
   /**
    * A watchdog gets the deadline `untilMs`. The worker has asked for its last granted renewal at `askedMs`. Both are
-   * times since the boot of the machine. From level 9 on; `shell/deadline-lines.ts` says which deadlines have a line.
+   * times since the boot of the machine. From level 9 on; `core/loops/deadline-lines.ts` says which deadlines have a
+   * line.
    */
   | { readonly event: "SetDeadline"; readonly askedMs: number; readonly untilMs: number }
   /** The worker could not renew its lease in time by its own clock, and its guests have ended or are frozen. */

@@ -5,7 +5,7 @@
 
 import { constants, setPriority } from "node:os";
 import { parentPort, type Worker } from "node:worker_threads";
-import { ignore, tryOr } from "../system/expected-errors.ts";
+import { ignore, tryOr } from "../base/os/expected-errors.ts";
 
 type StepRequest<Task> =
   | { readonly kind: "next"; readonly id: number; readonly task: Task }

@@ -5,7 +5,7 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { UserError } from "../base/errors.ts";
 import { isLoopback } from "../base/loopback-address.ts";
-import type { PortRange } from "../machine/model/networks/port-ranges.ts";
+import type { PortRange } from "../core/state-machine/model/networks/port-ranges.ts";
 
 export interface Address {
   readonly host: string;

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net";
 import { type ChannelOptions, Client } from "@grpc/grpc-js";
 import { hungDaemonMs } from "../base/time-limits.ts";
-import type { NodeId } from "../raft/message.ts";
+import type { NodeId } from "../core/raft/message.ts";
 import { dialTarget, parseAddress } from "./address.ts";
 import { createChannelCredentials } from "./access/credentials.ts";
 import type { Security } from "./access/security.ts";

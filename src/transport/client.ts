@@ -17,7 +17,7 @@ import { UserError } from "../base/errors.ts";
 import { commandLineOnly, either, flag, sentences, withFlags } from "../base/flagged-text.ts";
 import { isOwnAddress } from "../base/loopback-address.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
-import type { NodeId } from "../raft/message.ts";
+import type { NodeId } from "../core/raft/message.ts";
 import { type Caller, clientField, secretField, sourceField, writeCaller } from "./access/caller.ts";
 import { openChannel } from "./channel.ts";
 import { type Attempt, ChannelRace, type OpenChannel, type Target } from "./channel-race.ts";
@@ -37,7 +37,7 @@ import {
 import { fromStatus } from "./status.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import type { Security } from "./access/security.ts";
-import { phrase, textOf } from "../machine/texts/wording.ts";
+import { phrase, textOf } from "../core/state-machine/texts/wording.ts";
 
 export interface ClientOptions {
   /** Time limit for a call, including the time to connect. */

@@ -1,7 +1,7 @@
 /** Finds the daemons of this machine by their Unix sockets. */
 
 import { basename, dirname } from "node:path";
-import { readOptionalText } from "../system/open-file.ts";
+import { readOptionalText } from "../base/os/open-file.ts";
 import { socketDirectories } from "./admin-socket.ts";
 
 /** In `/proc/net/unix`, a listening socket has this flag (`__SO_ACCEPTCON`). */

@@ -5,7 +5,7 @@
 
 import type { Worker } from "node:worker_threads";
 import { UserError } from "../base/errors.ts";
-import { startThreadBeside } from "../system/start-thread.ts";
+import { startThreadBeside } from "../base/os/start-thread.ts";
 import type { MessageStream, Refusal } from "./http2/message-stream.ts";
 import type { Requirement } from "./access/permissions.ts";
 

@@ -6,7 +6,7 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../base/errors.ts";
-import { sessionWindow } from "../machine/model/commands.ts";
+import { sessionWindow } from "../core/state-machine/model/commands.ts";
 import { parseAddress } from "./address.ts";
 import { largestBodyBytes } from "./channel.ts";
 import { insecure } from "./access/credentials.ts";

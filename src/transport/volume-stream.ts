@@ -6,7 +6,7 @@
 import { Duplex } from "node:stream";
 
 import { UserError } from "../base/errors.ts";
-import type { NodeId } from "../raft/message.ts";
+import type { NodeId } from "../core/raft/message.ts";
 import { parseAddress } from "./address.ts";
 import type { Caller } from "./access/caller.ts";
 import { daemonSilenceMs } from "./channel.ts";

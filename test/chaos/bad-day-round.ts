@@ -7,9 +7,9 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { findCommand } from "../../src/program/program.ts";
+import { findCommand } from "../../src/cli/program/program.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
-import { recover, tryOr } from "../../src/system/expected-errors.ts";
+import { recover, tryOr } from "../../src/base/os/expected-errors.ts";
 import { type Cell, cells, titleOf } from "../proofs/simulation/bad-days/bad-cell.ts";
 import { type Row, rows } from "../proofs/simulation/bad-days/bad-commands.ts";
 import { type Part, parts, type Role, roles } from "../proofs/simulation/bad-days/bad-day.ts";

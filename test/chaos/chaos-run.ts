@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkLinearizability } from "../../src/verify/history/linearizability.ts";
-import { linearizabilityText } from "../../src/verify/history/linear-report.ts";
+import { checkLinearizability } from "../../src/checker/verify/history/linearizability.ts";
+import { linearizabilityText } from "../../src/checker/verify/history/linear-report.ts";
 import { writeHistory } from "../histories/history-lines.ts";
 import { eventually } from "../system/eventually.ts";
 import { guestsIn } from "../system/evidence.ts";

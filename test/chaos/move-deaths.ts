@@ -7,7 +7,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 import type { Chance } from "../../src/sim/world/chance.ts";
-import { recover, tryOr } from "../../src/system/expected-errors.ts";
+import { recover, tryOr } from "../../src/base/os/expected-errors.ts";
 import type { Cluster } from "../system/cluster.ts";
 import { atThisPace, eventually } from "../system/eventually.ts";
 import { guestsIn } from "../system/evidence.ts";

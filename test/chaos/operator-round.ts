@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { findCommand } from "../../src/program/program.ts";
+import { findCommand } from "../../src/cli/program/program.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
 import { bootDisk } from "../system/boot-disk.ts";

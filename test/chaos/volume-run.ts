@@ -8,7 +8,7 @@ import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 
 import { Chance } from "../../src/sim/world/chance.ts";
-import { recover, tryOr } from "../../src/system/expected-errors.ts";
+import { recover, tryOr } from "../../src/base/os/expected-errors.ts";
 import type { Cluster } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { guestsIn } from "../system/evidence.ts";

@@ -4,7 +4,11 @@ import type { UserError } from "../../src/base/errors.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { KvGetResponse, KvWriteResponse } from "../../src/transport/messages.generated.ts";
 import { type Session, openSession } from "../../src/transport/session.ts";
-import type { HistoryOperation, Operation, OperationResult } from "../../src/verify/history/history-operation.ts";
+import type {
+  HistoryOperation,
+  Operation,
+  OperationResult,
+} from "../../src/checker/verify/history/history-operation.ts";
 
 const timeoutMs = 4_000;
 /** A recovered cluster answers at once, but the machine may be busy. */

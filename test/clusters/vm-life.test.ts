@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, beforeEach, expect, test } from "vitest";
-import { processState } from "../../src/vm/vm-process.ts";
+import { processState } from "../../src/drivers/vm-process.ts";
 import { connectClient } from "../../src/transport/client.ts";
 import { type Cluster, steadyVms } from "../system/cluster.ts";
 import { eventually, within } from "../system/eventually.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { TraceLine } from "../../src/trace/event.ts";
-import { verifyLines, verifyTraces } from "../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
+import { verifyLines, verifyTraces } from "../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../src/checker/verify/load-specification.ts";
 import { type Files, find, load, restartFrom } from "./sample-files.ts";
 
 const sample = join(import.meta.dirname, "../samples/worker-paused");

@@ -7,8 +7,8 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import type { SimulationResult } from "../../src/sim/simulation.ts";
 import { writeTraces } from "../../src/sim/write-traces.ts";
-import { verifyTraces } from "../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../src/checker/verify/load-specification.ts";
 import { type Files, load } from "./sample-files.ts";
 import { samplePath } from "../samples/sample-path.ts";
 
@@ -20,8 +20,8 @@ export interface Damage {
 }
 
 /**
- * Applies each damage to the run in `source` and writes a sample of `test/samples/rejected`. Prints all verdicts. Throws if a
- * sample is not rejected.
+ * Applies each damage to the run in `source` and writes a sample of `test/samples/rejected`. Prints all verdicts.
+ * Throws if a sample is not rejected.
  */
 export async function damage(source: string, damages: readonly Damage[]): Promise<void> {
   for (const { name, about, change } of damages) {

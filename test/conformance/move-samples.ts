@@ -1,12 +1,12 @@
 /**
- * Makes test/samples/accepted/lease-lost-in-a-move and damaged versions of it. The daemon of a worker restarts and keeps its
- * VM. Later the worker loses the VM together with its lease while the VM is suspended for a live migration. Run it when
- * the format of trace lines changes: `npx tsx test/conformance/move-samples.ts`. It prints all verdicts; check them
- * before you commit.
+ * Makes test/samples/accepted/lease-lost-in-a-move and damaged versions of it. The daemon of a worker restarts and
+ * keeps its VM. Later the worker loses the VM together with its lease while the VM is suspended for a live migration.
+ * Run it when the format of trace lines changes: `npx tsx test/conformance/move-samples.ts`. It prints all verdicts;
+ * check them before you commit.
  */
 
-import { getVm } from "../../src/machine/state/query.ts";
-import type { Name } from "../../src/machine/model/records.ts";
+import { getVm } from "../../src/core/state-machine/state/query.ts";
+import type { Name } from "../../src/core/state-machine/model/records.ts";
 import type { SimulatedNode } from "../../src/sim/node/node.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
 import { simulate } from "../../src/sim/simulate.ts";

@@ -1,14 +1,14 @@
 /**
- * Makes test/samples/accepted/networks and damaged versions of it. Two VMs get addresses and ports, and one of them another
- * address with its next start. Run it when the format of trace lines changes:
- * `npx tsx test/conformance/network-samples.ts`. It prints all verdicts; check them before you commit.
+ * Makes test/samples/accepted/networks and damaged versions of it. Two VMs get addresses and ports, and one of them
+ * another address with its next start. Run it when the format of trace lines changes: `npx tsx
+ * test/conformance/network-samples.ts`. It prints all verdicts; check them before you commit.
  */
 
-import type { Command } from "../../src/machine/model/commands.ts";
-import type { Claims } from "../../src/machine/model/networks/vm-claims.ts";
+import type { Command } from "../../src/core/state-machine/model/commands.ts";
+import type { Claims } from "../../src/core/state-machine/model/networks/vm-claims.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
-import { create, name } from "../unit/machine/machine-log.ts";
+import { create, name } from "../unit/core/state-machine/machine-log.ts";
 import { damage, keep } from "./make-samples.ts";
 import type { Files } from "./sample-files.ts";
 

@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
+import { shardOf } from "../../src/core/state-machine/model/kv/shard-layout.ts";
 import { Cluster, shortLeases, steadyLeader, steadyVms } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { newId } from "../system/every-call.ts";

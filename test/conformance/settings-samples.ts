@@ -1,18 +1,18 @@
 /**
  * Makes test/samples/accepted/vm-settings, vm-priority and damaged versions of them: a VM gets other settings.
- * Run it when the format of trace lines changes: `npx tsx test/conformance/settings-samples.ts`. It prints all verdicts;
- * check them before you commit.
+ * Run it when the format of trace lines changes: `npx tsx test/conformance/settings-samples.ts`. It prints all
+ * verdicts; check them before you commit.
  */
 
-import { getVm } from "../../src/machine/state/query.ts";
-import type { Name } from "../../src/machine/model/records.ts";
-import { patchLevel, volumeLevel } from "../../src/machine/model/level.ts";
+import { getVm } from "../../src/core/state-machine/state/query.ts";
+import type { Name } from "../../src/core/state-machine/model/records.ts";
+import { patchLevel, volumeLevel } from "../../src/core/state-machine/model/level.ts";
 import { leaderOf } from "../../src/sim/world/operator.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { type Damage, damage, keep } from "./make-samples.ts";
 import { type Files, find, type Line } from "./sample-files.ts";
-import type { Command } from "../../src/machine/model/commands.ts";
+import type { Command } from "../../src/core/state-machine/model/commands.ts";
 
 const [name, newName] = ["db", "data"] as [Name, Name];
 

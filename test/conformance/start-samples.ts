@@ -1,10 +1,10 @@
 /**
- * Makes test/samples/accepted/vm-interrupted and a damaged version of it. A daemon stands still until its lease is over, and
- * then starts its VM again. Run it when the format of trace lines changes: `npx tsx test/conformance/start-samples.ts`.
- * It prints all verdicts; check them before you commit.
+ * Makes test/samples/accepted/vm-interrupted and a damaged version of it. A daemon stands still until its lease is
+ * over, and then starts its VM again. Run it when the format of trace lines changes: `npx tsx
+ * test/conformance/start-samples.ts`. It prints all verdicts; check them before you commit.
  */
 
-import type { Name } from "../../src/machine/model/records.ts";
+import type { Name } from "../../src/core/state-machine/model/records.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { damage, keep } from "./make-samples.ts";

@@ -1,10 +1,10 @@
 /**
- * Makes test/samples/accepted/tasks and damaged versions of it, each with one false statement about an attempt of a task. Run
- * it when the format of trace lines changes: `npx tsx test/conformance/task-samples.ts`. It prints all verdicts; check
- * them before you commit.
+ * Makes test/samples/accepted/tasks and damaged versions of it, each with one false statement about an attempt of a
+ * task. Run it when the format of trace lines changes: `npx tsx test/conformance/task-samples.ts`. It prints all
+ * verdicts; check them before you commit.
  */
 
-import type { Name } from "../../src/machine/model/records.ts";
+import type { Name } from "../../src/core/state-machine/model/records.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import { type Damage, damage, keep } from "./make-samples.ts";
 import { type Line, find, insertAfter, isEvent, renumber } from "./sample-files.ts";

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { TraceFault } from "../../src/trace/fault.ts";
 import { LineFile } from "../../src/trace/reading/line-file.ts";
-import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";
+import type { HistoryOperation } from "../../src/checker/verify/history/history-operation.ts";
 import { operationProblem } from "./history-schema.ts";
 
 /** Returns an operation as a line with its newline, for recorders that append. */

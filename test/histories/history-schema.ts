@@ -1,7 +1,7 @@
 /** The JSON Schema of a line of a history. */
 
 import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.js";
-import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";
+import type { HistoryOperation } from "../../src/checker/verify/history/history-operation.ts";
 
 type Schema = Readonly<Record<string, unknown>>;
 

@@ -8,7 +8,11 @@
  * deleted, because versions start again after a deletion.
  */
 
-import { type HistoryOperation, operationText, resultText } from "../../src/verify/history/history-operation.ts";
+import {
+  type HistoryOperation,
+  operationText,
+  resultText,
+} from "../../src/checker/verify/history/history-operation.ts";
 
 export type SessionGuarantee = "monotonic-reads" | "read-your-writes" | "reads-of-writes";
 

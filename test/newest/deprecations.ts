@@ -31,7 +31,7 @@ function deprecatedCommands(qemu: string): readonly string[] {
   const lines = execFileSync(qemu, args, { input, encoding: "utf8", maxBuffer: 2 ** 26 }).split("\n");
   type Entry = { readonly name: string; readonly features?: readonly string[] };
   const schema: readonly Entry[] = JSON.parse(lines.find((line) => line.startsWith('{"return": [')) ?? "").return;
-  const folder = join(import.meta.dirname, "../../src/vm");
+  const folder = join(import.meta.dirname, "../../src/drivers");
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
   const sources = files.map((file) => readFileSync(join(folder, file), "utf8")).join();
   const used = schema.filter(({ name, features }) => features?.includes("deprecated") && sources.includes(`"${name}"`));

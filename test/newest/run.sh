@@ -3,8 +3,8 @@
 # needs. Arguments for Vitest replace them. A skipped test or a deprecation without a listed reason is a failure.
 set -eu -o pipefail
 tests=(
-  test/unit/vm/qemu/qemu-description.test.ts
-  test/unit/vm/qemu/replicas/nbd-process.test.ts
+  test/unit/drivers/qemu/qemu-description.test.ts
+  test/unit/drivers/qemu/replicas/nbd-process.test.ts
   test/system/drivers/replica-link.test.ts
   test/system/other-qemus.test.ts      # machine types, shared folders
   test/system/pc.test.ts               # UEFI, TPM, a replica, live migrations with it, failover

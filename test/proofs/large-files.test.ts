@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { clusterJson, clusterYaml } from "../../src/apply/workload-export.ts";
-import { wantedWorkloads } from "../../src/apply/workloads.ts";
-import { readItems, requestOf } from "../../src/commands/apply.ts";
+import { clusterJson, clusterYaml } from "../../src/client/apply/workload-export.ts";
+import { wantedWorkloads } from "../../src/client/apply/workloads.ts";
+import { readItems, requestOf } from "../../src/cli/commands/apply.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "blixard-large-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -13,7 +13,7 @@ const directIo = "The kernel or the file system of the temporary directory may h
 
 export const allowedSkips: readonly AllowedSkip[] = [
   {
-    file: "test/unit/vm/qemu/guests/guest-image.test.ts",
+    file: "test/unit/drivers/qemu/guests/guest-image.test.ts",
     title: "says how to make a kernel readable",
     reason: onlyWithoutRoot,
   },
@@ -29,12 +29,12 @@ export const allowedSkips: readonly AllowedSkip[] = [
     reason: "It needs a machine without KVM.",
   },
   {
-    file: "test/unit/importers/foreign-nvram.test.ts",
+    file: "test/unit/client/importers/foreign-nvram.test.ts",
     title: "variables of the 2 MiB firmware",
     reason: "Newer releases of the package ovmf lack this firmware.",
   },
   {
-    file: "test/unit/vm/qemu/disks/software-raid.test.ts",
+    file: "test/unit/drivers/qemu/disks/software-raid.test.ts",
     title: "a disk on software RAID gets the page cache",
     reason: directIo,
   },

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { processState, startedMs } from "../../src/vm/vm-process.ts";
+import { processState, startedMs } from "../../src/drivers/vm-process.ts";
 import { type Cluster, patientLeases } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { freeAddress } from "../system/free-port.ts";

@@ -10,7 +10,7 @@ import { pipeline } from "node:stream/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
+import { QmpClient } from "../../src/drivers/qemu/qmp-client.ts";
 import { eventually } from "../system/eventually.ts";
 import { programDirectory } from "../system/program-directory.ts";
 

@@ -3,10 +3,10 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import { expect, onTestFinished, test } from "vitest";
 import type { SimulationResult } from "../../src/sim/simulate.ts";
-import { startThreadBeside } from "../../src/system/start-thread.ts";
+import { startThreadBeside } from "../../src/base/os/start-thread.ts";
 import type { PlacedLine } from "../../src/trace/reading/reader.ts";
-import { verdictText } from "../../src/verify/report/report.ts";
-import { checkRun } from "../../src/verify/run-check.ts";
+import { verdictText } from "../../src/checker/verify/report/report.ts";
+import { checkRun } from "../../src/checker/verify/run-check.ts";
 import { specDirectory } from "../proofs/simulation/specification.ts";
 import type { Message, RackLoss } from "./rack-loss-thread.ts";
 

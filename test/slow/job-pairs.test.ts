@@ -1,6 +1,7 @@
 /**
- * All ordered pairs of commands for one VM with real QEMU (row W17). The second command begins when the job of the first
- * is visible. Each may be refused, but no write of the guest is lost, what succeeds has happened, and nothing is left.
+ * All ordered pairs of commands for one VM with real QEMU (row W17). The second command begins when the job of the
+ * first is visible. Each may be refused, but no write of the guest is lost, what succeeds has happened, and nothing is
+ * left.
  */
 
 import { execFileSync, spawnSync } from "node:child_process";
@@ -248,7 +249,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
             file.slice(mounted.length),
           );
         });
-        // `lease.new` is no draft: it stays beside `lease` (`src/vm/run-directory.ts`).
+        // `lease.new` is no draft: it stays beside `lease` (`src/drivers/run-directory.ts`).
         const temporary = /held|mirror|memory|incoming|\.part|\.tmp|(?<!\/lease)\.new|\/\./;
         expect(files.filter((file) => temporary.test(file))).toEqual([]);
         return true;

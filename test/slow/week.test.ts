@@ -5,7 +5,7 @@
  */
 
 import { afterAll, expect } from "vitest";
-import { registry } from "../../src/program/registry.ts";
+import { registry } from "../../src/cli/program/registry.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { missingForCeph } from "../system/ceph.ts";
 import { missingForQemu } from "../system/qemu-here.ts";

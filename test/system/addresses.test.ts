@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect } from "vitest";
-import { Esp } from "../../src/vm/network/esp.ts";
-import { overlayObstacle } from "../../src/vm/network/overlay-support.ts";
+import { Esp } from "../../src/drivers/network/esp.ts";
+import { overlayObstacle } from "../../src/drivers/network/overlay-support.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { newId } from "./every-call.ts";
 import { expectRefusal, type Json, succeeded } from "./program.ts";

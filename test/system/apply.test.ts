@@ -8,7 +8,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
 import { parse } from "yaml";
-import { overlayObstacle } from "../../src/vm/network/overlay-support.ts";
+import { overlayObstacle } from "../../src/drivers/network/overlay-support.ts";
 import { blocksIn } from "../manual.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { bootDisk } from "./boot-disk.ts";

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { beforeAll, expect, test } from "vitest";
-import { eventLimit } from "../../src/machine/state/events.ts";
+import { eventLimit } from "../../src/core/state-machine/state/events.ts";
 import { skipWithout } from "../optional-programs.ts";
 import { linesOutsideSchema } from "../unit/audit/export-schema.ts";
 import { checkWithOpenssl } from "../unit/audit/openssl-check.ts";

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { disksOf } from "../../src/machine/model/disks/volume-layout.ts";
-import { isConfinedId } from "../../src/vm/confinement/confined-user.ts";
+import { disksOf } from "../../src/core/state-machine/model/disks/volume-layout.ts";
+import { isConfinedId } from "../../src/drivers/confinement/confined-user.ts";
 import { type Minio, proxyBefore, startMinio, type TestBucket } from "../minio-server.ts";
 import { s3Key } from "../s3-server.ts";
 import { steadyVms } from "./cluster.ts";
@@ -16,7 +16,7 @@ import { expectRefusal, type Json, type Outcome, programFile, succeeded } from "
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
-import { VmArchive } from "../../src/backup/vm-archive.ts";
+import { VmArchive } from "../../src/client/backup/vm-archive.ts";
 
 const run = useRun();
 const mib = 2 ** 20;

@@ -1,11 +1,13 @@
-/** Targets that clusters share, and values that users type (row D10). The daemons and the commands run in this process. */
+/**
+ * Targets that clusters share, and values that users type (row D10). The daemons and the commands run in this process.
+ */
 
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
+import { type Daemon, startDaemon } from "../../src/daemon/daemon.ts";
 import { blixard } from "../unit/cli/captured.ts";
 import { bootIso } from "./boot-disk.ts";
 import { freeAddress } from "./free-port.ts";
@@ -15,7 +17,7 @@ import { removeWithProcesses } from "./own-processes.ts";
 const root = fs.mkdtempSync(join(tmpdir(), "blixard-targets-"));
 /** A time of the day in UTC that does not come during the test. */
 const farOff = `--at ${new Date(Date.now() + 12 * 3_600_000).toISOString().slice(11, 16)} --zone UTC`;
-const backupCommand = [process.execPath, join(import.meta.dirname, "../../dist/backup/backup-program.js")];
+const backupCommand = [process.execPath, join(import.meta.dirname, "../../dist/client/backup/backup-program.js")];
 let [north, south] = [] as unknown as [Daemon, Daemon];
 
 const cli = (daemon: Daemon, line: string) => blixard(...line.split(" "), "--addr", daemon.address, "--json");

@@ -3,7 +3,7 @@
  * check of linearizability finds half of a batch: it is a value that nobody has written.
  */
 
-import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";
+import type { HistoryOperation } from "../../src/checker/verify/history/history-operation.ts";
 
 const key = "the keys of the batches";
 

@@ -1,8 +1,8 @@
 /** A reader of traces that is blocked, or gets no processor time, does not take a living daemon for silent (row R9). */
 
 import { expect, onTestFinished, test } from "vitest";
-import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
-import { surveyThrough } from "../../src/checks/stored-file-calls.ts";
+import { ClusterCopies } from "../../src/cli/checks/cluster-copies.ts";
+import { surveyThrough } from "../../src/cli/checks/stored-file-calls.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import type { Survey } from "../../src/trace/archive/stored-file-survey.ts";
 import { DaemonLink } from "../../src/web/server/daemon-link.ts";

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { setImmediate as turn } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";
-import { type Random, seededRandom } from "../../src/raft/random.ts";
+import { type Random, seededRandom } from "../../src/core/raft/random.ts";
 import { connectClient } from "../../src/transport/client.ts";
 import { errorCode, flag, frameOf, frameType, headerFrames, numberFrame } from "../../src/transport/http2/frames.ts";
 import { type Field, headerBlock } from "../../src/transport/http2/header-block.ts";

@@ -3,8 +3,8 @@
 import { expect } from "vitest";
 import type { TraceLine } from "../../src/trace/event.ts";
 import { redaction } from "../../src/trace/exports/redaction.ts";
-import { verifyLines } from "../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../src/verify/load-specification.ts";
+import { verifyLines } from "../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../src/checker/verify/load-specification.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines, type WrittenLine } from "./evidence.ts";

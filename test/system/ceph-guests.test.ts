@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 
-import { machineObstacle } from "../../src/vm/confinement/confinement-support.ts";
+import { machineObstacle } from "../../src/drivers/confinement/confinement-support.ts";
 import { countingDisk, countsOn } from "./boot-disk.ts";
 import { FailingOwners } from "./ceph-failover.ts";
 import { OpenedImage, roundsIn } from "./ceph-vm.ts";

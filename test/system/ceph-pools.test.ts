@@ -13,8 +13,8 @@ import {
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 
-import { keyringText } from "../../src/vm/ceph/ceph-files.ts";
-import { poolCaps, vmCaps } from "../../src/vm/ceph/ceph-rights.ts";
+import { keyringText } from "../../src/drivers/ceph/ceph-files.ts";
+import { poolCaps, vmCaps } from "../../src/drivers/ceph/ceph-rights.ts";
 import { blocksIn } from "../manual.ts";
 import { missingForCeph, newCephKey, TestCeph } from "./ceph.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
@@ -78,7 +78,9 @@ async function incidentsAre(...incidents: readonly object[]): Promise<void> {
   });
 }
 
-/** Types the command for Ceph in a message, which must change the rights of no user. Returns the user that it creates. */
+/**
+ * Types the command for Ceph in a message, which must change the rights of no user. Returns the user that it creates.
+ */
 async function followAdvice(message: string): Promise<{ readonly user: string; readonly key: string }> {
   const users = async (): Promise<readonly Json[]> =>
     JSON.parse(await ceph.admin("ceph", "auth", "ls", "--format", "json")).auth_dump;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 
-import { poolCaps } from "../../src/vm/ceph/ceph-rights.ts";
+import { poolCaps } from "../../src/drivers/ceph/ceph-rights.ts";
 import { CephDisks, draw, until } from "./ceph-disks.ts";
 import { OpenedImage } from "./ceph-vm.ts";
 import { missingForCeph } from "./ceph.ts";

@@ -4,16 +4,16 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 
-import { directoryStore } from "../../src/backup/file-store.ts";
-import { latestArchive } from "../../src/backup/vm-archive.ts";
-import { writeArchive } from "../../src/backup/vm-backup.ts";
+import { directoryStore } from "../../src/client/backup/file-store.ts";
+import { latestArchive } from "../../src/client/backup/vm-archive.ts";
+import { writeArchive } from "../../src/client/backup/vm-backup.ts";
 import { latestTpmRecord, nvramOffsets, tpmBytes, variablesBytes } from "../../src/base/nvram-format.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { noProgress } from "../../src/client/session/progress.ts";
-import { keyringText } from "../../src/vm/ceph/ceph-files.ts";
-import { poolCaps } from "../../src/vm/ceph/ceph-rights.ts";
-import { lackingPackages } from "../../src/vm/qemu/qemu-description.ts";
-import { firmwareFiles } from "../../src/vm/volumes/uefi-variables.ts";
+import { keyringText } from "../../src/drivers/ceph/ceph-files.ts";
+import { poolCaps } from "../../src/drivers/ceph/ceph-rights.ts";
+import { lackingPackages } from "../../src/drivers/qemu/qemu-description.ts";
+import { firmwareFiles } from "../../src/drivers/volumes/uefi-variables.ts";
 import { CephDisks, draw, until } from "./ceph-disks.ts";
 import { missingForCeph } from "./ceph.ts";
 import { expectRefusal, succeeded } from "./program.ts";

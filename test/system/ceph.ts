@@ -17,9 +17,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-import { type CephAccess, keyringText } from "../../src/vm/ceph/ceph-files.ts";
-import { poolCaps } from "../../src/vm/ceph/ceph-rights.ts";
-import { CephRunner } from "../../src/vm/ceph/ceph-runner.ts";
+import { type CephAccess, keyringText } from "../../src/drivers/ceph/ceph-files.ts";
+import { poolCaps } from "../../src/drivers/ceph/ceph-rights.ts";
+import { CephRunner } from "../../src/drivers/ceph/ceph-runner.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { freeAddress } from "./free-port.ts";

@@ -3,7 +3,7 @@
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
+import { ClusterCopies } from "../../src/cli/checks/cluster-copies.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { checkpointFiles } from "../../src/trace/checkpoint-files.ts";
 import { becomes, create, said, waitMs } from "./pinned-vms.ts";

@@ -1,6 +1,6 @@
 /** What the tests of a level raise ask a cluster. */
 
-import { newestLevel } from "../../src/machine/model/level.ts";
+import { newestLevel } from "../../src/core/state-machine/model/level.ts";
 import { formerBuild, level1Commit } from "../upgrade/former-build.ts";
 import type { Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

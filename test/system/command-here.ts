@@ -7,7 +7,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Config } from "@oclif/core";
 import { DaemonCommand } from "../../src/cli/session/command.ts";
 import type { Answer } from "../../src/cli/terminal/answer.ts";
-import { findCommand, prepare, runProgram } from "../../src/program/program.ts";
+import { findCommand, prepare, runProgram } from "../../src/cli/program/program.ts";
 import { failureOf } from "../../src/cli/session/failure.ts";
 import { within } from "./eventually.ts";
 import { type Json, type Outcome, deadlineMs, parseJson, programUnderTest } from "./program.ts";

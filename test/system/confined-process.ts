@@ -3,7 +3,7 @@
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
-import { confinedIds } from "../../src/vm/confinement/confined-user.ts";
+import { confinedIds } from "../../src/drivers/confinement/confined-user.ts";
 
 function field(pid: number, name: string): readonly string[] {
   const line = new RegExp(`^${name}:(.*)$`, "m").exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? "";

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { machineObstacle } from "../../src/vm/confinement/confinement-support.ts";
+import { machineObstacle } from "../../src/drivers/confinement/confinement-support.ts";
 import { formerBuild, level6Commit } from "../upgrade/former-build.ts";
 import { countingDisk, countsOn } from "./boot-disk.ts";
 import { readyLeader, replaceAll } from "./cluster-level.ts";

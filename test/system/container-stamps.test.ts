@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process";
 import { utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { stampVerdict } from "../../src/machine/model/disks/stamp-note.ts";
-import { readStamped, writeStampNote } from "../../src/vm/replicas/stamp-file.ts";
+import { stampVerdict } from "../../src/core/state-machine/model/disks/stamp-note.ts";
+import { readStamped, writeStampNote } from "../../src/drivers/replicas/stamp-file.ts";
 import { missingForMachines } from "./power.ts";
 import { programUnderTest } from "./program.ts";
 import { useRun } from "./run.ts";
@@ -16,7 +16,7 @@ const stamp = { run: 1, tick: 0 };
 
 function verdictInNewContainer(before = "true"): string {
   const script = `import(process.argv[1]).then((it) => it.readStamped({ path: "." })).then(JSON.stringify).then(console.log)`;
-  const program = [process.execPath, "-e", script, join(programUnderTest, "dist/vm/replicas/stamp-file.js")];
+  const program = [process.execPath, "-e", script, join(programUnderTest, "dist/drivers/replicas/stamp-file.js")];
   const machine = ["--pid", "--fork", "--mount-proc", "sh", "-c", `${before} && exec "$@"`, "sh", ...program];
   const file = JSON.parse(execFileSync("unshare", machine, { cwd: run.directory }).toString());
   return stampVerdict(uuid, { ...stamp, node: "n1" }, { ...file, isOpen: false, isTimeUncertain: false });

@@ -9,7 +9,7 @@ import { appendFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [program, context, written] = process.argv.slice(2);
-const { runProgram } = await import(`${program}/dist/program/program.js`);
+const { runProgram } = await import(`${program}/dist/cli/program/program.js`);
 for (let number = 1; ; number += 1) {
   const status = await runProgram(["kv", "put", "/count", `${number}`, "--context", context], program);
   if (status !== 0) process.exit(status);

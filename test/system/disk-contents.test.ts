@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, rmSync, truncateSync, writeFileSync } from "nod
 import { dirname, join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { skipWithout } from "../optional-programs.ts";
-import { textsAt } from "../unit/vm/sparse-files.ts";
+import { textsAt } from "../unit/drivers/sparse-files.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { createMarkedVm, diskOf, importMarkedImage, mib, waits, writeAt } from "./marked-disk.ts";

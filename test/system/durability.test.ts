@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { openSqliteStorage } from "../../src/storage/sqlite.ts";
-import { storeInALoop } from "../unit/storage/child.ts";
-import { lastWriteIn } from "../unit/storage/last-write.ts";
-import { catchUp, loopWrite } from "../unit/storage/loop-write.ts";
+import { openSqliteStorage } from "../../src/log-store/sqlite.ts";
+import { storeInALoop } from "../unit/log-store/child.ts";
+import { lastWriteIn } from "../unit/log-store/last-write.ts";
+import { catchUp, loopWrite } from "../unit/log-store/loop-write.ts";
 
 let root = "";
 beforeEach(() => {

@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { newestLevel, workingLevel } from "../../src/machine/model/level.ts";
-import { registry } from "../../src/program/registry.ts";
+import { newestLevel, workingLevel } from "../../src/core/state-machine/model/level.ts";
+import { registry } from "../../src/cli/program/registry.ts";
 import { readCompressed } from "../upgrade/golden-log.ts";
 import { type Fields, fieldsOf, missingFields } from "../upgrade/json-fields.ts";
 import type { Cluster } from "./cluster.ts";

@@ -1,7 +1,7 @@
 /** A learner that an older release has wrongly marked as removed (row M5). */
 
 import { expect, test } from "vitest";
-import { openStorageIn } from "../../src/node/host/node-storage.ts";
+import { openStorageIn } from "../../src/daemon/host/node-storage.ts";
 import { steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { useRun } from "./run.ts";

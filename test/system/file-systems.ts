@@ -6,9 +6,9 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { expect } from "vitest";
-import { GuestPort } from "../../src/backup/files/guest-port.ts";
-import { readerArguments } from "../../src/backup/files/reader-guest.ts";
-import { readerImage } from "../../src/backup/files/reader-image.ts";
+import { GuestPort } from "../../src/client/backup/files/guest-port.ts";
+import { readerArguments } from "../../src/client/backup/files/reader-guest.ts";
+import { readerImage } from "../../src/client/backup/files/reader-image.ts";
 import { sampleBytes } from "../seeds.ts";
 
 const mib = 2 ** 20;

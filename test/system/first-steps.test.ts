@@ -7,7 +7,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
-import { findKvmObstacle } from "../../src/vm/qemu/accelerator.ts";
+import { findKvmObstacle } from "../../src/drivers/qemu/accelerator.ts";
 import { eventually } from "./eventually.ts";
 import { makeNetwork } from "./machine-network.ts";
 import { type Json, type Outcome, expectRefusal, succeeded } from "./program.ts";

@@ -1,7 +1,7 @@
 /** kill -9 of followers and of a joining node at random moments of a stream of writes (rows R2, M8, P1). */
 
 import { beforeAll, expect, test } from "vitest";
-import { seededRandom } from "../../src/raft/random.ts";
+import { seededRandom } from "../../src/core/raft/random.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { seed } from "../seeds.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";

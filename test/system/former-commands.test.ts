@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { registry } from "../../src/program/registry.ts";
+import { registry } from "../../src/cli/program/registry.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
 import { readCompressed, writeCompressed } from "../upgrade/golden-log.ts";
 import { steadyLeader } from "./cluster.ts";

@@ -2,8 +2,8 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { newestLevel } from "../../src/machine/model/level.ts";
-import { commandLine, parentOf } from "../../src/vm/vm-process.ts";
+import { newestLevel } from "../../src/core/state-machine/model/level.ts";
+import { commandLine, parentOf } from "../../src/drivers/vm-process.ts";
 import { formerBuild, level9Commit } from "../upgrade/former-build.ts";
 import { readyLeader } from "./cluster-level.ts";
 import type { Cluster } from "./cluster.ts";

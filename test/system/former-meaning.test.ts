@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
-import { runProgram } from "../../src/program/program.ts";
+import { runProgram } from "../../src/cli/program/program.ts";
 import { effectOf, type Topic } from "../upgrade/cluster-effects.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
 import { recordedCommands } from "../upgrade/recorded-commands.ts";

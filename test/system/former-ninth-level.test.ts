@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { newestLevel } from "../../src/machine/model/level.ts";
+import { newestLevel } from "../../src/core/state-machine/model/level.ts";
 import { formerBuild, level9Commit } from "../upgrade/former-build.ts";
 import { readyLeader } from "./cluster-level.ts";
 import { steadyVms } from "./cluster.ts";

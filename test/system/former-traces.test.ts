@@ -3,9 +3,9 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { type PeriodOptions, type PeriodTraces, withPeriodTraces } from "../../src/checks/period-traces.ts";
+import { type PeriodOptions, type PeriodTraces, withPeriodTraces } from "../../src/cli/checks/period-traces.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
-import { latestCheckpoint } from "../../src/verify/checkpoints/checkpoint.ts";
+import { latestCheckpoint } from "../../src/checker/verify/checkpoints/checkpoint.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";

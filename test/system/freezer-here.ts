@@ -2,7 +2,7 @@
 
 import { accessSync, constants, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cgroupDirectory, cgroupOf, guestCgroupOf } from "../../src/system/cgroups.ts";
+import { cgroupDirectory, cgroupOf, guestCgroupOf } from "../../src/base/os/cgroups.ts";
 
 /** Returns why the daemons of tests cannot freeze their guests, or null. */
 export function missingForFreezer(): string | null {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
 import { exitStatus } from "../../src/base/errors.ts";
-import { TimeSeries } from "../../src/usage/time-series.ts";
+import { TimeSeries } from "../../src/monitoring/usage/time-series.ts";
 import { launchBrowser, patienceMs, startWebCommand, Tab } from "./browser.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { ConsoleSite } from "./console-cluster.ts";

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { keeperTools } from "../../src/vm/guard.ts";
+import { keeperTools } from "../../src/drivers/guard.ts";
 import { eventually } from "./eventually.ts";
 import { DataDisk, missingForMounts } from "./pool-files.ts";
 

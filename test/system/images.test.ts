@@ -8,7 +8,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { isoImage } from "../../src/vm/images/iso-image.ts";
+import { isoImage } from "../../src/drivers/images/iso-image.ts";
 import { bootDisk, bootIso, deafLoader } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

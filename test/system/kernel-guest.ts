@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
-import { emulationArguments } from "../../src/vm/qemu/accelerator.ts";
-import { cpioArchive, type CpioEntry } from "../../src/vm/qemu/guests/cpio-archive.ts";
-import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
-import { findModule, moduleName, readModule, withDependencies } from "../../src/vm/qemu/guests/kernel-modules.ts";
+import { emulationArguments } from "../../src/drivers/qemu/accelerator.ts";
+import { cpioArchive, type CpioEntry } from "../../src/drivers/qemu/guests/cpio-archive.ts";
+import { findKernel } from "../../src/drivers/qemu/guests/guest-image.ts";
+import { findModule, moduleName, readModule, withDependencies } from "../../src/drivers/qemu/guests/kernel-modules.ts";
 
 /** Each line of the console is a script in base64. The answer is a line with its status and its two outputs. */
 const init = `#!/bin/busybox sh

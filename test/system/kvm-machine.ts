@@ -5,7 +5,7 @@ import { createWriteStream, existsSync, readFileSync, realpathSync } from "node:
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
+import { findKernel } from "../../src/drivers/qemu/guests/guest-image.ts";
 import { within } from "./eventually.ts";
 import { type Json, type Outcome, parseJson, programFile, programUnderTest } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";

@@ -6,7 +6,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { newestLevel, workingLevel } from "../../src/machine/model/level.ts";
+import { newestLevel, workingLevel } from "../../src/core/state-machine/model/level.ts";
 import { formerBuild, level1Commit } from "../upgrade/former-build.ts";
 import { allAt, levels, readyLeader } from "./cluster-level.ts";
 import { eventually, within } from "./eventually.ts";

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { newestLevel } from "../../src/machine/model/level.ts";
+import { newestLevel } from "../../src/core/state-machine/model/level.ts";
 import { formerBuild } from "../upgrade/former-build.ts";
 import { allAt, levels, readyLeader } from "./cluster-level.ts";
 import { steadyLeader } from "./cluster.ts";

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";
-import { findGuestParts } from "../../src/vm/qemu/guests/guest-image.ts";
+import { findGuestParts } from "../../src/drivers/qemu/guests/guest-image.ts";
 import { type Cluster, patientLeases } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";

@@ -5,13 +5,13 @@
  */
 
 import { afterAll, describe, expect } from "vitest";
-import type { NetworkPlan } from "../../src/machine/model/networks/network-plan.ts";
-import { askEveryMs, keyLifeMs, TunnelKeys } from "../../src/node/worker/networks/tunnel-keys.ts";
-import { encryptedPort as port } from "../../src/machine/model/networks/nic.ts";
-import { Esp, newKey } from "../../src/vm/network/esp.ts";
-import { machineRules } from "../../src/vm/network/filter-rules.ts";
-import { changesFor } from "../../src/vm/network/namespace-changes.ts";
-import { findGuestParts } from "../../src/vm/qemu/guests/guest-image.ts";
+import type { NetworkPlan } from "../../src/core/state-machine/model/networks/network-plan.ts";
+import { askEveryMs, keyLifeMs, TunnelKeys } from "../../src/daemon/worker/networks/tunnel-keys.ts";
+import { encryptedPort as port } from "../../src/core/state-machine/model/networks/nic.ts";
+import { Esp, newKey } from "../../src/drivers/network/esp.ts";
+import { machineRules } from "../../src/drivers/network/filter-rules.ts";
+import { changesFor } from "../../src/drivers/network/namespace-changes.ts";
+import { findGuestParts } from "../../src/drivers/qemu/guests/guest-image.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { KernelGuest } from "./kernel-guest.ts";

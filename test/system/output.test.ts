@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { beforeAll, expect, test } from "vitest";
-import { registry } from "../../src/program/registry.ts";
+import { registry } from "../../src/cli/program/registry.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { missingAnswers, runEveryCommand } from "./every-command.ts";
 import { freeAddress } from "./free-port.ts";

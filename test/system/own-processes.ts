@@ -2,9 +2,9 @@
 
 import { spawn } from "node:child_process";
 import { readFileSync, readdirSync, readlinkSync, realpathSync, rmSync } from "node:fs";
-import { parentOf } from "../../src/vm/vm-process.ts";
+import { parentOf } from "../../src/drivers/vm-process.ts";
 import { eventually } from "./eventually.ts";
-import { guestCgroupOf, removeGuestCgroup } from "../../src/system/cgroups.ts";
+import { guestCgroupOf, removeGuestCgroup } from "../../src/base/os/cgroups.ts";
 
 export interface OwnProcess {
   readonly pid: number;
@@ -56,7 +56,9 @@ export async function endProcessesIn(directory: string): Promise<void> {
   for (const cgroup of cgroups) removeGuestCgroup(cgroup);
 }
 
-/** Removes the directory of stopped daemons. Their VMs and watchdogs outlive them, and would write into it meanwhile. */
+/**
+ * Removes the directory of stopped daemons. Their VMs and watchdogs outlive them, and would write into it meanwhile.
+ */
 export async function removeWithProcesses(directory: string): Promise<void> {
   await endProcessesIn(realpathSync(directory));
   rmSync(directory, { recursive: true });

@@ -12,8 +12,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { UserError } from "../../src/base/errors.ts";
 import { readContext } from "../../src/client/logins/context.ts";
 import { type AnyCall, allCalls, functionOf, requestFields } from "../../src/client/session/any-call.ts";
-import { Provider, type Request } from "../../src/provider/provider.ts";
-import { derivedUuid } from "../../src/system/derived-uuid.ts";
+import { Provider, type Request } from "../../src/cli/provider/provider.ts";
+import { derivedUuid } from "../../src/base/os/derived-uuid.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import { apiRoutes } from "../../src/web/server/api-routes.ts";
 import { calls } from "../../src/web/server/calls.ts";

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
-import { BackupKey } from "../../src/system/backup-key.ts";
+import { BackupKey } from "../../src/base/os/backup-key.ts";
 import { commandsIn, textOf } from "../manual.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { steadyVms } from "./cluster.ts";

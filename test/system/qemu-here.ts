@@ -1,6 +1,6 @@
 /** Finds out whether this machine can start real microVMs. */
 
-import { findGuestParts } from "../../src/vm/qemu/guests/guest-image.ts";
+import { findGuestParts } from "../../src/drivers/qemu/guests/guest-image.ts";
 import { missingProgram } from "../optional-programs.ts";
 
 const missingPart = await findGuestParts().then(

@@ -1,15 +1,16 @@
 /**
- * Random runs of writes, stops, kills, moves and failed backups around one VM. Each backup is restored, and must equal the
- * file of the disk as it was when the backup held it. Each run continues with the disk and the chains of the former one.
+ * Random runs of writes, stops, kills, moves and failed backups around one VM. Each backup is restored, and must equal
+ * the file of the disk as it was when the backup held it. Each run continues with the disk and the chains of the former
+ * one.
  */
 
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { directoryStore, type FileStore } from "../../src/backup/file-store.ts";
-import { latestArchive } from "../../src/backup/vm-archive.ts";
-import { writeArchive } from "../../src/backup/vm-backup.ts";
+import { directoryStore, type FileStore } from "../../src/client/backup/file-store.ts";
+import { latestArchive } from "../../src/client/backup/vm-archive.ts";
+import { writeArchive } from "../../src/client/backup/vm-backup.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { Progress } from "../../src/cli/terminal/progress.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
@@ -111,7 +112,9 @@ export class BackupRuns {
     if (verb !== "discard") expect(written, verb).toBe(verb.includes("-P") ? byte : 0);
   }
 
-  /** The VM is written, and `meanwhile` runs, while the disk is held and nothing of it is read yet. Null: it is stopped. */
+  /**
+   * The VM is written, and `meanwhile` runs, while the disk is held and nothing of it is read yet. Null: it is stopped.
+   */
   async #backUp(series = "main", meanwhile: (() => Promise<void>) | null = async () => {}): Promise<number> {
     const path = join(this.#folder, series, `${(this.#files += 1)}.vmbackup`);
     const hash = hashOf(await this.#vm.diskPath());

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { type ConnectionOptions, type TLSSocket, connect, createSecureContext } from "node:tls";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../src/raft/random.ts";
+import { seededRandom } from "../../src/core/raft/random.ts";
 import {
   FrameReader,
   errorCode,

@@ -1,7 +1,7 @@
 /** Draws the bytes that one connection sends: interleaved calls and frames of the connection, some of them damaged. */
 
 import { gzipSync } from "node:zlib";
-import type { Random } from "../../src/raft/random.ts";
+import type { Random } from "../../src/core/raft/random.ts";
 import {
   errorCode,
   flag,

@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { readContext } from "../../src/client/logins/context.ts";
-import { entryBudget } from "../../src/node/services/refusals/refusal-counts.ts";
+import { entryBudget } from "../../src/daemon/services/refusals/refusal-counts.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import type { HistoryRequest } from "../../src/transport/messages.generated.ts";
 import { blixard } from "../unit/cli/captured.ts";

@@ -3,12 +3,12 @@
 import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
-import { newestLevel, volumeLevel, workingLevel } from "../../src/machine/model/level.ts";
-import { stateFromRows } from "../../src/machine/state/state.ts";
-import { recoveryStateOf } from "../../src/member/recovery-state.ts";
-import { unfence, withStorage } from "../../src/node/host/offline.ts";
-import { formatOf } from "../../src/node/host/node-storage.ts";
-import type { StoredGroup } from "../../src/storage/storage.ts";
+import { newestLevel, volumeLevel, workingLevel } from "../../src/core/state-machine/model/level.ts";
+import { stateFromRows } from "../../src/core/state-machine/state/state.ts";
+import { recoveryStateOf } from "../../src/core/member/recovery-state.ts";
+import { unfence, withStorage } from "../../src/daemon/host/offline.ts";
+import { formatOf } from "../../src/daemon/host/node-storage.ts";
+import type { StoredGroup } from "../../src/log-store/storage.ts";
 import { skipWithout } from "../optional-programs.ts";
 import {
   type Answers,
@@ -58,7 +58,10 @@ function withoutExportedPins(stored: Answers): Answers {
   });
 }
 
-/** Below `volumeLevel` the state does not say where a disk is. After the raise its worker reports it, which changes the VM. */
+/**
+ * Below `volumeLevel` the state does not say where a disk is. After the raise its worker reports it, which changes the
+ * VM.
+ */
 function withoutChangedIndexes(stored: Answers): Answers {
   return JSON.parse(JSON.stringify(stored), function (key, value) {
     return key === "changedIndex" && this.diskMib > 0 ? undefined : value;

@@ -14,7 +14,7 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
-import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
+import { QmpClient } from "../../src/drivers/qemu/qmp-client.ts";
 
 const run = useRun();
 const waitMs = 180_000;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
-import { objectsPage } from "../../src/verify/report/objects-page.ts";
+import { objectsPage } from "../../src/checker/verify/report/objects-page.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { launchBrowser, Tab } from "./browser.ts";
 import { useRun } from "./run.ts";

@@ -3,10 +3,10 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { parseName } from "../../src/machine/model/names.ts";
-import type { VmSpec } from "../../src/machine/model/records.ts";
-import { processDriver } from "../../src/vm/process-driver.ts";
-import { runDirectory } from "../../src/vm/run-directory.ts";
+import { parseName } from "../../src/core/state-machine/model/names.ts";
+import type { VmSpec } from "../../src/core/state-machine/model/records.ts";
+import { processDriver } from "../../src/drivers/process-driver.ts";
+import { runDirectory } from "../../src/drivers/run-directory.ts";
 import { type Cluster, patientLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { guestsIn, traceLines } from "./evidence.ts";

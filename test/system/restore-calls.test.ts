@@ -5,9 +5,9 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { newFileName } from "../../src/backup/schedule-folder.ts";
+import { newFileName } from "../../src/client/backup/schedule-folder.ts";
 import { readContext } from "../../src/client/logins/context.ts";
-import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
+import { type Daemon, startDaemon } from "../../src/daemon/daemon.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import type { RestoreBackupRequest } from "../../src/transport/messages.generated.ts";
 import { blixard } from "../unit/cli/captured.ts";
@@ -19,7 +19,10 @@ const root = fs.mkdtempSync(join(tmpdir(), "blixard-restores-"));
 const timeoutMs = 120_000;
 /** A time of the day in UTC that does not come during the test. */
 const farOff = `--at ${new Date(Date.now() + 12 * 3_600_000).toISOString().slice(11, 16)} --zone UTC`;
-const program = (name: string) => [process.execPath, join(import.meta.dirname, `../../dist/backup/${name}-program.js`)];
+const program = (name: string) => [
+  process.execPath,
+  join(import.meta.dirname, `../../dist/client/backup/${name}-program.js`),
+];
 /** `n1` is asked, and cannot read targets. */
 let [n1, n2] = [] as unknown as [Daemon, Daemon];
 const clients = new Map<string, Connection>();

@@ -22,7 +22,7 @@ const run = useRun();
 function rewordedProgram(): string {
   const program = new PrivateProgram(join(run.directory, "program"));
   const reworded = '(...all) => `${name.toUpperCase()} <${all.join("> <")}> reworded`';
-  program.plant([{ file: "machine/texts/wording.js", right: "wordings[name];", wrong: `(${reworded});` }]);
+  program.plant([{ file: "core/state-machine/texts/wording.js", right: "wordings[name];", wrong: `(${reworded});` }]);
   return program.directory;
 }
 

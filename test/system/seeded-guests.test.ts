@@ -10,10 +10,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { readCatalogue } from "../../src/importers/image-catalogue.ts";
-import { seedImage } from "../../src/vm/qemu/guests/seed.ts";
+import { readCatalogue } from "../../src/client/importers/image-catalogue.ts";
+import { seedImage } from "../../src/drivers/qemu/guests/seed.ts";
 import { guestPrograms, missingGuestPrograms, missingProgram } from "../optional-programs.ts";
-import { filesIn } from "../unit/vm/qemu/guests/iso-files.ts";
+import { filesIn } from "../unit/drivers/qemu/guests/iso-files.ts";
 
 const namespaces = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"];
 const reason =

@@ -5,8 +5,8 @@
 
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect } from "vitest";
-import { lackingPackages } from "../../src/vm/qemu/qemu-description.ts";
-import { firmwareFiles } from "../../src/vm/volumes/uefi-variables.ts";
+import { lackingPackages } from "../../src/drivers/qemu/qemu-description.ts";
+import { firmwareFiles } from "../../src/drivers/volumes/uefi-variables.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { eventually } from "./eventually.ts";
 import { Machine, missingForMachines } from "./machine.ts";

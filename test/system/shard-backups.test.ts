@@ -3,11 +3,11 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect } from "vitest";
-import { readBackup } from "../../src/backup/backup-file.ts";
-import { mergedShards } from "../../src/machine/merged-shards.ts";
-import { layoutOf } from "../../src/machine/state/shards.ts";
-import { stateFromRows, type MachineState } from "../../src/machine/state/state.ts";
-import { keyIn } from "../unit/machine/group-logs.ts";
+import { readBackup } from "../../src/client/backup/backup-file.ts";
+import { mergedShards } from "../../src/core/state-machine/merged-shards.ts";
+import { layoutOf } from "../../src/core/state-machine/state/shards.ts";
+import { stateFromRows, type MachineState } from "../../src/core/state-machine/state/state.ts";
+import { keyIn } from "../unit/core/state-machine/group-logs.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";

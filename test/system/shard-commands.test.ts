@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, onTestFinished } from "vitest";
-import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
+import { shardOf } from "../../src/core/state-machine/model/kv/shard-layout.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

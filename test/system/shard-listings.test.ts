@@ -1,8 +1,8 @@
 /** Consistent listings show whole batches over several shards, with real daemons (row G3). */
 
 import { expect, test } from "vitest";
-import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";
-import { checkLinearizability } from "../../src/verify/history/linearizability.ts";
+import type { HistoryOperation } from "../../src/checker/verify/history/history-operation.ts";
+import { checkLinearizability } from "../../src/checker/verify/history/linearizability.ts";
 import { listedTogether, writtenTogether } from "./batch-history.ts";
 import { steadyLeader } from "./cluster.ts";
 import { newId } from "./every-call.ts";

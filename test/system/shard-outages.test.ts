@@ -1,7 +1,7 @@
 /** Shards whose members do not answer: a repeated batch, the page, and a replacement (rows G3, G4, M8). */
 
 import { expect, onTestFinished, test } from "vitest";
-import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
+import { shardOf } from "../../src/core/state-machine/model/kv/shard-layout.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { launchBrowser, startWebCommand, Tab } from "./browser.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";

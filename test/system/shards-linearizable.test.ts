@@ -2,10 +2,14 @@
 
 import { expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
-import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
+import { shardOf } from "../../src/core/state-machine/model/kv/shard-layout.ts";
 import { openSession, type Session } from "../../src/transport/session.ts";
-import type { HistoryOperation, Operation, OperationResult } from "../../src/verify/history/history-operation.ts";
-import { checkLinearizability } from "../../src/verify/history/linearizability.ts";
+import type {
+  HistoryOperation,
+  Operation,
+  OperationResult,
+} from "../../src/checker/verify/history/history-operation.ts";
+import { checkLinearizability } from "../../src/checker/verify/history/linearizability.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
 import { useRun } from "./run.ts";

@@ -2,8 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 import { beforeAll, expect } from "vitest";
-import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
-import { parsePosition } from "../../src/shell/shards/position.ts";
+import { shardOf } from "../../src/core/state-machine/model/kv/shard-layout.ts";
+import { parsePosition } from "../../src/core/loops/shards/position.ts";
 import { openSession } from "../../src/transport/session.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

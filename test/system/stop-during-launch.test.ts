@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { keeperTools } from "../../src/vm/guard.ts";
+import { keeperTools } from "../../src/drivers/guard.ts";
 import { steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { useRun } from "./run.ts";

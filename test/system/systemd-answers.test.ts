@@ -3,7 +3,7 @@
 import { rmSync } from "node:fs";
 import { afterAll, expect } from "vitest";
 
-import { scopeCommand } from "../../src/vm/vm-scope.ts";
+import { scopeCommand } from "../../src/drivers/vm-scope.ts";
 import { eventually } from "./eventually.ts";
 import { Machine, missingForMachines } from "./machine.ts";
 import { memoryDirectory } from "./memory-disk.ts";

@@ -13,7 +13,7 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
 import { programDirectory } from "./program-directory.ts";
-import { machineObstacle } from "../../src/vm/confinement/confinement-support.ts";
+import { machineObstacle } from "../../src/drivers/confinement/confinement-support.ts";
 
 const run = useRun();
 const waitMs = 180_000;

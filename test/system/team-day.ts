@@ -6,7 +6,7 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { expect } from "vitest";
-import { findCommand } from "../../src/program/program.ts";
+import { findCommand } from "../../src/cli/program/program.ts";
 import { unknownAdvice } from "../advice-check.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { eventually } from "./eventually.ts";

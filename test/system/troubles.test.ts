@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
-import { writeIsolation } from "../../src/vm/run-directory.ts";
+import { writeIsolation } from "../../src/drivers/run-directory.ts";
 import { type ConsoleSite, useConsole } from "./console-cluster.ts";
 import { eventually } from "./eventually.ts";
 import { freeAddress } from "./free-port.ts";

@@ -16,8 +16,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { keeperTools } from "../../src/vm/guard.ts";
-import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
+import { keeperTools } from "../../src/drivers/guard.ts";
+import { findKernel } from "../../src/drivers/qemu/guests/guest-image.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { kernelOf } from "./kernel-file.ts";

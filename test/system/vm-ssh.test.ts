@@ -9,7 +9,7 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect } from "vitest";
-import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
+import { findKernel } from "../../src/drivers/qemu/guests/guest-image.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { makeNetwork } from "./machine-network.ts";

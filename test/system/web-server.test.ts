@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { beforeAll, expect, test } from "vitest";
-import { acquire, grant, useForeignFiles } from "../unit/verify/foreign/foreign-files.ts";
+import { acquire, grant, useForeignFiles } from "../unit/checker/verify/foreign/foreign-files.ts";
 import { pageWith, patienceMs, startWebCommand } from "./browser.ts";
 import { eventually } from "./eventually.ts";
 import { expectRefusal, succeeded } from "./program.ts";

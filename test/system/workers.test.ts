@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { findKvmObstacle } from "../../src/vm/qemu/accelerator.ts";
+import { findKvmObstacle } from "../../src/drivers/qemu/accelerator.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

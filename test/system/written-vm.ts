@@ -5,8 +5,8 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { guestAgentSocket } from "../../src/vm/qemu/guests/qemu-guest-agent.ts";
-import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
+import { guestAgentSocket } from "../../src/drivers/qemu/guests/qemu-guest-agent.ts";
+import { QmpClient } from "../../src/drivers/qemu/qmp-client.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { registry } from "../../src/program/registry.ts";
+import { registry } from "../../src/cli/program/registry.ts";
 import { bareFlags, flagsOf, quotedCommands, unknownAdvice, unknownInQuotes } from "../advice-check.ts";
 import { childrenOf, nameIn, parseModule, type SyntaxNode } from "../syntax-tree.ts";
 
@@ -149,7 +149,7 @@ test("every other flag in a message exists: in its own command, or else in some 
   const all = new Set((await Promise.all(Object.keys(registry).map(flagsOf))).flat());
   const found: string[] = [];
   for (const { path, text } of sentences) {
-    const id = path.replace(/^commands\/(.*)\.ts$/, "$1").replace("/", ":");
+    const id = path.replace(/^cli\/commands\/(.*)\.ts$/, "$1").replace("/", ":");
     const known = id in registry && quotedCommands(text).length === 0 ? new Set(await flagsOf(id)) : all;
     const isKnown = (flag: string): boolean => known.has(flag) || ofOtherCommands.includes(`${id} ${flag}`);
     const unknown = bareFlags(text.replaceAll(ofOthers, "")).filter((flag) => !isKnown(flag));

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
 import { failureOf } from "../../src/cli/session/failure.ts";
 import { eventWords, standardDetails, waitingWords } from "../../src/client/vms/vm-words.ts";
-import { inStandardWords } from "../../src/machine/texts/phrase-match.ts";
-import { phrase, standardText, textOf, worded } from "../../src/machine/texts/wording.ts";
+import { inStandardWords } from "../../src/core/state-machine/texts/phrase-match.ts";
+import { phrase, standardText, textOf, worded } from "../../src/core/state-machine/texts/wording.ts";
 import { refusalText } from "../../src/web/views/refusal-text.ts";
 
 const lack = phrase("lacks-room", phrase("free-memory", 1, 2));

@@ -7,9 +7,9 @@
  */
 
 import { pathToFileURL } from "node:url";
-import { decodeEnvelope, encodeEnvelope } from "../../src/machine/envelope.ts";
-import type { Command, Envelope } from "../../src/machine/model/commands.ts";
-import { digest } from "../../src/machine/state/state.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../src/core/state-machine/envelope.ts";
+import type { Command, Envelope } from "../../src/core/state-machine/model/commands.ts";
+import { digest } from "../../src/core/state-machine/state/state.ts";
 import { GoldenPlayer, goldenLogOf, writeLines, type Step } from "./golden-log.ts";
 import { LogWriter } from "./log-writer.ts";
 import { machine, raisedInMiddle } from "./second-level.ts";
@@ -19,7 +19,10 @@ export const fourthLevelLog = goldenLogOf("fourth-level");
 
 const own = { client: "c", sequence: 1, acknowledged: 1 };
 
-/** A VM with a disk, and what is said of it. The log is written without a look at the state, so indices are counted here. */
+/**
+ * A VM with a disk, and what is said of it. The log is written without a look at the state, so indices are counted
+ * here.
+ */
 class DiskLog {
   readonly #log: LogWriter;
   generation = 1;

@@ -11,11 +11,11 @@
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import type * as ApplyModule from "../../src/machine/apply.ts";
-import type * as GroupModule from "../../src/machine/state/group-events.ts";
-import type { PlacedMember } from "../../src/machine/state/group-events.ts";
-import type { RowChange, RowText } from "../../src/machine/tables/row-change.ts";
-import type * as StateModule from "../../src/machine/state/state.ts";
+import type * as ApplyModule from "../../src/core/state-machine/apply.ts";
+import type * as GroupModule from "../../src/core/state-machine/state/group-events.ts";
+import type { PlacedMember } from "../../src/core/state-machine/state/group-events.ts";
+import type { RowChange, RowText } from "../../src/core/state-machine/tables/row-change.ts";
+import type * as StateModule from "../../src/core/state-machine/state/state.ts";
 
 /** The modules of one version that apply entries. */
 export type Machine = Pick<typeof ApplyModule, "apply"> &

@@ -3,8 +3,8 @@
  * `fifth-level-own.jsonl.br` has logs of its own with their results; `make-level-logs.ts` writes both.
  */
 
-import { levels } from "../../src/machine/model/level.ts";
-import { digest } from "../../src/machine/state/state.ts";
+import { levels } from "../../src/core/state-machine/model/level.ts";
+import { digest } from "../../src/core/state-machine/state/state.ts";
 import { GoldenPlayer, goldenLogOf, type Outcome, type Step } from "./golden-log.ts";
 import { machine } from "./second-level.ts";
 import { digits } from "./third-level.ts";

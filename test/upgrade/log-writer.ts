@@ -1,7 +1,7 @@
 /** Writes the steps of a log. It assigns an index to entries and a session to commands. */
 
-import type { Command, Envelope } from "../../src/machine/model/commands.ts";
-import type * as EnvelopeModule from "../../src/machine/envelope.ts";
+import type { Command, Envelope } from "../../src/core/state-machine/model/commands.ts";
+import type * as EnvelopeModule from "../../src/core/state-machine/envelope.ts";
 import type { At, Payload, Step } from "./golden-log.ts";
 
 /** The functions of a version that encode and decode the payload of commands. */

@@ -15,12 +15,12 @@ import type { OwnLog } from "./level-logs.ts";
 import type { RecordedStep } from "./recording-setup.ts";
 
 const recordedTests = [
-  "machine/decisions/**/*",
-  "node/services/projects/project-ids",
-  "shell/ceph/image-layout",
-  "worker/departures",
-  "worker/duties/*",
-  "worker/vms/fence-test",
+  "core/state-machine/decisions/**/*",
+  "daemon/services/projects/project-ids",
+  "core/loops/ceph/image-layout",
+  "core/worker/departures",
+  "core/worker/duties/*",
+  "core/worker/vms/fence-test",
 ];
 const longestLog = 120;
 const longestEntry = 4_000;
@@ -56,8 +56,8 @@ function recordedLogs(): readonly (readonly Step[])[] {
 
 const recorded = recordedLogs();
 // The modules must be loaded after the coverage has begun.
-const coverage = new BlockCoverage(new URL("../../src/machine/", import.meta.url).href);
-const { levelOf, newestLevel: level } = await import("../../src/machine/model/level.ts");
+const coverage = new BlockCoverage(new URL("../../src/core/state-machine/", import.meta.url).href);
+const { levelOf, newestLevel: level } = await import("../../src/core/state-machine/model/level.ts");
 const { additionsIn, levelLogOf, ownLogOf, playerAt, playOwn } = await import("./level-logs.ts");
 const { diskLogsAt, playRaised } = await import("./fourth-level.ts");
 const { readLines, writeLines } = await import("./golden-log.ts");

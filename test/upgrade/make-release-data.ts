@@ -1,7 +1,8 @@
 /**
- * Writes the archive that `release-data.ts` describes: `tsx test/upgrade/make-release-data.ts COMMIT [NAME]`, in about two
- * minutes. It needs OpenTofu and `qemu-img`. The daemons and commands are those of the release, and its level decides
- * which features the data has. All keys in it are made for this purpose. An archive that exists is never replaced.
+ * Writes the archive that `release-data.ts` describes: `tsx test/upgrade/make-release-data.ts COMMIT [NAME]`, in about
+ * two minutes. It needs OpenTofu and `qemu-img`. The daemons and commands are those of the release, and its level
+ * decides which features the data has. All keys in it are made for this purpose. An archive that exists is never
+ * replaced.
  */
 
 import { strict as assert } from "node:assert";
@@ -19,7 +20,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import * as level from "../../src/machine/model/level.ts";
+import * as level from "../../src/core/state-machine/model/level.ts";
 import { bootDisk } from "../system/boot-disk.ts";
 import type { Cluster } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";

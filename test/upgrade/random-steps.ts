@@ -1,6 +1,6 @@
 /** Random entries of all kinds. They refer to objects in the state, so that most of them have an effect. */
 
-import type { FormerCommand } from "../../src/machine/model/disks/former-record.ts";
+import type { FormerCommand } from "../../src/core/state-machine/model/disks/former-record.ts";
 import type {
   AccessCommand,
   RefusedAccess,
@@ -8,8 +8,8 @@ import type {
   Command,
   Envelope,
   VolumeCommand,
-} from "../../src/machine/model/commands.ts";
-import type { CredentialCommand, UserCommand } from "../../src/machine/model/access/credential-record.ts";
+} from "../../src/core/state-machine/model/commands.ts";
+import type { CredentialCommand, UserCommand } from "../../src/core/state-machine/model/access/credential-record.ts";
 import type {
   DriverName,
   HealthCheck,
@@ -17,10 +17,10 @@ import type {
   PlacementPolicy,
   VmRecord,
   VmSpec,
-} from "../../src/machine/model/records.ts";
-import type { MaintenanceCommand } from "../../src/machine/model/cluster/round-record.ts";
-import type { ViolationCommand } from "../../src/machine/model/cluster/violation-record.ts";
-import type { MachineState } from "../../src/machine/state/state.ts";
+} from "../../src/core/state-machine/model/records.ts";
+import type { MaintenanceCommand } from "../../src/core/state-machine/model/cluster/round-record.ts";
+import type { ViolationCommand } from "../../src/core/state-machine/model/cluster/violation-record.ts";
+import type { MachineState } from "../../src/core/state-machine/state/state.ts";
 import type { Chance } from "../../src/sim/world/chance.ts";
 
 /** The commands of the first release, whose program applies these steps. */

@@ -3,10 +3,10 @@
 import { appendFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { afterAll, expect } from "vitest";
-import type { PlacedMember } from "../../src/machine/state/group-events.ts";
+import type { PlacedMember } from "../../src/core/state-machine/state/group-events.ts";
 import type { At, Step } from "./golden-log.ts";
 import { payloadOf } from "./log-writer.ts";
-import { rowsOf, type MachineState } from "../../src/machine/state/state.ts";
+import { rowsOf, type MachineState } from "../../src/core/state-machine/state/state.ts";
 
 /** A line of the recording. `log` numbers the states that the tests of a file create. */
 export interface RecordedStep {

@@ -6,8 +6,8 @@
 import { defineConfig } from "vitest/config";
 
 const wrapped: readonly (readonly [RegExp, readonly string[]])[] = [
-  [/\/src\/machine\/apply\.ts$/, ["apply"]],
-  [/\/src\/machine\/state\/group-events\.ts$/, ["applyMembers", "applyLeader", "applyRecovery"]],
+  [/\/src\/core\/state-machine\/apply\.ts$/, ["apply"]],
+  [/\/src\/core\/state-machine\/state\/group-events\.ts$/, ["applyMembers", "applyLeader", "applyRecovery"]],
 ];
 
 /** Inserts a call of `globalThis.recordEntry` into each function that applies an entry. */
@@ -30,7 +30,7 @@ export function ${name}(state, ...rest) {
 export default defineConfig({
   plugins: [recorder],
   test: {
-    include: [process.env["BLIXARD_RECORDED"] ?? "test/unit/machine/*.test.ts"],
+    include: [process.env["BLIXARD_RECORDED"] ?? "test/unit/core/state-machine/*.test.ts"],
     exclude: [],
     setupFiles: [new URL("recording-setup.ts", import.meta.url).pathname],
     maxWorkers: 1,

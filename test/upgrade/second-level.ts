@@ -8,10 +8,10 @@
  */
 
 import { pathToFileURL } from "node:url";
-import { apply } from "../../src/machine/apply.ts";
-import type { Command } from "../../src/machine/model/commands.ts";
-import { applyLeader, applyMembers, applyRecovery } from "../../src/machine/state/group-events.ts";
-import { digest, emptyState, rowsOf, stateFromRows } from "../../src/machine/state/state.ts";
+import { apply } from "../../src/core/state-machine/apply.ts";
+import type { Command } from "../../src/core/state-machine/model/commands.ts";
+import { applyLeader, applyMembers, applyRecovery } from "../../src/core/state-machine/state/group-events.ts";
+import { digest, emptyState, rowsOf, stateFromRows } from "../../src/core/state-machine/state/state.ts";
 import {
   GoldenPlayer,
   goldenLogOf,

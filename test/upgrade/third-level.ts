@@ -7,9 +7,9 @@
  */
 
 import { pathToFileURL } from "node:url";
-import { decodeEnvelope, encodeEnvelope } from "../../src/machine/envelope.ts";
-import type { Command, Envelope } from "../../src/machine/model/commands.ts";
-import { digest } from "../../src/machine/state/state.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../src/core/state-machine/envelope.ts";
+import type { Command, Envelope } from "../../src/core/state-machine/model/commands.ts";
+import { digest } from "../../src/core/state-machine/state/state.ts";
 import { GoldenPlayer, goldenLogOf, writeLines, type Step } from "./golden-log.ts";
 import { LogWriter } from "./log-writer.ts";
 import { atLevel, firstLogs, machine, raisedInMiddle } from "./second-level.ts";

@@ -4,7 +4,7 @@ import { renameSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import { type DemoProcesses, isAlive, kill, killAllIn } from "./processes.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 

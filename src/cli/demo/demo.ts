@@ -6,7 +6,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore } from "../../base/os/expected-errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { DemoCluster, type DemoNode, assertResult, eventually } from "./cluster.ts";
 import { DemoProcesses, isAlive } from "./processes.ts";

@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { UserError, isErrorCode } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
-import { guestCgroupOf, removeGuestCgroup } from "../../system/cgroups.ts";
-import { fallBack, isError, logUnexpected, recover, tryOr } from "../../system/expected-errors.ts";
+import { guestCgroupOf, removeGuestCgroup } from "../../base/os/cgroups.ts";
+import { fallBack, isError, logUnexpected, recover, tryOr } from "../../base/os/expected-errors.ts";
 
 const longestOutput = 64 * 1024 * 1024;
 const pauseMs = 20;

@@ -1,7 +1,7 @@
 /** Arguments and flags that several commands take. */
 
 import { Args, Flags } from "@oclif/core";
-import { completes } from "../../forms/completes.ts";
+import { completes } from "../../client/settings/completes.ts";
 import { parseDuration } from "../../client/values/duration.ts";
 import { parseImageName } from "../../client/values/image-reference.ts";
 import { parseKey, parseName, parseWholeNumber } from "../../client/values/name.ts";

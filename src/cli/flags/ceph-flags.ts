@@ -3,7 +3,7 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { parseCephConfig, parseKeyring } from "./ceph-source.ts";
-import { readTextFileSync } from "../../system/text-file.ts";
+import { readTextFileSync } from "../../base/os/text-file.ts";
 import type { CephSource } from "../../transport/messages.generated.ts";
 
 export const cephFlags = {

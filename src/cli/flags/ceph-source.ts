@@ -5,7 +5,7 @@ import {
   isCephKey,
   isCephName,
   listedCephSettings,
-} from "../../machine/model/disks/ceph-settings.ts";
+} from "../../core/state-machine/model/disks/ceph-settings.ts";
 import { UserError } from "../../base/errors.ts";
 import { type IniEntry, parseCephIni } from "./ceph-ini.ts";
 

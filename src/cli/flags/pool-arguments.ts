@@ -2,7 +2,7 @@
 
 import { Args, Flags } from "@oclif/core";
 import { parseName } from "../../client/values/name.ts";
-import { completes } from "../../forms/completes.ts";
+import { completes } from "../../client/settings/completes.ts";
 import { nodeFlag } from "./arguments.ts";
 
 const parse = async (text: string): Promise<string> => parseName(text, "pool");

@@ -2,7 +2,7 @@
 
 import { type Command, Flags, Parser } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
-import { reportedElsewhere } from "../../system/expected-errors.ts";
+import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 
 /** The values that the help shows for flags with a path, and the names of arguments with a path. */
 const pathValue = /^(FILE|DIR|DIRECTORY|PATH)$/;

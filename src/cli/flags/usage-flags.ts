@@ -1,7 +1,7 @@
 /** The flags of `vm top` and `worker top`. */
 
 import { Flags } from "@oclif/core";
-import { rangeNames } from "../../usage/series.ts";
+import { rangeNames } from "../../monitoring/usage/series.ts";
 
 export const usageFlags = {
   range: Flags.option({ options: rangeNames, default: "hour" as const })({ description: "The period to show." }),

@@ -1,7 +1,7 @@
 /** Arguments and flags of the commands about users. */
 
 import { Args, Flags } from "@oclif/core";
-import type { Role } from "../../machine/model/access/role.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
 import { parseDuration } from "../../client/values/duration.ts";
 import { parseName } from "../../client/values/name.ts";
 import { ttlSecondsOf, defaultTtlMs } from "../../client/logins/token-lifetime.ts";

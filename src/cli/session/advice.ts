@@ -1,8 +1,8 @@
 /** Words advice for the command line, because the state machine and the client know nothing of commands and flags. */
 
 import type { Phrase } from "../../base/phrase.ts";
-import { received, says } from "../../machine/texts/phrase-match.ts";
-import type { WordingName } from "../../machine/texts/wording.ts";
+import { received, says } from "../../core/state-machine/texts/phrase-match.ts";
+import type { WordingName } from "../../core/state-machine/texts/wording.ts";
 
 const advice: readonly (readonly [WordingName, string])[] = [
   ["no-worker", "Run `blixard worker register` on each machine that should run VMs."],

@@ -2,15 +2,15 @@
 
 import { Command, Flags, type Interfaces } from "@oclif/core";
 import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore } from "../../base/os/expected-errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { explainClock } from "../../client/logins/clock-difference.ts";
 import { type Context, readContext } from "../../client/logins/context.ts";
 import { nameNodesIn } from "./failure.ts";
 import type { Notify } from "../../client/session/wait-report.ts";
-import { completes } from "../../forms/completes.ts";
-import { durationFlag } from "../../forms/value-flags.ts";
+import { completes } from "../../client/settings/completes.ts";
+import { durationFlag } from "../../client/settings/value-flags.ts";
 import { parseName } from "../../client/values/name.ts";
 import { sizeNote } from "../../client/values/size.ts";
 import { notify, print } from "../terminal/output.ts";

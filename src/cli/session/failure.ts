@@ -5,8 +5,8 @@ import { printable } from "../../client/values/printable.ts";
 import { adviceFor } from "./advice.ts";
 import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
 import { type FailureDetail, detailOf, userErrorOf, mayRepeat } from "../../client/session/user-error.ts";
-import { inputErrorOf } from "../../forms/usage-error.ts";
-import { inStandardWords } from "../../machine/texts/phrase-match.ts";
+import { inputErrorOf } from "../../client/settings/usage-error.ts";
+import { inStandardWords } from "../../core/state-machine/texts/phrase-match.ts";
 
 export interface Failure {
   readonly exit: number;

@@ -1,7 +1,7 @@
 /** Completion at the cursor: commands and flags of the program, and names from the daemon. */
 
 import { readFileSync } from "node:fs";
-import { kindCompleted, type NameKind } from "../../forms/completes.ts";
+import { kindCompleted, type NameKind } from "../../client/settings/completes.ts";
 
 /** An argument or a flag, as oclif has it. */
 export interface Definition {

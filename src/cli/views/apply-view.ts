@@ -1,7 +1,7 @@
 /** The answer of `apply`: what differs from the file, and what waits for the next start. */
 
-import { isSettingName } from "../../machine/model/vms/vm-settings.ts";
-import { settingText } from "../../forms/setting-forms.ts";
+import { isSettingName } from "../../core/state-machine/model/vms/vm-settings.ts";
+import { settingText } from "../../client/settings/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
 import {
@@ -10,7 +10,7 @@ import {
   titleOfItem,
   verdictOnItem,
   wordText,
-} from "../../apply/planned-change.ts";
+} from "../../client/apply/planned-change.ts";
 
 const signs = { create: "+", change: "~", none: "=" } as const;
 

@@ -5,7 +5,7 @@ import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
 import { isUnderWay, skippedText } from "../../client/traces/check-progress.ts";
-import { received, says } from "../../machine/texts/phrase-match.ts";
+import { received, says } from "../../core/state-machine/texts/phrase-match.ts";
 
 export interface MemberCheck extends TraceCheck {
   /** Name of the member that checks. */

@@ -1,10 +1,10 @@
 /** Shows what `vm import` makes of the description of another program. */
 
-import type { Nic } from "../../machine/model/records.ts";
+import type { Nic } from "../../core/state-machine/model/records.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
-import type { Mapped } from "../../importers/foreign-spec.ts";
-import type { Omitted } from "../../importers/foreign-vm.ts";
+import type { Mapped } from "../../client/importers/foreign-spec.ts";
+import type { Omitted } from "../../client/importers/foreign-vm.ts";
 import { renderFields, renderTable } from "./table.ts";
 
 /** The answer of a dry run. */

@@ -1,7 +1,7 @@
 /** Fields that the daemon withholds from a user of projects. Their values are zero or empty, and must not be shown. */
 
 import { UserError } from "../../base/errors.ts";
-import { hidden } from "../../machine/model/access/hidden-secret.ts";
+import { hidden } from "../../core/state-machine/model/access/hidden-secret.ts";
 
 interface Reduced {
   readonly hidden?: readonly string[];

@@ -1,7 +1,7 @@
 /** Troubles of VMs and nodes in tables and in statuses. */
 
 import { reasonOf } from "../../client/vms/vm-condition.ts";
-import type { Trouble } from "../../machine/model/troubles/trouble.ts";
+import type { Trouble } from "../../core/state-machine/model/troubles/trouble.ts";
 import type { Tone } from "../terminal/paint.ts";
 import type { Cell } from "./table.ts";
 

@@ -1,9 +1,9 @@
 /** Times and rules for keeping of scheduled backups, as users write them. */
 
-import { dayMs, minuteMs, TimeZone } from "../../schedule/time-zone.ts";
+import { dayMs, minuteMs, TimeZone } from "../../core/retention/time-zone.ts";
 import { UserError } from "../../base/errors.ts";
-import { scheduleLimits } from "../../machine/model/disks/schedule-limits.ts";
-import type { KeepRule } from "../../machine/model/disks/schedule-record.ts";
+import { scheduleLimits } from "../../core/state-machine/model/disks/schedule-limits.ts";
+import type { KeepRule } from "../../core/state-machine/model/disks/schedule-record.ts";
 import { isDuration, parseDuration } from "../values/duration.ts";
 import { parseTime } from "../values/time.ts";
 

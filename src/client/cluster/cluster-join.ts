@@ -9,7 +9,7 @@ import type { Init } from "../../transport/wire.ts";
 import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
 import { userErrorOf } from "../session/user-error.ts";
 import { listVolumes } from "../vms/workload-list.ts";
-import { loopbackAddressOf } from "../../system/loopback-name.ts";
+import { loopbackAddressOf } from "../../base/os/loopback-name.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { invitationIn } from "../../transport/access/invitation.ts";
 

@@ -1,6 +1,6 @@
 /** Waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
-import { commitIndices } from "../../machine/model/cluster/stop-refusal.ts";
+import { commitIndices } from "../../core/state-machine/model/cluster/stop-refusal.ts";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type {

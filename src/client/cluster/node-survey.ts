@@ -5,11 +5,11 @@
 
 import { UserError } from "../../base/errors.ts";
 import { within } from "../../base/time-limits.ts";
-import { reportedElsewhere } from "../../system/expected-errors.ts";
+import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import { requireUserError } from "../session/user-error.ts";
-import { received, says } from "../../machine/texts/phrase-match.ts";
+import { received, says } from "../../core/state-machine/texts/phrase-match.ts";
 
 export interface ReachedNode {
   readonly id: string;

@@ -2,8 +2,8 @@
 
 import { damageWarnings } from "../disks/damage-text.ts";
 import type { ClusterSurvey } from "./cluster-wait.ts";
-import type { Text } from "../../machine/texts/phrase.ts";
-import { phrase } from "../../machine/texts/wording.ts";
+import type { Text } from "../../core/state-machine/texts/phrase.ts";
+import { phrase } from "../../core/state-machine/texts/wording.ts";
 
 export function redundancyWarnings(survey: ClusterSurvey): readonly Text[] {
   return [...damageWarnings(survey.damagedDisks), ...voterWarnings(survey), ...copyWarnings(survey)];

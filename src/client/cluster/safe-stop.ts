@@ -5,9 +5,9 @@
  * count on nodes that have announced theirs. So of two such nodes, the later one does not count on the earlier one.
  */
 
-import { commitIndices, stopRefusal } from "../../machine/model/cluster/stop-refusal.ts";
+import { commitIndices, stopRefusal } from "../../core/state-machine/model/cluster/stop-refusal.ts";
 import { UserError } from "../../base/errors.ts";
-import { ignore, recover } from "../../system/expected-errors.ts";
+import { ignore, recover } from "../../base/os/expected-errors.ts";
 import { realClock } from "../session/clock.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { surveyNodes } from "./node-survey.ts";

@@ -1,7 +1,7 @@
 /** Finds the guests that the startup of the cluster has not brought up. */
 
 import { titleIn } from "../../base/workload-name.ts";
-import type { ViewDetails } from "../../node/services/vms/typed-view.ts";
+import type { ViewDetails } from "../../daemon/services/vms/typed-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { detailsIn } from "../vms/vm-details.ts";
 import { listWorkloads } from "../vms/workload-list.ts";

@@ -1,7 +1,7 @@
 /** `volume forget`: releases a copy of a disk, but none of the snapshots beside it. */
 
-import { splitSnapshotName } from "../../machine/model/disks/snapshot-name.ts";
-import { says } from "../../machine/texts/phrase-match.ts";
+import { splitSnapshotName } from "../../core/state-machine/model/disks/snapshot-name.ts";
+import { says } from "../../core/state-machine/texts/phrase-match.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { userErrorOf } from "../session/user-error.ts";
 import { changeSnapshot } from "../snapshots/snapshot-change.ts";

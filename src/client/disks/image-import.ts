@@ -6,8 +6,13 @@
 import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
-import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/vms/image-record.ts";
-import { withFile } from "../../system/open-file.ts";
+import type {
+  DiskBoot,
+  ImageBlob,
+  ImageManifest,
+  ImageOrigin,
+} from "../../core/state-machine/model/vms/image-record.ts";
+import { withFile } from "../../base/os/open-file.ts";
 import type { Expected, ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../session/progress.ts";

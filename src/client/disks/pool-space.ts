@@ -1,7 +1,7 @@
 /** The free space of the pool `default`. The state has it only while it fills up, so its worker is asked. */
 
 import { inParallel } from "../../base/serial-queue.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import type { PoolView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 

@@ -1,7 +1,7 @@
 /** Creates a VM together with the content of its volume, which the command sends. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Nic, VmSpec } from "../../machine/model/records.ts";
+import type { Nic, VmSpec } from "../../core/state-machine/model/records.ts";
 import type { HeldDisk, ReceiveDiskRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 

@@ -1,7 +1,7 @@
 /** Tells users that the clock of their machine is wrong. A certificate is not valid on a machine with such a clock. */
 
 import { UserError } from "../../base/errors.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import { connectClient } from "../../transport/client.ts";
 import { invalidByClock } from "../../transport/tls/identify.ts";
 import { formatDuration } from "../values/duration.ts";

@@ -8,12 +8,12 @@ import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync } 
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
-import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
-import { syncDirectory } from "../../system/own-directory.ts";
+import { fallBack, ignore, tryOr } from "../../base/os/expected-errors.ts";
+import { syncDirectory } from "../../base/os/own-directory.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
 import { securityOfUser } from "../../transport/tls/user-security.ts";
-import { homeDirectory } from "../../system/user-account.ts";
+import { homeDirectory } from "../../base/os/user-account.ts";
 import type { TlsKeys, TlsSecurity } from "../../transport/access/security.ts";
 
 /** Content of `context.json`. */

@@ -1,6 +1,6 @@
 /** The warnings of `cluster health`. The overview of the web page shows the same ones. */
 
-import { blockedNames } from "../../machine/texts/blocked-failover-text.ts";
+import { blockedNames } from "../../core/state-machine/texts/blocked-failover-text.ts";
 import { backupProblems } from "../backups/backup-list.ts";
 import { backupWarnings } from "../backups/schedule-notes.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -17,8 +17,8 @@ import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";
 import { regionWarnings } from "../cluster/region-warnings.ts";
 import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";
 import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
-import type { Phrase, Text } from "../../machine/texts/phrase.ts";
-import { textOf } from "../../machine/texts/wording.ts";
+import type { Phrase, Text } from "../../core/state-machine/texts/phrase.ts";
+import { textOf } from "../../core/state-machine/texts/wording.ts";
 import { retentionWarnings } from "../traces/retention-warnings.ts";
 import { nodeWarnings, type Troubled, workloadWarnings } from "./trouble-warnings.ts";
 

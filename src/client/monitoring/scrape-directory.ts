@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { join, resolve } from "node:path";
 import { stringify } from "yaml";
-import { makeOwnDirectory } from "../../system/own-directory.ts";
+import { makeOwnDirectory } from "../../base/os/own-directory.ts";
 import { serverName } from "../../transport/tls/certificate.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
 import { type Registered, registerKey } from "../logins/login.ts";

@@ -1,6 +1,6 @@
 /** The warnings of `cluster health` for a user of projects: only what concerns the VMs of these projects. */
 
-import { blockedNames } from "../../machine/texts/blocked-failover-text.ts";
+import { blockedNames } from "../../core/state-machine/texts/blocked-failover-text.ts";
 import { backupWarnings, unscheduledWarnings } from "../backups/schedule-notes.ts";
 import type { ClusterSurvey } from "../cluster/cluster-wait.ts";
 import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";

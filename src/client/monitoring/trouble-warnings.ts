@@ -2,9 +2,9 @@
 
 import { groupBy } from "../../base/lists.ts";
 import { titleIn } from "../../base/workload-name.ts";
-import { nodeTroubleTable } from "../../machine/model/troubles/node-troubles.ts";
-import { predicateIn } from "../../machine/model/troubles/trouble.ts";
-import { vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
+import { nodeTroubleTable } from "../../core/state-machine/model/troubles/node-troubles.ts";
+import { predicateIn } from "../../core/state-machine/model/troubles/trouble.ts";
+import { vmTroubleTable } from "../../core/state-machine/model/troubles/vm-troubles.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import type { ReachedNode } from "../cluster/node-survey.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

@@ -1,6 +1,6 @@
 /** The words and figures of graphs, for the terminal and for the page. */
 
-import type { SeriesName, Values } from "../../usage/series.ts";
+import type { SeriesName, Values } from "../../monitoring/usage/series.ts";
 import { formatBytes } from "../values/size.ts";
 
 interface UsagePoint extends Values {

@@ -1,11 +1,11 @@
 /** Networks, addresses and published ports in words. */
 
-import { closedPortNotes, opensPort } from "../../machine/model/networks/firewall.ts";
+import { closedPortNotes, opensPort } from "../../core/state-machine/model/networks/firewall.ts";
 import type { VmResponse, NetworkView, NetworkFinding } from "../../transport/messages.generated.ts";
 import { formatPublishedPort } from "../values/published-port.ts";
 import { settingsIn } from "../vms/viewed-settings.ts";
 import { hostOf } from "../../base/ip-address.ts";
-import { portNic } from "../../machine/model/networks/nic.ts";
+import { portNic } from "../../core/state-machine/model/networks/nic.ts";
 
 /** Says what a new VM has got in networks, and from where its ports can be reached. */
 export function networkNotes({ vm }: VmResponse, publishName = "the published port"): readonly string[] {

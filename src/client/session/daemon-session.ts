@@ -5,7 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
 import { type CallOptions, type Connection, NoAnswer, type StreamOptions } from "../../transport/client.ts";
 import type { RequestId } from "../../transport/messages.generated.ts";

@@ -5,10 +5,10 @@
 
 import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { flaggedText, type FlagNames, sentences } from "../../base/flagged-text.ts";
-import { flagsInAdvice, flagsInMessage } from "../../machine/texts/former-texts.ts";
-import { inOwnWords, received, withOwnFlags } from "../../machine/texts/phrase-match.ts";
-import type { Phrase, Text } from "../../machine/texts/phrase.ts";
-import { type OwnWordings, textOf } from "../../machine/texts/wording.ts";
+import { flagsInAdvice, flagsInMessage } from "../../core/state-machine/texts/former-texts.ts";
+import { inOwnWords, received, withOwnFlags } from "../../core/state-machine/texts/phrase-match.ts";
+import type { Phrase, Text } from "../../core/state-machine/texts/phrase.ts";
+import { type OwnWordings, textOf } from "../../core/state-machine/texts/wording.ts";
 
 export type NameOfFlag = FlagNames["nameOf"];
 

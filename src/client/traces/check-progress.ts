@@ -1,7 +1,7 @@
 /** How far continuous verification of traces has come. */
 
 import type { TraceCheck } from "../../transport/messages.generated.ts";
-import { received, says } from "../../machine/texts/phrase-match.ts";
+import { received, says } from "../../core/state-machine/texts/phrase-match.ts";
 
 /** Returns whether the check has accepted lines, and neither waits nor works on a backlog of unknown age. */
 export function isUnderWay({ lines, nodes, detail, detailPhrase }: TraceCheck): boolean {

@@ -1,7 +1,7 @@
-/** Checks that a guest ends at its deadline without help from the daemon (`worker/vms/fence-test.ts`). */
+/** Checks that a guest ends at its deadline without help from the daemon (`core/worker/vms/fence-test.ts`). */
 
 import { UserError } from "../../base/errors.ts";
-import type { FenceMeasurement } from "../../machine/model/cluster/validation-record.ts";
+import type { FenceMeasurement } from "../../core/state-machine/model/cluster/validation-record.ts";
 import { formatDuration } from "../values/duration.ts";
 import { isRunning, type ObservedGuest, stepMs } from "./observed-guest.ts";
 import { failed, type Finding, passed, skipped, warning } from "./results.ts";

@@ -1,7 +1,7 @@
-/** Checks that a guest is frozen at its deadline, and continues after the thaw (`worker/vms/freeze-test.ts`). */
+/** Checks that a guest is frozen at its deadline, and continues after the thaw (`core/worker/vms/freeze-test.ts`). */
 
-import type { LeaseLossAction } from "../../machine/model/cluster/cluster-settings.ts";
-import type { FreezeOutcome } from "../../machine/model/cluster/validation-record.ts";
+import type { LeaseLossAction } from "../../core/state-machine/model/cluster/cluster-settings.ts";
+import type { FreezeOutcome } from "../../core/state-machine/model/cluster/validation-record.ts";
 import { formatDuration } from "../values/duration.ts";
 import { hasEnded, type ObservedGuest, stepMs } from "./observed-guest.ts";
 import { type Finding, passed, skipped, warning } from "./results.ts";

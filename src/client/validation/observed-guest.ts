@@ -3,8 +3,8 @@
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { settlesWithin } from "../../base/time-limits.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import type { VmRecord } from "../../core/state-machine/model/records.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import { realClock } from "../session/clock.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

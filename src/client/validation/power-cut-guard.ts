@@ -2,7 +2,7 @@
 
 import { counted } from "../../base/counted.ts";
 import { UserError } from "../../base/errors.ts";
-import { machineIdentity } from "../../system/machine-identity.ts";
+import { machineIdentity } from "../../base/os/machine-identity.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { listVolumes } from "../vms/workload-list.ts";
 import type { Worker } from "./validation-run.ts";

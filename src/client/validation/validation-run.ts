@@ -3,8 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { briefMs, within } from "../../base/time-limits.ts";
-import type { Name, VmSpec } from "../../machine/model/records.ts";
-import { reportedElsewhere } from "../../system/expected-errors.ts";
+import type { Name, VmSpec } from "../../core/state-machine/model/records.ts";
+import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import type { VmView, WorkerView } from "../../transport/messages.generated.ts";
 import { placeRefusal } from "../disks/volume-sending.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

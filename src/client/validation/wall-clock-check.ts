@@ -1,6 +1,6 @@
 /** Adds to the check `clock` whether the wall clocks of the nodes agree. No lease depends on that, so it only warns. */
 
-import { clockOffsets, clockProblem } from "../../machine/model/troubles/clock-offset.ts";
+import { clockOffsets, clockProblem } from "../../core/state-machine/model/troubles/clock-offset.ts";
 import type { CheckResult } from "./results.ts";
 
 interface WallReading {

@@ -1,7 +1,7 @@
 /** Checks names on the command line. The daemon checks them again. */
 
 import { UserError } from "../../base/errors.ts";
-import { splitSnapshotName } from "../../machine/model/disks/snapshot-name.ts";
+import { splitSnapshotName } from "../../core/state-machine/model/disks/snapshot-name.ts";
 
 const form = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 

@@ -1,7 +1,7 @@
 /** Periods between two times that a user has written. */
 
 import { UserError } from "../../base/errors.ts";
-import { dayMs } from "../../schedule/time-zone.ts";
+import { dayMs } from "../../core/retention/time-zone.ts";
 import { parseTime } from "./time.ts";
 
 /** In milliseconds since 1970. It includes `fromMs` and excludes `toMs`. 0: that end is open. */

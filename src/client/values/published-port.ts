@@ -1,6 +1,6 @@
 /** Published ports as users write them: `127.0.0.1:8080:80`, `8080:80`, `udp:0.0.0.0:53:53`, `53:53/udp`. */
 
-import type { PublishedPort } from "../../machine/model/records.ts";
+import type { PublishedPort } from "../../core/state-machine/model/records.ts";
 import { UserError } from "../../base/errors.ts";
 import { parseIp, portIn } from "../../base/ip-address.ts";
 

@@ -1,7 +1,7 @@
 /** Times as users write them: `2026-07-01`, `2026-07`, `2026-07-01 14:30`, `@1782864000`, `yesterday`, `30d`. */
 
 import { UserError } from "../../base/errors.ts";
-import { dayMs, minuteMs, type TimeZone } from "../../schedule/time-zone.ts";
+import { dayMs, minuteMs, type TimeZone } from "../../core/retention/time-zone.ts";
 import { isDuration, parseDuration } from "./duration.ts";
 
 /** The month, day, minute, second or millisecond that a text names. It includes `fromMs` and excludes `toMs`. */

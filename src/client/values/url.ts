@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { hasUnescapedLogin } from "../../base/url-login.ts";
-import { fallBack, tryOr } from "../../system/expected-errors.ts";
+import { fallBack, tryOr } from "../../base/os/expected-errors.ts";
 
 /** Throws `UserError INVALID_ARGUMENT`. The error does not repeat the text, which may contain a password. */
 export function parseUrl(text: string): URL {

@@ -1,6 +1,6 @@
 /** A size without a unit is in MiB, so `--disk 20` gives an installer a disk on which no system fits. */
 
-import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
+import type { ImageManifest } from "../../core/state-machine/model/vms/image-record.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

@@ -1,8 +1,8 @@
 /** How the stop timeouts of VMs lengthen a wait, and which guests were killed. */
 
-import { killText } from "../../machine/texts/event-wording.ts";
-import type { ViewDetails } from "../../node/services/vms/typed-view.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { killText } from "../../core/state-machine/texts/event-wording.ts";
+import type { ViewDetails } from "../../daemon/services/vms/typed-view.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { detailsIn } from "./vm-details.ts";

@@ -2,7 +2,7 @@
 
 import type { VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import type { Program, RestartPolicy } from "../../machine/model/records.ts";
+import type { Program, RestartPolicy } from "../../core/state-machine/model/records.ts";
 import { detailsIn } from "./vm-details.ts";
 
 /** Resolves to the final state of the task, also if it failed. */

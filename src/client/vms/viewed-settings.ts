@@ -1,9 +1,9 @@
 /** The settings of a VM, as far as its view has them. */
 
-import type { HealthCheck, VmSpec } from "../../machine/model/records.ts";
-import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
+import type { HealthCheck, VmSpec } from "../../core/state-machine/model/records.ts";
+import type { SettingDetails } from "../../daemon/services/vms/setting-details.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
-import { patched, type SettingName } from "../../machine/model/vms/vm-settings.ts";
+import { patched, type SettingName } from "../../core/state-machine/model/vms/vm-settings.ts";
 
 export interface ViewedSettings {
   /** The settings of the VM's current process. */

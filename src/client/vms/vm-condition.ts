@@ -1,7 +1,7 @@
-/** How a VM or a service is, for all front ends (`machine/model/troubles/trouble.ts`). */
+/** How a VM or a service is, for all front ends (`core/state-machine/model/troubles/trouble.ts`). */
 
-import { predicateIn, type Trouble } from "../../machine/model/troubles/trouble.ts";
-import { vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
+import { predicateIn, type Trouble } from "../../core/state-machine/model/troubles/trouble.ts";
+import { vmTroubleTable } from "../../core/state-machine/model/troubles/vm-troubles.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import { waitingWords } from "./vm-words.ts";
 

@@ -1,7 +1,7 @@
 /** Reads the fields of a VM that contain JSON. */
 
 import { parseJson } from "../../base/json.ts";
-import type { VmExit } from "../../machine/model/records.ts";
+import type { VmExit } from "../../core/state-machine/model/records.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 
 /** Describes how a VM ended. */

@@ -3,8 +3,8 @@
 import { UserError } from "../../base/errors.ts";
 import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { NotInForce } from "../../machine/model/vms/not-in-force.ts";
-import type { SettingName } from "../../machine/model/vms/vm-settings.ts";
+import type { NotInForce } from "../../core/state-machine/model/vms/not-in-force.ts";
+import type { SettingName } from "../../core/state-machine/model/vms/vm-settings.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 export type Requests = Pick<DaemonSession, "read" | "write">;

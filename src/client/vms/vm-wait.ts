@@ -1,8 +1,8 @@
 /** Waits until a VM has reached the wanted state. */
 
 import { UserError } from "../../base/errors.ts";
-import type { ReplicaView } from "../../node/services/disks/replica-view.ts";
-import type { ShownEvent } from "../../machine/state/events.ts";
+import type { ReplicaView } from "../../daemon/services/disks/replica-view.ts";
+import type { ShownEvent } from "../../core/state-machine/state/events.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { RequestId, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -12,9 +12,9 @@ import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import { detailsIn, exitText } from "./vm-details.ts";
 import { waitingWords } from "./vm-words.ts";
 import { stopWaitMs } from "./stop-time.ts";
-import { inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
-import { notUp } from "../../machine/model/troubles/vm-troubles.ts";
-import { restingState, stateText } from "../../machine/texts/state-text.ts";
+import { inStandardWords, matchPhrase, received } from "../../core/state-machine/texts/phrase-match.ts";
+import { notUp } from "../../core/state-machine/model/troubles/vm-troubles.ts";
+import { restingState, stateText } from "../../core/state-machine/texts/state-text.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
 export const vmGoals = ["running", "paused", "stopped", "gone"] as const satisfies readonly VmGoal[];

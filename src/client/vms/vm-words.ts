@@ -1,11 +1,11 @@
 /** Plain words for the terms that records and events of workloads store. JSON keeps the terms. */
 
-import type { Placement, VmExit } from "../../machine/model/records.ts";
+import type { Placement, VmExit } from "../../core/state-machine/model/records.ts";
 import { exitText, parsed } from "./vm-details.ts";
 import type { Phrase } from "../../base/phrase.ts";
-import { inOwnWords, inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { inOwnWords, inStandardWords, matchPhrase, received } from "../../core/state-machine/texts/phrase-match.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
-import { causeIn, requestIn } from "../../machine/texts/former-texts.ts";
+import { causeIn, requestIn } from "../../core/state-machine/texts/former-texts.ts";
 
 const endings: Readonly<Record<VmExit["how"], string>> = {
   exited: "its program has exited",

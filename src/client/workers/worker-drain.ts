@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { WorkerResponse, WorkerView } from "../../transport/messages.generated.ts";
-import { userName } from "../../system/user-account.ts";
+import { userName } from "../../base/os/user-account.ts";
 import { realClock } from "../session/clock.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { listWorkloads } from "../vms/workload-list.ts";

@@ -3,16 +3,16 @@
  */
 
 import { present } from "../../base/assert.ts";
-import type { Command, KvWritten, Reply } from "../../machine/model/commands.ts";
-import type { CopyRecord } from "../../machine/model/disks/volume-record.ts";
-import { kvGet, listCopies, listVms } from "../../machine/state/query.ts";
-import type { Name, VmSpec } from "../../machine/model/records.ts";
+import type { Command, KvWritten, Reply } from "../../core/state-machine/model/commands.ts";
+import type { CopyRecord } from "../../core/state-machine/model/disks/volume-record.ts";
+import { kvGet, listCopies, listVms } from "../../core/state-machine/state/query.ts";
+import type { Name, VmSpec } from "../../core/state-machine/model/records.ts";
 import type { Chance } from "../world/chance.ts";
 import { networkCommand } from "./network-commands.ts";
 import { programCommand } from "./program-commands.ts";
 import type { History, ReadAnswer } from "./history.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import type { Attempt } from "../../shell/attempts.ts";
+import type { Attempt } from "../../core/loops/attempts.ts";
 import { isGone, type World } from "../world/world.ts";
 
 const attemptTimeoutMs = 800;

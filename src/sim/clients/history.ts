@@ -4,8 +4,8 @@
  */
 
 import { groupBy } from "../../base/lists.ts";
-import type { KvOperation, Reply } from "../../machine/model/commands.ts";
-import type { KvRecord } from "../../machine/model/records.ts";
+import type { KvOperation, Reply } from "../../core/state-machine/model/commands.ts";
+import type { KvRecord } from "../../core/state-machine/model/records.ts";
 
 /** The state of a node when it answered a consistent read. */
 export interface ReadAnswer {

@@ -1,10 +1,10 @@
 /** Checks at the end of a run that the network plans of the workers connect every two guests of a network. */
 
-import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import { listVms } from "../../machine/state/query.ts";
-import { isOverlay, macOf, overlayAddress } from "../../machine/model/networks/nic.ts";
-import { networkPlans } from "../../worker/networks.ts";
+import type { NetworkPlan } from "../../core/state-machine/model/networks/network-plan.ts";
+import type { VmRecord } from "../../core/state-machine/model/records.ts";
+import { listVms } from "../../core/state-machine/state/query.ts";
+import { isOverlay, macOf, overlayAddress } from "../../core/state-machine/model/networks/nic.ts";
+import { networkPlans } from "../../core/worker/networks.ts";
 import type { SimulatedNode } from "../node/node.ts";
 
 /** An interface of a process that runs, with the plan that its worker derives from its own state. */

@@ -1,7 +1,7 @@
 /** Random commands about networks, and about VMs in them. Ranges and ports are few, so that VMs compete for them. */
 
-import type { Command } from "../../machine/model/commands.ts";
-import type { Name, Nic, PublishedPort } from "../../machine/model/records.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import type { Name, Nic, PublishedPort } from "../../core/state-machine/model/records.ts";
 import type { Chance } from "../world/chance.ts";
 
 /** Each has 6 addresses for VMs, and 7 for workers. */

@@ -1,7 +1,7 @@
 /** Commands of simulated clients for services and tasks. */
 
-import type { Command } from "../../machine/model/commands.ts";
-import type { Name } from "../../machine/model/records.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import type { Name } from "../../core/state-machine/model/records.ts";
 import type { Chance } from "../world/chance.ts";
 
 const services = 2;

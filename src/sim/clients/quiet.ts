@@ -3,25 +3,25 @@
  * R2).
  */
 
-import { digest, type MachineState } from "../../machine/state/state.ts";
-import { copyInSync, getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
-import { isGivingWay, mayHaveData, staysAtWorker } from "../../machine/decisions/disks/local-volume.ts";
-import { isFree, pendingMigrations } from "../../machine/decisions/migrations/migration.ts";
-import { startProblem } from "../../machine/decisions/placement/placement.ts";
-import { requiredAction } from "../../machine/state/required-actions.ts";
-import { runsAsDesired } from "../../machine/model/vms/health.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import { isOver, isTask } from "../../machine/model/vms/task-state.ts";
-import { isMember } from "../../raft/configuration.ts";
-import { electionTimeMs } from "../../raft/election-time.ts";
+import { digest, type MachineState } from "../../core/state-machine/state/state.ts";
+import { copyInSync, getVm, kvGet, listReservations, listVms } from "../../core/state-machine/state/query.ts";
+import { isGivingWay, mayHaveData, staysAtWorker } from "../../core/state-machine/decisions/disks/local-volume.ts";
+import { isFree, pendingMigrations } from "../../core/state-machine/decisions/migrations/migration.ts";
+import { startProblem } from "../../core/state-machine/decisions/placement/placement.ts";
+import { requiredAction } from "../../core/state-machine/state/required-actions.ts";
+import { runsAsDesired } from "../../core/state-machine/model/vms/health.ts";
+import type { VmRecord } from "../../core/state-machine/model/records.ts";
+import { isOver, isTask } from "../../core/state-machine/model/vms/task-state.ts";
+import { isMember } from "../../core/raft/configuration.ts";
+import { electionTimeMs } from "../../core/raft/election-time.ts";
 import { goodDisk, isOverloaded } from "../faults/faults.ts";
-import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
+import { committedConfiguration, configurationInForce } from "../../core/raft/state.ts";
 import type { Client } from "./client.ts";
 import type { History } from "./history.ts";
 import { networkProblems } from "./network-check.ts";
 import { leaderOf, type Operator } from "../world/operator.ts";
 import { advance, type Pause } from "../world/time-steps.ts";
-import type { Attempt } from "../../shell/attempts.ts";
+import type { Attempt } from "../../core/loops/attempts.ts";
 import { firstDifference } from "./watched.ts";
 import { isGone, recordProblem, type World } from "../world/world.ts";
 import { disksFor } from "../node/host.ts";

@@ -3,7 +3,7 @@
  * keep (row S3).
  */
 
-import type { EntryChanges, WatchCache } from "../../machine/state/watch-cache.ts";
+import type { EntryChanges, WatchCache } from "../../core/state-machine/state/watch-cache.ts";
 
 /** Returns the index of the first entry for which two nodes report different changes, or undefined. */
 export function firstDifference(one: WatchCache, other: WatchCache): number | undefined {

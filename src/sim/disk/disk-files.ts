@@ -5,7 +5,7 @@
 
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { fallBack, ignore } from "../../base/os/expected-errors.ts";
 import type { Chance } from "../world/chance.ts";
 
 /** A disk writes sectors of this size atomically, in any order. */

@@ -5,8 +5,8 @@
 
 import { assert } from "../../base/assert.ts";
 import { unpackEntries, type Entry } from "../../base/entry.ts";
-import type { LoadedRows } from "../../storage/load.ts";
-import type { AppliedState, GroupWrite, HardState, Row, StoredGroup } from "../../storage/storage.ts";
+import type { LoadedRows } from "../../log-store/load.ts";
+import type { AppliedState, GroupWrite, HardState, Row, StoredGroup } from "../../log-store/storage.ts";
 
 const keyOf = (row: { readonly table: string; readonly key: string }): string => `${row.table}\0${row.key}`;
 

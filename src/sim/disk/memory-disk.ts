@@ -1,8 +1,8 @@
 /** A simulated disk in memory. As in the real storage, transactions are atomic, and checksums detect flipped bits. */
 
 import { present } from "../../base/assert.ts";
-import type { LoadedRows } from "../../storage/load.ts";
-import type { GroupWrite, Row } from "../../storage/storage.ts";
+import type { LoadedRows } from "../../log-store/load.ts";
+import type { GroupWrite, Row } from "../../log-store/storage.ts";
 import { Disk } from "./disk.ts";
 import type { FoundOnDisk, NodeDisk, WriteFate } from "./node-disk.ts";
 import type { PlantedBug } from "../planted/planted-bug.ts";

@@ -1,7 +1,7 @@
 /** The interface between a simulated node and its disk. All implementations call back before virtual time continues. */
 
-import type { LoadedRows } from "../../storage/load.ts";
-import type { GroupWrite, Row, StoredGroup } from "../../storage/storage.ts";
+import type { LoadedRows } from "../../log-store/load.ts";
+import type { GroupWrite, Row, StoredGroup } from "../../log-store/storage.ts";
 
 /** The fate of an interrupted write. `torn`: a part of it reached the disk, which a restart must undo. */
 export const writeFates = ["kept", "lost", "torn"] as const;

@@ -5,9 +5,9 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import type { LoadedRows } from "../../storage/load.ts";
-import { openSqliteStorage, type SqliteStorage } from "../../storage/sqlite.ts";
-import type { GroupWrite, Row, Storage, StoredGroup } from "../../storage/storage.ts";
+import type { LoadedRows } from "../../log-store/load.ts";
+import { openSqliteStorage, type SqliteStorage } from "../../log-store/sqlite.ts";
+import type { GroupWrite, Row, Storage, StoredGroup } from "../../log-store/storage.ts";
 import type { Chance } from "../world/chance.ts";
 import { flipBit, readDiskFiles, tornFiles, writeDiskFiles, type DiskFiles } from "./disk-files.ts";
 import type { FoundOnDisk, NodeDisk, WriteFate } from "./node-disk.ts";

@@ -3,8 +3,8 @@
  * the cluster.
  */
 
-import { members } from "../../raft/configuration.ts";
-import { configurationInForce } from "../../raft/state.ts";
+import { members } from "../../core/raft/configuration.ts";
+import { configurationInForce } from "../../core/raft/state.ts";
 import type { Chance } from "../world/chance.ts";
 import { crashPoints } from "../node/crash-point.ts";
 import type { FaultKind } from "./fault-kinds.ts";

@@ -1,7 +1,7 @@
 /** Executes the steps of scenarios. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Command } from "../../machine/model/commands.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
 import { disconnectPeers } from "../node/peer-disconnection.ts";
 import type { Link, LinkQuality } from "../world/network.ts";
 import { injectNodeFault } from "../node/node-faults.ts";

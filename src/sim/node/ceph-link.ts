@@ -1,8 +1,8 @@
 /** The connection from a simulated machine to Ceph. Requests and writes can arrive long after their sender died. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Pending } from "../../shell/ports.ts";
-import { type Task, wait } from "../../shell/task.ts";
+import type { Pending } from "../../core/loops/ports.ts";
+import { type Task, wait } from "../../core/loops/task.ts";
 import type { Client } from "../world/ceph.ts";
 import type { CephWay } from "./ceph-port.ts";
 import type { SimulatedNode } from "./node.ts";

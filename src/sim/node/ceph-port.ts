@@ -1,8 +1,8 @@
-/** Implements the ports of `shell/ceph` on the simulated Ceph. */
+/** Implements the ports of `core/loops/ceph` on the simulated Ceph. */
 
 import { UserError } from "../../base/errors.ts";
-import type { ImagePort } from "../../shell/ceph/ceph-port.ts";
-import type { Pending } from "../../shell/ports.ts";
+import type { ImagePort } from "../../core/loops/ceph/ceph-port.ts";
+import type { Pending } from "../../core/loops/ports.ts";
 import type { Ceph, Image } from "../world/ceph.ts";
 
 /** Delivers requests to the simulated Ceph. `effect` runs on arrival, and may throw a `UserError`. */

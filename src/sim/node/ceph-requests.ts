@@ -1,10 +1,10 @@
 /** Carries out the requests of the worker about volumes in Ceph. */
 
 import { UserError } from "../../base/errors.ts";
-import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
-import { noteGuest, performOnImage } from "../../shell/ceph/image-requests.ts";
-import { type Task, wait } from "../../shell/task.ts";
-import type { Request, Result, CephImageRequest } from "../../worker/vms/event.ts";
+import type { CephVolumeRecord } from "../../core/state-machine/model/disks/ceph-volume-record.ts";
+import { noteGuest, performOnImage } from "../../core/loops/ceph/image-requests.ts";
+import { type Task, wait } from "../../core/loops/task.ts";
+import type { Request, Result, CephImageRequest } from "../../core/worker/vms/event.ts";
 import type { ImageTools } from "./image-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 

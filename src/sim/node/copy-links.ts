@@ -1,9 +1,9 @@
 /** Links between simulated guests and the replicas of their volumes. They outlive daemons, as real ones do. */
 
-import { replicaOf } from "../../machine/state/query.ts";
-import type { FoundCopy } from "../../shell/copy-stamps.ts";
-import type { Request } from "../../worker/vms/event.ts";
-import { joinedVm, mayFill, mayReopen, usesVolume } from "../../worker/vms/replica.ts";
+import { replicaOf } from "../../core/state-machine/state/query.ts";
+import type { FoundCopy } from "../../core/loops/copy-stamps.ts";
+import type { Request } from "../../core/worker/vms/event.ts";
+import { joinedVm, mayFill, mayReopen, usesVolume } from "../../core/worker/vms/replica.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { GuestVolume } from "./guest-volumes.ts";
 import { LinkStamps, type OnFilled } from "./link-stamps.ts";

@@ -3,8 +3,8 @@
  * its power.
  */
 
-import type { Pending } from "../../shell/ports.ts";
-import type { GroupWrite } from "../../storage/storage.ts";
+import type { Pending } from "../../core/loops/ports.ts";
+import type { GroupWrite } from "../../log-store/storage.ts";
 import { assert } from "../../base/assert.ts";
 import type { WriteFate } from "../disk/node-disk.ts";
 import type { SimulatedNode } from "./node.ts";

@@ -2,10 +2,10 @@
  * Requests to one node. It handles them if it is the leader, and otherwise forwards them to the leader that it knows.
  */
 
-import { encodeEnvelope } from "../../machine/envelope.ts";
-import { isVmCommand } from "../../member/traced.ts";
+import { encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import { isVmCommand } from "../../core/member/traced.ts";
 import type { SimulatedNode } from "./node.ts";
-import type { Attempt, Attempts } from "../../shell/attempts.ts";
+import type { Attempt, Attempts } from "../../core/loops/attempts.ts";
 import type { Question } from "../world/question.ts";
 
 type Done = (attempt: Attempt) => void;

@@ -1,8 +1,8 @@
-/** The freezers of simulated guests, with the steps of `vm/freezer.ts`. Their state outlives the daemon. */
+/** The freezers of simulated guests, with the steps of `drivers/freezer.ts`. Their state outlives the daemon. */
 
 import { longestFreezeMs } from "../../base/time-limits.ts";
-import type { FreezePermit } from "../../machine/model/records.ts";
-import type { FreezerRequest, Request } from "../../worker/vms/event.ts";
+import type { FreezePermit } from "../../core/state-machine/model/records.ts";
+import type { FreezerRequest, Request } from "../../core/worker/vms/event.ts";
 import type { Process } from "./host.ts";
 import type { SimulatedNode } from "./node.ts";
 import type { Waiting } from "./virtual-vms.ts";
@@ -78,7 +78,7 @@ export class GuestFreezers {
     return true;
   }
 
-  /** What `cluster recover` does to the guests of its machine (`node/host/end-vms.ts`). */
+  /** What `cluster recover` does to the guests of its machine (`daemon/host/end-vms.ts`). */
   endOutdated(): void {
     const { host, clock } = this.#node;
     for (const process of host.alive()) {

@@ -1,7 +1,7 @@
-/** Reports what a simulated QEMU shows, like `vm/qemu/qemu-observer.ts`. A daemon that is down misses it. */
+/** Reports what a simulated QEMU shows, like `drivers/qemu/qemu-observer.ts`. A daemon that is down misses it. */
 
-import type { QemuObservation, RunStateObservation } from "../../machine/model/vms/observation.ts";
-import { ShownPauses } from "../../machine/model/vms/shown-pauses.ts";
+import type { QemuObservation, RunStateObservation } from "../../core/state-machine/model/vms/observation.ts";
+import { ShownPauses } from "../../core/state-machine/model/vms/shown-pauses.ts";
 import type { Process } from "./host.ts";
 import type { SimulatedNode } from "./node.ts";
 

@@ -3,8 +3,13 @@
  * power cut loses what is not durable. Only the simulator knows how many records a disk must have.
  */
 
-import { type FileFacts, type StampedFile, type StampNote, unsealed } from "../../machine/model/disks/stamp-note.ts";
-import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
+import {
+  type FileFacts,
+  type StampedFile,
+  type StampNote,
+  unsealed,
+} from "../../core/state-machine/model/disks/stamp-note.ts";
+import type { DiskFault } from "../../core/state-machine/model/disks/volume-record.ts";
 import { recordProblem, type World } from "../world/world.ts";
 import type { SimulatedPause } from "./simulated-pause.ts";
 

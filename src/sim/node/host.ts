@@ -5,13 +5,13 @@
 
 import { UserError } from "../../base/errors.ts";
 import { noDeadlineMs } from "../../base/time-limits.ts";
-import { mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import type { Sighting, VmExit, VmSpec } from "../../machine/model/records.ts";
-import { copyKey } from "../../machine/model/disks/volume-record.ts";
-import { attachedDisks } from "../../machine/model/disks/volume-layout.ts";
+import { mustContinue } from "../../core/state-machine/decisions/migrations/live-migration.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import type { Sighting, VmExit, VmSpec } from "../../core/state-machine/model/records.ts";
+import { copyKey } from "../../core/state-machine/model/disks/volume-record.ts";
+import { attachedDisks } from "../../core/state-machine/model/disks/volume-layout.ts";
 import { kindOf } from "../../base/workload-name.ts";
-import type { FoundVm, Request, ResultOf } from "../../worker/vms/event.ts";
+import type { FoundVm, Request, ResultOf } from "../../core/worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import { GuestImages } from "./guest-images.ts";
 import { GuestObserver } from "./guest-observer.ts";

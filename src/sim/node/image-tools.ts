@@ -5,11 +5,11 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
-import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
-import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
-import { noteCopy, noteDone, noteWriters } from "../../shell/ceph/claims.ts";
-import { type Task, tried, wait } from "../../shell/task.ts";
-import type { FencingEpoch, VolumeWriters } from "../../shell/volume-writers.ts";
+import type { CephVolumeRecord } from "../../core/state-machine/model/disks/ceph-volume-record.ts";
+import type { ImageSite } from "../../core/loops/ceph/ceph-port.ts";
+import { noteCopy, noteDone, noteWriters } from "../../core/loops/ceph/claims.ts";
+import { type Task, tried, wait } from "../../core/loops/task.ts";
+import type { FencingEpoch, VolumeWriters } from "../../core/loops/volume-writers.ts";
 import { type Client, mixture } from "../world/ceph.ts";
 import type { CephLink } from "./ceph-link.ts";
 import { imagePort } from "./ceph-port.ts";

@@ -1,15 +1,15 @@
 /** Connects the two lease shells of the daemon to a simulated node, with short durations. */
 
-import type { NodeId } from "../../machine/model/records.ts";
-import type { GroupMember } from "../../member/group-member.ts";
-import type { Attempt } from "../../shell/attempts.ts";
-import { DepartureLoop } from "../../shell/departure-loop.ts";
-import { DutyLoop } from "../../shell/duty-loop.ts";
-import { LeaseLoop, type LeasedVms } from "../../shell/lease-loop.ts";
+import type { NodeId } from "../../core/state-machine/model/records.ts";
+import type { GroupMember } from "../../core/member/group-member.ts";
+import type { Attempt } from "../../core/loops/attempts.ts";
+import { DepartureLoop } from "../../core/loops/departure-loop.ts";
+import { DutyLoop } from "../../core/loops/duty-loop.ts";
+import { LeaseLoop, type LeasedVms } from "../../core/loops/lease-loop.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
-import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
-import type { LeaseTimes } from "../../worker/lease/worker-lease.ts";
-import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
+import type { FailoverPolicy } from "../../core/worker/duties/lease-book.ts";
+import type { LeaseTimes } from "../../core/worker/lease/worker-lease.ts";
+import type { LeaseTerms } from "../../core/state-machine/decisions/failover/lease-terms.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
 

@@ -1,18 +1,20 @@
-/** Checks and advances the stamps for one request about a simulated link, like `node/worker/replicas/copy-links.ts`. */
+/**
+ * Checks and advances the stamps for one request about a simulated link, like `daemon/worker/replicas/copy-links.ts`.
+ */
 
 import { UserError } from "../../base/errors.ts";
 import { present } from "../../base/assert.ts";
-import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
-import type { NodeId } from "../../machine/model/records.ts";
-import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
-import { type FoundCopy, tracedResync } from "../../shell/copy-stamps.ts";
-import { tickEveryMs } from "../../shell/own-stamps.ts";
-import type { GivenStamp } from "../../shell/stamp-ports.ts";
-import type { Stamps } from "../../shell/stamps.ts";
-import { successorReport, successorStamp } from "../../shell/successor-stamps.ts";
-import { spawn, type Task, wait } from "../../shell/task.ts";
-import type { CopyFilled } from "../../worker/vms/event.ts";
-import { mayFill } from "../../worker/vms/replica.ts";
+import type { StampReport } from "../../core/state-machine/model/disks/stamp-record.ts";
+import type { NodeId } from "../../core/state-machine/model/records.ts";
+import { copyInSync, getVmByUuid } from "../../core/state-machine/state/query.ts";
+import { type FoundCopy, tracedResync } from "../../core/loops/copy-stamps.ts";
+import { tickEveryMs } from "../../core/loops/own-stamps.ts";
+import type { GivenStamp } from "../../core/loops/stamp-ports.ts";
+import type { Stamps } from "../../core/loops/stamps.ts";
+import { successorReport, successorStamp } from "../../core/loops/successor-stamps.ts";
+import { spawn, type Task, wait } from "../../core/loops/task.ts";
+import type { CopyFilled } from "../../core/worker/vms/event.ts";
+import { mayFill } from "../../core/worker/vms/replica.ts";
 import type { SimulatedNode } from "./node.ts";
 import { beforeFill, call, requireMatch, runFor } from "./virtual-stamps.ts";
 import type { Waiting } from "./virtual-vms.ts";

@@ -3,7 +3,7 @@
  * what the network loses.
  */
 
-import type { MemoryQuestion, Request, VmEffect, VmEvent } from "../../worker/vms/event.ts";
+import type { MemoryQuestion, Request, VmEffect, VmEvent } from "../../core/worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { SimulatedNode } from "./node.ts";
 

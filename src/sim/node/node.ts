@@ -1,17 +1,17 @@
 /** A simulated node. It runs the shells of the daemon on a virtual disk, network and clock. */
 
-import { apply } from "../../machine/apply.ts";
-import { newestLevel } from "../../machine/model/level.ts";
-import type { RaftEvent } from "../../raft/event.ts";
-import type { Member } from "../../raft/configuration.ts";
-import type { NodeId, RaftMessage } from "../../raft/message.ts";
-import { tracesEvidence } from "../../member/level-lines.ts";
-import { type Output, GroupMember } from "../../member/group-member.ts";
-import { type Attempt, Attempts } from "../../shell/attempts.ts";
-import type { Executor } from "../../shell/executor.ts";
-import { Loop } from "../../shell/loop.ts";
-import type { LoadedRows } from "../../storage/load.ts";
-import type { StoredGroup } from "../../storage/storage.ts";
+import { apply } from "../../core/state-machine/apply.ts";
+import { newestLevel } from "../../core/state-machine/model/level.ts";
+import type { RaftEvent } from "../../core/raft/event.ts";
+import type { Member } from "../../core/raft/configuration.ts";
+import type { NodeId, RaftMessage } from "../../core/raft/message.ts";
+import { tracesEvidence } from "../../core/member/level-lines.ts";
+import { type Output, GroupMember } from "../../core/member/group-member.ts";
+import { type Attempt, Attempts } from "../../core/loops/attempts.ts";
+import type { Executor } from "../../core/loops/executor.ts";
+import { Loop } from "../../core/loops/loop.ts";
+import type { LoadedRows } from "../../log-store/load.ts";
+import type { StoredGroup } from "../../log-store/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { Forwarding } from "./forwarding.ts";

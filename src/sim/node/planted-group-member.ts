@@ -1,8 +1,8 @@
 /** A group member whose steps and writes pass through a planted bug. */
 
-import type { RaftEvent } from "../../raft/event.ts";
-import type { StartedWrite } from "../../member/pending-write.ts";
-import { GroupMember, type Output, type GroupMemberOptions } from "../../member/group-member.ts";
+import type { RaftEvent } from "../../core/raft/event.ts";
+import type { StartedWrite } from "../../core/member/pending-write.ts";
+import { GroupMember, type Output, type GroupMemberOptions } from "../../core/member/group-member.ts";
 import type { PlantedBug } from "../planted/planted-bug.ts";
 import type { SimulatedNode } from "./node.ts";
 

@@ -1,6 +1,6 @@
 /** The ports that all shells of a simulated node have in common. */
 
-import type { ShellLog } from "../../shell/ports.ts";
+import type { ShellLog } from "../../core/loops/ports.ts";
 import type { SimulatedNode } from "./node.ts";
 import { VirtualRequests } from "./virtual-requests.ts";
 import { virtualTimers } from "./virtual-timers.ts";

@@ -1,6 +1,6 @@
 /** Pauses and resumes a simulated guest like the QEMU driver. The state outlives the daemon, like marker files. */
 
-import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/vms/pause-reasons.ts";
+import { type PauseReason, PauseReasons, type PauseStep } from "../../core/state-machine/model/vms/pause-reasons.ts";
 
 export class SimulatedPause extends PauseReasons {
   /** A guest that is not stopped writes its disk, whether or not that is safe. */

@@ -1,11 +1,11 @@
 /** Transfers snapshots between nodes: a follower requests the durable rows of its leader. */
 
-import type { NodeId } from "../../raft/message.ts";
-import { stateFromRows } from "../../machine/state/state.ts";
-import type { Snapshot } from "../../raft/event.ts";
-import type { FetchedSnapshot } from "../../member/group-member.ts";
-import type { LoadedRows } from "../../storage/load.ts";
-import type { Row } from "../../storage/storage.ts";
+import type { NodeId } from "../../core/raft/message.ts";
+import { stateFromRows } from "../../core/state-machine/state/state.ts";
+import type { Snapshot } from "../../core/raft/event.ts";
+import type { FetchedSnapshot } from "../../core/member/group-member.ts";
+import type { LoadedRows } from "../../log-store/load.ts";
+import type { Row } from "../../log-store/storage.ts";
 import type { SimulatedNode } from "./node.ts";
 
 const timeoutMs = 2_000;

@@ -1,18 +1,18 @@
 /**
  * Scheduled backups on a simulated node. The loop, the backup slots, the choice of expired files and the times of
- * verification are those of the daemon. The backup process takes the steps of `backup/scheduled-backup.ts` in the same
- * order, on files without content. It boots no copy.
+ * verification are those of the daemon. The backup process takes the steps of `client/backup/scheduled-backup.ts` in
+ * the same order, on files without content. It boots no copy.
  */
 
 import { UserError } from "../../base/errors.ts";
-import type { GroupMember } from "../../member/group-member.ts";
-import { type BackupJob, type BackupOutcome, reportable } from "../../schedule/job.ts";
-import { expiredFiles } from "../../schedule/retention.ts";
-import { TimeZone } from "../../schedule/time-zone.ts";
-import { continuesChain, readsWholeChain } from "../../schedule/weekly-work.ts";
-import { BackupLoop, type RunningBackup } from "../../shell/backup-loop.ts";
-import type { LogRequests } from "../../shell/log-requests.ts";
-import { run, type Task, wait } from "../../shell/task.ts";
+import type { GroupMember } from "../../core/member/group-member.ts";
+import { type BackupJob, type BackupOutcome, reportable } from "../../core/retention/job.ts";
+import { expiredFiles } from "../../core/retention/retention.ts";
+import { TimeZone } from "../../core/retention/time-zone.ts";
+import { continuesChain, readsWholeChain } from "../../core/retention/weekly-work.ts";
+import { BackupLoop, type RunningBackup } from "../../core/loops/backup-loop.ts";
+import type { LogRequests } from "../../core/loops/log-requests.ts";
+import { run, type Task, wait } from "../../core/loops/task.ts";
 import type { BackupTarget, TargetFile } from "../world/backup-target.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";

@@ -1,4 +1,6 @@
-/** The gate for disks (`vm/volumes/disk-gate.ts`) on a simulated host: the same decision, and the same trace line. */
+/**
+ * The gate for disks (`drivers/volumes/disk-gate.ts`) on a simulated host: the same decision, and the same trace line.
+ */
 
 import { UserError } from "../../base/errors.ts";
 import { present } from "../../base/assert.ts";
@@ -8,13 +10,13 @@ import {
   noStamp,
   ownFileBy,
   type OwnFileFinding,
-} from "../../machine/model/disks/destruction.ts";
-import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
-import { ownFileInLog, standingOf } from "../../machine/state/disk-standing.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
-import type { MachineState } from "../../machine/state/state.ts";
-import { destroyedFileLine, destructionLine } from "../../shell/destruction-line.ts";
-import { type Task, wait } from "../../shell/task.ts";
+} from "../../core/state-machine/model/disks/destruction.ts";
+import type { Stamp } from "../../core/state-machine/model/disks/stamp-record.ts";
+import { ownFileInLog, standingOf } from "../../core/state-machine/state/disk-standing.ts";
+import { getVmByUuid } from "../../core/state-machine/state/query.ts";
+import type { MachineState } from "../../core/state-machine/state/state.ts";
+import { destroyedFileLine, destructionLine } from "../../core/loops/destruction-line.ts";
+import { type Task, wait } from "../../core/loops/task.ts";
 import type { SimulatedNode } from "./node.ts";
 import { call } from "./virtual-stamps.ts";
 

@@ -4,11 +4,11 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import type { Envelope, Reply } from "../../machine/model/commands.ts";
-import type { NodeId } from "../../raft/message.ts";
-import type { Attempt } from "../../shell/attempts.ts";
-import type { LogRequests } from "../../shell/log-requests.ts";
-import type { Pending } from "../../shell/ports.ts";
+import type { Envelope, Reply } from "../../core/state-machine/model/commands.ts";
+import type { NodeId } from "../../core/raft/message.ts";
+import type { Attempt } from "../../core/loops/attempts.ts";
+import type { LogRequests } from "../../core/loops/log-requests.ts";
+import type { Pending } from "../../core/loops/ports.ts";
 import type { Question } from "../world/question.ts";
 import type { SimulatedNode } from "./node.ts";
 import { pending } from "./virtual-timers.ts";

@@ -1,21 +1,21 @@
-/** Connects the stamps of volumes (`shell/stamps.ts`) to the simulated disks of a host, and to the other hosts. */
+/** Connects the stamps of volumes (`core/loops/stamps.ts`) to the simulated disks of a host, and to the other hosts. */
 
 import { UserError } from "../../base/errors.ts";
-import { passedOverAt } from "../../machine/decisions/disks/data-loss.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import { type Damage, hasDamage } from "../../machine/model/disks/damage-record.ts";
-import type { NodeId } from "../../machine/model/records.ts";
-import type { Sample } from "../../machine/model/disks/stamp-note.ts";
-import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
-import { lastingIndex } from "../../raft/forgotten.ts";
-import type { GroupMember } from "../../member/group-member.ts";
-import type { FoundCopy } from "../../shell/copy-stamps.ts";
-import type { Pending } from "../../shell/ports.ts";
-import type { StampPorts } from "../../shell/stamp-ports.ts";
-import { Stamps } from "../../shell/stamps.ts";
-import { run, spawn, type Task } from "../../shell/task.ts";
-import { VmCommands } from "../../shell/vm-commands.ts";
+import { passedOverAt } from "../../core/state-machine/decisions/disks/data-loss.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import { type Damage, hasDamage } from "../../core/state-machine/model/disks/damage-record.ts";
+import type { NodeId } from "../../core/state-machine/model/records.ts";
+import type { Sample } from "../../core/state-machine/model/disks/stamp-note.ts";
+import type { Stamp } from "../../core/state-machine/model/disks/stamp-record.ts";
+import { getVmByUuid } from "../../core/state-machine/state/query.ts";
+import { lastingIndex } from "../../core/raft/forgotten.ts";
+import type { GroupMember } from "../../core/member/group-member.ts";
+import type { FoundCopy } from "../../core/loops/copy-stamps.ts";
+import type { Pending } from "../../core/loops/ports.ts";
+import type { StampPorts } from "../../core/loops/stamp-ports.ts";
+import { Stamps } from "../../core/loops/stamps.ts";
+import { run, spawn, type Task } from "../../core/loops/task.ts";
+import { VmCommands } from "../../core/loops/vm-commands.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
 import { pending } from "./virtual-timers.ts";

@@ -1,6 +1,6 @@
 /** Timers and pending results for the shells of a simulated node. They end with its process. */
 
-import type { Cancel, Pending, Timers } from "../../shell/ports.ts";
+import type { Cancel, Pending, Timers } from "../../core/loops/ports.ts";
 import type { NodeClock } from "./node-clock.ts";
 import type { ProcessWorld, SimulatedProcess } from "./simulated-process.ts";
 

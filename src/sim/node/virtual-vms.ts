@@ -2,14 +2,14 @@
 
 import { UserError } from "../../base/errors.ts";
 import { leaseExpired } from "../../base/late-launch.ts";
-import type { DriverName } from "../../machine/model/records.ts";
-import type { GroupMember } from "../../member/group-member.ts";
-import { Executor, type MachineRequest, type MachineVms } from "../../shell/executor.ts";
-import type { Pending } from "../../shell/ports.ts";
-import type { Stamps } from "../../shell/stamps.ts";
-import { run, type Task } from "../../shell/task.ts";
-import type { Result } from "../../worker/vms/event.ts";
-import { step } from "../../worker/vms/step.ts";
+import type { DriverName } from "../../core/state-machine/model/records.ts";
+import type { GroupMember } from "../../core/member/group-member.ts";
+import { Executor, type MachineRequest, type MachineVms } from "../../core/loops/executor.ts";
+import type { Pending } from "../../core/loops/ports.ts";
+import type { Stamps } from "../../core/loops/stamps.ts";
+import { run, type Task } from "../../core/loops/task.ts";
+import type { Result } from "../../core/worker/vms/event.ts";
+import { step } from "../../core/worker/vms/step.ts";
 import { isCephRequest, performInCeph } from "./ceph-requests.ts";
 import { Died } from "./crash-point.ts";
 import { ImageTools } from "./image-tools.ts";
@@ -21,7 +21,7 @@ import { shellPorts } from "./shell-ports.ts";
 import { beforeFill, requireMatch, runFor, virtualStamps } from "./virtual-stamps.ts";
 import { pending } from "./virtual-timers.ts";
 import { admitDeletion, askOwner } from "./virtual-gate.ts";
-import { hasVolume } from "../../machine/model/disks/volume-record.ts";
+import { hasVolume } from "../../core/state-machine/model/disks/volume-record.ts";
 
 const times = { bootDeadlineMs: 5_000, stopGraceMs: 2_000, moves: { advanceWithinMs: 4_000, handOverWithinMs: 1_500 } };
 const drivers: ReadonlySet<DriverName> = new Set<DriverName>(["process", "qemu"]);

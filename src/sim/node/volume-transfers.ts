@@ -1,10 +1,10 @@
 /** Copies disks of VMs between two simulated hosts. The target repeats requests that the network loses. */
 
-import { isFree } from "../../machine/decisions/migrations/migration.ts";
-import { getVm } from "../../machine/state/query.ts";
-import type { Stamps } from "../../shell/stamps.ts";
-import { run, type Task } from "../../shell/task.ts";
-import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
+import { isFree } from "../../core/state-machine/decisions/migrations/migration.ts";
+import { getVm } from "../../core/state-machine/state/query.ts";
+import type { Stamps } from "../../core/loops/stamps.ts";
+import { run, type Task } from "../../core/loops/task.ts";
+import type { VolumeReceived, Request } from "../../core/worker/vms/event.ts";
 import { beforeFill, runFor } from "./virtual-stamps.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { SimulatedNode } from "./node.ts";

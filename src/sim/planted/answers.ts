@@ -1,8 +1,8 @@
 /** Planted bugs in the answers to writes of clients. */
 
-import { decodeEnvelope } from "../../machine/envelope.ts";
-import { kvGet } from "../../machine/state/query.ts";
-import type { Output, GroupMember } from "../../member/group-member.ts";
+import { decodeEnvelope } from "../../core/state-machine/envelope.ts";
+import { kvGet } from "../../core/state-machine/state/query.ts";
+import type { Output, GroupMember } from "../../core/member/group-member.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 /** Returns the answer to a put as if it were the next entry to apply. */

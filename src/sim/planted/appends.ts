@@ -1,10 +1,10 @@
 /** Planted bugs of replication: what a leader sends and counts, and how a follower handles it. */
 
 import { packEntries, unpackEntries, type Entry } from "../../base/entry.ts";
-import { commitTo } from "../../raft/commit.ts";
-import type { AppendEntriesRequest } from "../../raft/message.ts";
-import { configurationInForce, persist, type RaftState, trace } from "../../raft/state.ts";
-import type { Output } from "../../member/group-member.ts";
+import { commitTo } from "../../core/raft/commit.ts";
+import type { AppendEntriesRequest } from "../../core/raft/message.ts";
+import { configurationInForce, persist, type RaftState, trace } from "../../core/raft/state.ts";
+import type { Output } from "../../core/member/group-member.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { byMatch, changingMessage, received } from "./planted-step.ts";
 

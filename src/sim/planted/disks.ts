@@ -4,7 +4,7 @@
  */
 
 import { unpackEntries, type Entry } from "../../base/entry.ts";
-import { ChangedRows } from "../../member/changed-rows.ts";
+import { ChangedRows } from "../../core/member/changed-rows.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { flipped } from "./snapshots.ts";
 

@@ -1,9 +1,9 @@
 /** Planted bugs of elections, and of messages that are sent before their data is durable. */
 
-import { configurationInForce } from "../../raft/state.ts";
-import type { RaftMessage } from "../../raft/message.ts";
-import type { Output, GroupMember } from "../../member/group-member.ts";
-import type { StartedWrite } from "../../member/pending-write.ts";
+import { configurationInForce } from "../../core/raft/state.ts";
+import type { RaftMessage } from "../../core/raft/message.ts";
+import type { Output, GroupMember } from "../../core/member/group-member.ts";
+import type { StartedWrite } from "../../core/member/pending-write.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { changingMessage, received, withFewerVoters } from "./planted-step.ts";
 

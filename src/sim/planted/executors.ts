@@ -1,13 +1,13 @@
 /** Planted bugs of the executor: the VMs that it starts and stops, and what it reports about them. */
 
-import type { VmRecord } from "../../machine/model/records.ts";
-import { requiredAction } from "../../machine/state/required-actions.ts";
-import { getVm, listVms } from "../../machine/state/query.ts";
-import type { Store } from "../../machine/state/state.ts";
-import { viewVm } from "../../machine/state/views.ts";
-import { decodeEnvelope } from "../../machine/envelope.ts";
+import type { VmRecord } from "../../core/state-machine/model/records.ts";
+import { requiredAction } from "../../core/state-machine/state/required-actions.ts";
+import { getVm, listVms } from "../../core/state-machine/state/query.ts";
+import type { Store } from "../../core/state-machine/state/state.ts";
+import { viewVm } from "../../core/state-machine/state/views.ts";
+import { decodeEnvelope } from "../../core/state-machine/envelope.ts";
 import type { TraceEvent } from "../../trace/event.ts";
-import type { VmEffect } from "../../worker/vms/event.ts";
+import type { VmEffect } from "../../core/worker/vms/event.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 

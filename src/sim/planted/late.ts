@@ -1,8 +1,8 @@
 /** Planted bugs of late snapshots, of orders that a restart changes, and of incomplete writes. */
 
-import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import { apply } from "../../machine/apply.ts";
-import type { MachineState } from "../../machine/state/state.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import { apply } from "../../core/state-machine/apply.ts";
+import type { MachineState } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { leaderOf } from "../world/operator.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";

@@ -1,10 +1,10 @@
 /** Planted bugs of worker leases: VMs that run or move when they must not. */
 
-import { apply } from "../../machine/apply.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import { decodeEnvelope } from "../../machine/envelope.ts";
-import { listVms } from "../../machine/state/query.ts";
-import type { Store } from "../../machine/state/state.ts";
+import { apply } from "../../core/state-machine/apply.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import { decodeEnvelope } from "../../core/state-machine/envelope.ts";
+import { listVms } from "../../core/state-machine/state/query.ts";
+import type { Store } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 

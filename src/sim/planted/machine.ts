@@ -1,11 +1,11 @@
 /** Planted bugs of the replicated state: it must depend only on the former state and the entry, and does not. */
 
-import { type Applied, type AppliedEntry, apply } from "../../machine/apply.ts";
-import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import type { Command, Envelope } from "../../machine/model/commands.ts";
-import type { Name, VmRecord } from "../../machine/model/records.ts";
-import { findReply } from "../../machine/state/session.ts";
-import type { MachineState } from "../../machine/state/state.ts";
+import { type Applied, type AppliedEntry, apply } from "../../core/state-machine/apply.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import type { Command, Envelope } from "../../core/state-machine/model/commands.ts";
+import type { Name, VmRecord } from "../../core/state-machine/model/records.ts";
+import { findReply } from "../../core/state-machine/state/session.ts";
+import type { MachineState } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 

@@ -1,12 +1,12 @@
 /** Planted bugs of membership: when a configuration takes effect, and which change may follow another. */
 
-import { leaveJoint } from "../../raft/change-configuration.ts";
-import { noteRemoval } from "../../raft/commit.ts";
-import { isMember, isVoter, type PlacedConfiguration } from "../../raft/configuration.ts";
-import type { RaftEvent } from "../../raft/event.ts";
-import { newProgress } from "../../raft/progress.ts";
-import { committedConfiguration, configurationInForce, type RaftState } from "../../raft/state.ts";
-import type { Store } from "../../machine/state/state.ts";
+import { leaveJoint } from "../../core/raft/change-configuration.ts";
+import { noteRemoval } from "../../core/raft/commit.ts";
+import { isMember, isVoter, type PlacedConfiguration } from "../../core/raft/configuration.ts";
+import type { RaftEvent } from "../../core/raft/event.ts";
+import { newProgress } from "../../core/raft/progress.ts";
+import { committedConfiguration, configurationInForce, type RaftState } from "../../core/raft/state.ts";
+import type { Store } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { aroundStep, byMatch, received, withFewerVoters } from "./planted-step.ts";

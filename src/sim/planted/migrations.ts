@@ -1,12 +1,12 @@
 /** Planted bugs of VM migration: steps that happen too early or twice, or leave something behind. */
 
-import { type Applied, type AppliedEntry, apply } from "../../machine/apply.ts";
-import { decodeEnvelope } from "../../machine/envelope.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import { getVm, listVms } from "../../machine/state/query.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import type { MachineState, Store } from "../../machine/state/state.ts";
-import { viewVm } from "../../machine/state/views.ts";
+import { type Applied, type AppliedEntry, apply } from "../../core/state-machine/apply.ts";
+import { decodeEnvelope } from "../../core/state-machine/envelope.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import { getVm, listVms } from "../../core/state-machine/state/query.ts";
+import type { VmRecord } from "../../core/state-machine/model/records.ts";
+import type { MachineState, Store } from "../../core/state-machine/state/state.ts";
+import { viewVm } from "../../core/state-machine/state/views.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { recording } from "./executors.ts";
 import type { SimulatedNode } from "../node/node.ts";

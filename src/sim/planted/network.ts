@@ -1,8 +1,8 @@
 /** Planted bugs of the transport: messages that should not arrive at this node. */
 
-import { seededRandom } from "../../raft/random.ts";
-import type { RaftMessage } from "../../raft/message.ts";
-import { configurationInForce } from "../../raft/state.ts";
+import { seededRandom } from "../../core/raft/random.ts";
+import type { RaftMessage } from "../../core/raft/message.ts";
+import { configurationInForce } from "../../core/raft/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { simulate } from "../simulate.ts";

@@ -1,11 +1,11 @@
 /** Planted bugs of pinned VMs. Each of them alone lets a VM run twice. */
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
-import { apply } from "../../machine/apply.ts";
-import { mayRunUnseen } from "../../machine/decisions/failover/pinning.ts";
-import { pinningOf, isPinned } from "../../machine/model/vms/pinning.ts";
-import { listVms } from "../../machine/state/query.ts";
-import type { Store } from "../../machine/state/state.ts";
+import { apply } from "../../core/state-machine/apply.ts";
+import { mayRunUnseen } from "../../core/state-machine/decisions/failover/pinning.ts";
+import { pinningOf, isPinned } from "../../core/state-machine/model/vms/pinning.ts";
+import { listVms } from "../../core/state-machine/state/query.ts";
+import type { Store } from "../../core/state-machine/state/state.ts";
 import { recording } from "./executors.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { commandOf, periodicallyOnLeader } from "./reservations.ts";

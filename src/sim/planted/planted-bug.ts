@@ -3,14 +3,14 @@
  * bugs. They are inserted around the core, between it and disk, network, trace and executor.
  */
 
-import type { apply } from "../../machine/apply.ts";
-import type { RaftEvent } from "../../raft/event.ts";
-import type { RaftState } from "../../raft/state.ts";
-import type { Output, GroupMember } from "../../member/group-member.ts";
-import type { StartedWrite } from "../../member/pending-write.ts";
-import type { GroupWrite, StoredGroup } from "../../storage/storage.ts";
+import type { apply } from "../../core/state-machine/apply.ts";
+import type { RaftEvent } from "../../core/raft/event.ts";
+import type { RaftState } from "../../core/raft/state.ts";
+import type { Output, GroupMember } from "../../core/member/group-member.ts";
+import type { StartedWrite } from "../../core/member/pending-write.ts";
+import type { GroupWrite, StoredGroup } from "../../log-store/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
-import type { VmEffect } from "../../worker/vms/event.ts";
+import type { VmEffect } from "../../core/worker/vms/event.ts";
 import type { Chance } from "../world/chance.ts";
 import type { Process } from "../node/host.ts";
 import type { SimulatedNode } from "../node/node.ts";

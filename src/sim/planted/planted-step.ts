@@ -1,9 +1,9 @@
 /** Functions for planted bugs that change one step of the core, while the trace still contains the original input. */
 
-import type { RaftEvent } from "../../raft/event.ts";
-import type { NodeId, RaftMessage } from "../../raft/message.ts";
-import { configurationInForce, type RaftState } from "../../raft/state.ts";
-import type { Member } from "../../raft/configuration.ts";
+import type { RaftEvent } from "../../core/raft/event.ts";
+import type { NodeId, RaftMessage } from "../../core/raft/message.ts";
+import { configurationInForce, type RaftState } from "../../core/raft/state.ts";
+import type { Member } from "../../core/raft/configuration.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 

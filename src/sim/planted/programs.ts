@@ -1,12 +1,12 @@
 /** Planted bugs of services and tasks. */
 
-import { apply } from "../../machine/apply.ts";
-import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import { listVms } from "../../machine/state/query.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
-import { restartDelayMs } from "../../machine/model/vms/restart-policy.ts";
-import type { Store } from "../../machine/state/state.ts";
-import { isTask } from "../../machine/model/vms/task-state.ts";
+import { apply } from "../../core/state-machine/apply.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import { listVms } from "../../core/state-machine/state/query.ts";
+import type { VmRecord } from "../../core/state-machine/model/records.ts";
+import { restartDelayMs } from "../../core/state-machine/model/vms/restart-policy.ts";
+import type { Store } from "../../core/state-machine/state/state.ts";
+import { isTask } from "../../core/state-machine/model/vms/task-state.ts";
 import { kindOf } from "../../base/workload-name.ts";
 import type { Process } from "../node/host.ts";
 import type { SimulatedNode } from "../node/node.ts";

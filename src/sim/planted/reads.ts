@@ -1,7 +1,7 @@
 /** Planted bugs of consistent reads: rounds of heartbeats, read requests and leases. */
 
-import { hasLease } from "../../raft/lease.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { hasLease } from "../../core/raft/lease.ts";
+import type { RaftState } from "../../core/raft/state.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { aroundStep, received } from "./planted-step.ts";
 

@@ -1,7 +1,7 @@
 /** Planted bugs of replication, commitment, membership and snapshots. */
 
-import { commitTo } from "../../raft/commit.ts";
-import { configurationInForce, type RaftState, trace } from "../../raft/state.ts";
+import { commitTo } from "../../core/raft/commit.ts";
+import { configurationInForce, type RaftState, trace } from "../../core/raft/state.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { aroundStep, byMatch, changingMessage, received, withFewerVoters } from "./planted-step.ts";
 

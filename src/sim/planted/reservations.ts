@@ -3,13 +3,13 @@
  * them.
  */
 
-import { type Applied, type AppliedEntry, apply, type ReservationChange } from "../../machine/apply.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import type { RowChange } from "../../machine/tables/row-change.ts";
-import type { ReservationRecord } from "../../machine/model/placement/reservation.ts";
-import type { MachineState, Store } from "../../machine/state/state.ts";
-import { viewReservation } from "../../machine/state/views.ts";
+import { type Applied, type AppliedEntry, apply, type ReservationChange } from "../../core/state-machine/apply.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import type { RowChange } from "../../core/state-machine/tables/row-change.ts";
+import type { ReservationRecord } from "../../core/state-machine/model/placement/reservation.ts";
+import type { MachineState, Store } from "../../core/state-machine/state/state.ts";
+import { viewReservation } from "../../core/state-machine/state/views.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import type { SimulatedNode } from "../node/node.ts";
 

@@ -1,7 +1,7 @@
 /** Planted bugs of snapshots: what is sent and installed, and what happens to log, vote and configuration. */
 
-import { configurationInForce, type RaftState } from "../../raft/state.ts";
-import type { Row } from "../../storage/storage.ts";
+import { configurationInForce, type RaftState } from "../../core/raft/state.ts";
+import type { Row } from "../../log-store/storage.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 /** Changes the rows that a node sends. */

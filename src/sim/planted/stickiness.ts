@@ -3,8 +3,8 @@
  * (dissertation, 4.2.3, 6.4.1).
  */
 
-import type { RaftEvent } from "../../raft/event.ts";
-import { type RaftOptions, type RaftState, resetElectionTimer } from "../../raft/state.ts";
+import type { RaftEvent } from "../../core/raft/event.ts";
+import { type RaftOptions, type RaftState, resetElectionTimer } from "../../core/raft/state.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { aroundStep, changingMessage, received } from "./planted-step.ts";
 

@@ -1,6 +1,6 @@
 /** Planted bugs of the trace: the node works correctly but writes wrong lines. */
 
-import type { Output } from "../../member/group-member.ts";
+import type { Output } from "../../core/member/group-member.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { SimulatedNode } from "../node/node.ts";

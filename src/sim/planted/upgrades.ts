@@ -1,8 +1,8 @@
 /** Planted bugs of upgrades, with nodes that run different programs or a leader that raises the level. */
 
-import { apply, type AppliedEntry } from "../../machine/apply.ts";
-import { workingLevel } from "../../machine/model/level.ts";
-import type { MachineState } from "../../machine/state/state.ts";
+import { apply, type AppliedEntry } from "../../core/state-machine/apply.ts";
+import { workingLevel } from "../../core/state-machine/model/level.ts";
+import type { MachineState } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 

@@ -1,7 +1,7 @@
 /** Planted bugs of elections: which votes are requested, granted and counted. */
 
-import type { PreVoteRequest, RaftMessage } from "../../raft/message.ts";
-import { configurationInForce, type RaftState } from "../../raft/state.ts";
+import type { PreVoteRequest, RaftMessage } from "../../core/raft/message.ts";
+import { configurationInForce, type RaftState } from "../../core/raft/state.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { aroundStep, changingMessage, received, withFewerVoters, withVoters } from "./planted-step.ts";
 

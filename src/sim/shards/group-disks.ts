@@ -1,8 +1,8 @@
 /** The disk of a node with several groups. Writes become durable in order, each for all its groups at once. */
 
-import type { GroupId } from "../../raft/message.ts";
-import type { Pending } from "../../shell/ports.ts";
-import type { GroupWrite, Row } from "../../storage/storage.ts";
+import type { GroupId } from "../../core/raft/message.ts";
+import type { Pending } from "../../core/loops/ports.ts";
+import type { GroupWrite, Row } from "../../log-store/storage.ts";
 import { Disk } from "../disk/disk.ts";
 import { pending } from "../node/virtual-timers.ts";
 import type { ShardNode } from "./shard-node.ts";

@@ -1,11 +1,11 @@
 /** A program that reads and writes keys at any node, and sends each request again until it has an answer. */
 
 import { UserError } from "../../base/errors.ts";
-import type { KvOperation, Reply } from "../../machine/model/commands.ts";
-import { hashRequest } from "../../machine/tables/request-hash.ts";
-import type { KeyEnvelope, KeyGroups } from "../../shell/shards/key-groups.ts";
-import type { Listed } from "../../shell/shards/merged-listing.ts";
-import { run, spawn, type Task } from "../../shell/task.ts";
+import type { KvOperation, Reply } from "../../core/state-machine/model/commands.ts";
+import { hashRequest } from "../../core/state-machine/tables/request-hash.ts";
+import type { KeyEnvelope, KeyGroups } from "../../core/loops/shards/key-groups.ts";
+import type { Listed } from "../../core/loops/shards/merged-listing.ts";
+import { run, spawn, type Task } from "../../core/loops/task.ts";
 import type { Chance } from "../world/chance.ts";
 import { describeError, recordProblem } from "../world/world.ts";
 import type { KeyRequest } from "./key-model.ts";

@@ -5,15 +5,15 @@
  */
 
 import { present } from "../../base/assert.ts";
-import type { Applied, AppliedEntry } from "../../machine/apply.ts";
-import { getBatch } from "../../machine/batch-steps.ts";
-import { openEnvelope } from "../../machine/envelope.ts";
-import { mostBatches } from "../../machine/model/kv/batch-record.ts";
-import type { Command, Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";
-import { shardName, shardOf } from "../../machine/model/kv/shard-layout.ts";
-import { getShard, isOver, layoutOf, openGroupOf, ownsKey, shareOf } from "../../machine/state/shards.ts";
-import { emptyState, type MachineState } from "../../machine/state/state.ts";
-import type { GroupId } from "../../raft/message.ts";
+import type { Applied, AppliedEntry } from "../../core/state-machine/apply.ts";
+import { getBatch } from "../../core/state-machine/batch-steps.ts";
+import { openEnvelope } from "../../core/state-machine/envelope.ts";
+import { mostBatches } from "../../core/state-machine/model/kv/batch-record.ts";
+import type { Command, Envelope, KvOperation, Reply } from "../../core/state-machine/model/commands.ts";
+import { shardName, shardOf } from "../../core/state-machine/model/kv/shard-layout.ts";
+import { getShard, isOver, layoutOf, openGroupOf, ownsKey, shareOf } from "../../core/state-machine/state/shards.ts";
+import { emptyState, type MachineState } from "../../core/state-machine/state/state.ts";
+import type { GroupId } from "../../core/raft/message.ts";
 import { recordProblem } from "../world/world.ts";
 import {
   isSameState,

@@ -1,6 +1,6 @@
 /** The tree of keys as one machine would have it. It shares no code with the decisions that it checks. */
 
-import type { KvOperation, Reply } from "../../machine/model/commands.ts";
+import type { KvOperation, Reply } from "../../core/state-machine/model/commands.ts";
 
 /** An absent key has the value null and version 0. */
 export interface KeyState {

@@ -1,9 +1,9 @@
 /** With the faults `late` and `duplicate`, delays or repeats by seconds the commands that nodes submit themselves. */
 
-import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { clientOfNode } from "../../machine/model/access/requester.ts";
-import type { GroupId } from "../../raft/message.ts";
-import { spawn, tried, wait, type Task } from "../../shell/task.ts";
+import type { Command, Envelope } from "../../core/state-machine/model/commands.ts";
+import { clientOfNode } from "../../core/state-machine/model/access/requester.ts";
+import type { GroupId } from "../../core/raft/message.ts";
+import { spawn, tried, wait, type Task } from "../../core/loops/task.ts";
 import type { ShardNode } from "./shard-node.ts";
 import { attemptMs, noAnswer } from "./shard-world.ts";
 

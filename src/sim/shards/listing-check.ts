@@ -1,9 +1,9 @@
 /** Compares a page of a consistent listing with the one tree of keys. */
 
-import { groupName, shardName } from "../../machine/model/kv/shard-layout.ts";
-import type { Listed } from "../../shell/shards/merged-listing.ts";
-import { parsePosition } from "../../shell/shards/position.ts";
-import type { Listing } from "../../shell/shards/tree-questions.ts";
+import { groupName, shardName } from "../../core/state-machine/model/kv/shard-layout.ts";
+import type { Listed } from "../../core/loops/shards/merged-listing.ts";
+import { parsePosition } from "../../core/loops/shards/position.ts";
+import type { Listing } from "../../core/loops/shards/tree-questions.ts";
 import { recordProblem } from "../world/world.ts";
 import { isSameState, type KeyChange, type KeyState } from "./key-tree.ts";
 import type { ShardWorld } from "./shard-world.ts";

@@ -1,15 +1,15 @@
 /** A simulated cluster with shards, and what its operator does. */
 
-import { newestLevel } from "../../machine/model/level.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import { clientOfNode } from "../../machine/model/access/requester.ts";
-import { getShard, layoutOf, listShards, ownsKey, wantedLayout } from "../../machine/state/shards.ts";
-import { digest } from "../../machine/state/state.ts";
-import { isMember, isVoter } from "../../raft/configuration.ts";
-import type { GroupId } from "../../raft/message.ts";
-import { committedConfiguration } from "../../raft/state.ts";
-import { recoveryOf } from "../../shell/shards/shard-recovery.ts";
-import { run, tried, type Task } from "../../shell/task.ts";
+import { newestLevel } from "../../core/state-machine/model/level.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import { clientOfNode } from "../../core/state-machine/model/access/requester.ts";
+import { getShard, layoutOf, listShards, ownsKey, wantedLayout } from "../../core/state-machine/state/shards.ts";
+import { digest } from "../../core/state-machine/state/state.ts";
+import { isMember, isVoter } from "../../core/raft/configuration.ts";
+import type { GroupId } from "../../core/raft/message.ts";
+import { committedConfiguration } from "../../core/raft/state.ts";
+import { recoveryOf } from "../../core/loops/shards/shard-recovery.ts";
+import { run, tried, type Task } from "../../core/loops/task.ts";
 import { goodDisk } from "../faults/faults.ts";
 import { Chance } from "../world/chance.ts";
 import { goodLinks, Network } from "../world/network.ts";

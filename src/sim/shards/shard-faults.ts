@@ -1,10 +1,10 @@
 /** Random faults for a cluster with shards. They have the names of those for other clusters. */
 
-import { listShards, wantedLayout } from "../../machine/state/shards.ts";
-import { isVoter } from "../../raft/configuration.ts";
-import { configurationInForce } from "../../raft/state.ts";
-import { voteWithinMs } from "../../shell/batch-driver.ts";
-import { waitsForNodeMs } from "../../shell/shard-plan.ts";
+import { listShards, wantedLayout } from "../../core/state-machine/state/shards.ts";
+import { isVoter } from "../../core/raft/configuration.ts";
+import { configurationInForce } from "../../core/raft/state.ts";
+import { voteWithinMs } from "../../core/loops/batch-driver.ts";
+import { waitsForNodeMs } from "../../core/loops/shard-plan.ts";
 import type { FaultKind } from "../faults/fault-kinds.ts";
 import type { Chance } from "../world/chance.ts";
 import { goodLinks } from "../world/network.ts";

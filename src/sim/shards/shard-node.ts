@@ -2,17 +2,17 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
-import { apply } from "../../machine/apply.ts";
-import type { Member } from "../../raft/configuration.ts";
-import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";
-import { defaultRaftOptions, type RaftOptions } from "../../raft/state.ts";
-import { GroupMember, type Output } from "../../member/group-member.ts";
-import { Attempts } from "../../shell/attempts.ts";
-import { Loop } from "../../shell/loop.ts";
-import type { Pending } from "../../shell/ports.ts";
-import { LocalGroups, type LoadedGroup } from "../../shell/shards/local-groups.ts";
-import { ShardDuties } from "../../shell/shards/shard-duties.ts";
-import { run, wait, type Task } from "../../shell/task.ts";
+import { apply } from "../../core/state-machine/apply.ts";
+import type { Member } from "../../core/raft/configuration.ts";
+import type { GroupId, NodeId, RaftMessage } from "../../core/raft/message.ts";
+import { defaultRaftOptions, type RaftOptions } from "../../core/raft/state.ts";
+import { GroupMember, type Output } from "../../core/member/group-member.ts";
+import { Attempts } from "../../core/loops/attempts.ts";
+import { Loop } from "../../core/loops/loop.ts";
+import type { Pending } from "../../core/loops/ports.ts";
+import { LocalGroups, type LoadedGroup } from "../../core/loops/shards/local-groups.ts";
+import { ShardDuties } from "../../core/loops/shards/shard-duties.ts";
+import { run, wait, type Task } from "../../core/loops/task.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { MemoryTrace } from "../node/memory-trace.ts";
 import { NodeClock } from "../node/node-clock.ts";

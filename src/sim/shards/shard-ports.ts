@@ -1,13 +1,13 @@
-/** The ports that a simulated node provides to the daemon's code in `shell/shards`. */
+/** The ports that a simulated node provides to the daemon's code in `core/loops/shards`. */
 
-import { layoutOf } from "../../machine/state/shards.ts";
-import { stateFromRows } from "../../machine/state/state.ts";
-import type { GroupId } from "../../raft/message.ts";
-import type { ShellLog } from "../../shell/ports.ts";
-import type { Groups, LoadedGroup } from "../../shell/shards/local-groups.ts";
-import type { ShardPorts } from "../../shell/shards/shard-duties.ts";
-import { wait, type Task } from "../../shell/task.ts";
-import type { StoredGroup } from "../../storage/storage.ts";
+import { layoutOf } from "../../core/state-machine/state/shards.ts";
+import { stateFromRows } from "../../core/state-machine/state/state.ts";
+import type { GroupId } from "../../core/raft/message.ts";
+import type { ShellLog } from "../../core/loops/ports.ts";
+import type { Groups, LoadedGroup } from "../../core/loops/shards/local-groups.ts";
+import type { ShardPorts } from "../../core/loops/shards/shard-duties.ts";
+import { wait, type Task } from "../../core/loops/task.ts";
+import type { StoredGroup } from "../../log-store/storage.ts";
 import { recordProblem } from "../world/world.ts";
 import type { ShardNode } from "./shard-node.ts";
 import { attemptMs } from "./shard-world.ts";

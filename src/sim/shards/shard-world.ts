@@ -1,8 +1,8 @@
 /** State that all parts of a simulated cluster with shards share. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Command, Reply } from "../../machine/model/commands.ts";
-import type { GroupId, NodeId } from "../../raft/message.ts";
+import type { Command, Reply } from "../../core/state-machine/model/commands.ts";
+import type { GroupId, NodeId } from "../../core/raft/message.ts";
 import type { FaultKind } from "../faults/fault-kinds.ts";
 import type { World } from "../world/world.ts";
 import type { KeyModel } from "./key-model.ts";

@@ -1,18 +1,18 @@
 /** One group on a simulated node: its member, and the port for requests through its log. Each makes one attempt. */
 
-import { encodeEnvelope } from "../../machine/envelope.ts";
-import type { Envelope, Reply } from "../../machine/model/commands.ts";
-import type { ConfigurationChange } from "../../raft/configuration.ts";
-import type { GroupId, NodeId } from "../../raft/message.ts";
-import type { GroupMember } from "../../member/group-member.ts";
-import type { Attempt, Attempts } from "../../shell/attempts.ts";
-import type { Clock, Pending } from "../../shell/ports.ts";
-import type { Group, GroupRequests } from "../../shell/shards/local-groups.ts";
-import { spawn, tried, wait, type Task } from "../../shell/task.ts";
+import { encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import type { Envelope, Reply } from "../../core/state-machine/model/commands.ts";
+import type { ConfigurationChange } from "../../core/raft/configuration.ts";
+import type { GroupId, NodeId } from "../../core/raft/message.ts";
+import type { GroupMember } from "../../core/member/group-member.ts";
+import type { Attempt, Attempts } from "../../core/loops/attempts.ts";
+import type { Clock, Pending } from "../../core/loops/ports.ts";
+import type { Group, GroupRequests } from "../../core/loops/shards/local-groups.ts";
+import { spawn, tried, wait, type Task } from "../../core/loops/task.ts";
 import { pulledSnapshot } from "../node/snapshot-pull.ts";
 import { pending } from "../node/virtual-timers.ts";
 import { disturb } from "./late-commands.ts";
-import { awaitAnswers } from "../../shell/guarded-change.ts";
+import { awaitAnswers } from "../../core/loops/guarded-change.ts";
 import type { ShardNode } from "./shard-node.ts";
 import { attemptMs, noAnswer } from "./shard-world.ts";
 

@@ -1,9 +1,9 @@
 /** Connects the daemon's `LevelRaise` to a simulated node, which may crash after each step. */
 
-import type { NodeId } from "../../raft/message.ts";
-import type { GroupMember } from "../../member/group-member.ts";
-import type { LevelRaiseOptions } from "../../shell/level-raise.ts";
-import type { Pending } from "../../shell/ports.ts";
+import type { NodeId } from "../../core/raft/message.ts";
+import type { GroupMember } from "../../core/member/group-member.ts";
+import type { LevelRaiseOptions } from "../../core/loops/level-raise.ts";
+import type { Pending } from "../../core/loops/ports.ts";
 import { shellPorts } from "../node/shell-ports.ts";
 import { pending } from "../node/virtual-timers.ts";
 import type { UpgradedNode } from "./upgraded-node.ts";

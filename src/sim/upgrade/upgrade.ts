@@ -4,12 +4,12 @@
  * After each step of that, a node may crash or be cut off.
  */
 
-import { levelOf, newestLevel, workingLevel as oldLevel } from "../../machine/model/level.ts";
-import { members, type Member } from "../../raft/configuration.ts";
-import type { NodeId } from "../../raft/message.ts";
-import { configurationInForce } from "../../raft/state.ts";
-import { obstacleTo } from "../../member/raise-rules.ts";
-import { spawn, type Task } from "../../shell/task.ts";
+import { levelOf, newestLevel, workingLevel as oldLevel } from "../../core/state-machine/model/level.ts";
+import { members, type Member } from "../../core/raft/configuration.ts";
+import type { NodeId } from "../../core/raft/message.ts";
+import { configurationInForce } from "../../core/raft/state.ts";
+import { obstacleTo } from "../../core/member/raise-rules.ts";
+import { spawn, type Task } from "../../core/loops/task.ts";
 import type { Chance } from "../world/chance.ts";
 import { writeFates } from "../disk/node-disk.ts";
 import { leaderOf } from "../world/operator.ts";

@@ -1,19 +1,19 @@
 /**
  * A simulated node whose program is replaced by a newer or older one while the cluster runs. It behaves like
- * `node/membership/levels.ts` in the daemon.
+ * `daemon/membership/levels.ts` in the daemon.
  */
 
-import { apply, type AppliedEntry } from "../../machine/apply.ts";
-import type { Command } from "../../machine/model/commands.ts";
-import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import { levelOf, workingLevel } from "../../machine/model/level.ts";
-import type { Member } from "../../raft/configuration.ts";
-import type { RaftMessage } from "../../raft/message.ts";
-import { levelOfMessage } from "../../member/entry-level.ts";
-import { LevelRaise } from "../../shell/level-raise.ts";
+import { apply, type AppliedEntry } from "../../core/state-machine/apply.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
+import { levelOf, workingLevel } from "../../core/state-machine/model/level.ts";
+import type { Member } from "../../core/raft/configuration.ts";
+import type { RaftMessage } from "../../core/raft/message.ts";
+import { levelOfMessage } from "../../core/member/entry-level.ts";
+import { LevelRaise } from "../../core/loops/level-raise.ts";
 import { raisePorts } from "./raise-ports.ts";
 import { SimulatedNode } from "../node/node.ts";
-import type { Attempt } from "../../shell/attempts.ts";
+import type { Attempt } from "../../core/loops/attempts.ts";
 import type { Question } from "../world/question.ts";
 import type { PulledSnapshot } from "../node/snapshot-pull.ts";
 import type { Upgrade } from "./upgrade.ts";

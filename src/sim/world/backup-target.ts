@@ -1,7 +1,7 @@
 /** The backup target of all simulated workers. It reports a problem if a file of a kept backup is deleted. */
 
-import type { KnownFile } from "../../schedule/retention.ts";
-import type { Chain } from "../../schedule/weekly-work.ts";
+import type { KnownFile } from "../../core/retention/retention.ts";
+import type { Chain } from "../../core/retention/weekly-work.ts";
 import type { Chance } from "./chance.ts";
 import type { Scheduler } from "./scheduler.ts";
 

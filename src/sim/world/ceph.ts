@@ -4,7 +4,7 @@
  * `test/system/drivers/ceph-contract.test.ts` compares it with a real Ceph.
  */
 
-import type { Blocklist } from "../../shell/ceph/ceph-port.ts";
+import type { Blocklist } from "../../core/loops/ceph/ceph-port.ts";
 import type { Chance } from "./chance.ts";
 import type { Scheduler } from "./scheduler.ts";
 

@@ -1,7 +1,7 @@
 /** A random generator with a seed. Every part of a simulation draws from its own stream. */
 
 import { present } from "../../base/assert.ts";
-import { type Random, seededRandom } from "../../raft/random.ts";
+import { type Random, seededRandom } from "../../core/raft/random.ts";
 
 export class Chance implements Random {
   readonly #seed: number;

@@ -3,14 +3,14 @@
  * it is complete.
  */
 
-import type { Command } from "../../machine/model/commands.ts";
-import type { Name, WorkerRecord } from "../../machine/model/records.ts";
-import { isMember, isVoter, type ConfigurationChange } from "../../raft/configuration.ts";
-import type { NodeId } from "../../raft/message.ts";
-import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
+import type { Command } from "../../core/state-machine/model/commands.ts";
+import type { Name, WorkerRecord } from "../../core/state-machine/model/records.ts";
+import { isMember, isVoter, type ConfigurationChange } from "../../core/raft/configuration.ts";
+import type { NodeId } from "../../core/raft/message.ts";
+import { committedConfiguration, configurationInForce } from "../../core/raft/state.ts";
 import { clusterId, type World } from "./world.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import { workingLevel } from "../../machine/model/level.ts";
+import { workingLevel } from "../../core/state-machine/model/level.ts";
 
 export type OperatorTask =
   | { readonly kind: "bootstrap"; readonly node: NodeId }

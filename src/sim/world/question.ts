@@ -1,8 +1,8 @@
 /** Requests of clients and operators to nodes. They have the same names as in the daemon. */
 
-import type { Envelope } from "../../machine/model/commands.ts";
-import type { ConfigurationChange } from "../../raft/configuration.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { Envelope } from "../../core/state-machine/model/commands.ts";
+import type { ConfigurationChange } from "../../core/raft/configuration.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 
 export type Question =
   | { readonly kind: "submit"; readonly envelope: Envelope }

@@ -1,9 +1,9 @@
 /** State that all parts of one simulation share. */
 
 import { InvariantViolation } from "../../base/assert.ts";
-import type { NodeId } from "../../raft/message.ts";
-import type { RaftOptions } from "../../raft/state.ts";
-import type { RowDelayLimits } from "../../member/pending-write.ts";
+import type { NodeId } from "../../core/raft/message.ts";
+import type { RaftOptions } from "../../core/raft/state.ts";
+import type { RowDelayLimits } from "../../core/member/pending-write.ts";
 import type { BackupTarget } from "./backup-target.ts";
 import type { Ceph } from "./ceph.ts";
 import type { Chance } from "./chance.ts";

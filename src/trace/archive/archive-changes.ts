@@ -12,9 +12,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { withFileSync } from "../../system/open-file.ts";
-import { syncDirectorySync } from "../../system/own-directory.ts";
-import { writeWholeSync } from "../../system/whole-file.ts";
+import { withFileSync } from "../../base/os/open-file.ts";
+import { syncDirectorySync } from "../../base/os/own-directory.ts";
+import { writeWholeSync } from "../../base/os/whole-file.ts";
 import { checkpointOf } from "../checkpoint-files.ts";
 import { TraceFault } from "../fault.ts";
 import { unfinishedSuffix } from "../trace-file-name.ts";

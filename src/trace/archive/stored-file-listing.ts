@@ -2,8 +2,8 @@
 
 import { existsSync, fstatSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { recover, tryOr } from "../../system/expected-errors.ts";
-import { withFileSync } from "../../system/open-file.ts";
+import { recover, tryOr } from "../../base/os/expected-errors.ts";
+import { withFileSync } from "../../base/os/open-file.ts";
 import { checkpointBeginning, checkpointFiles } from "../checkpoint-files.ts";
 import type { TraceHeader } from "../event.ts";
 import { TraceFault } from "../fault.ts";

@@ -2,8 +2,8 @@
 
 import { setMaxListeners } from "node:events";
 import { inParallel } from "../../base/serial-queue.ts";
-import { firstCopy } from "../../system/first-copy.ts";
-import { withSilenceLimit } from "../../system/silence-limit.ts";
+import { firstCopy } from "../../base/os/first-copy.ts";
+import { withSilenceLimit } from "../../base/os/silence-limit.ts";
 import type { TracePiece } from "../transfer/trace-pieces.ts";
 import {
   type StoredCheckpoint,

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
-import { startThreadBeside } from "../../system/start-thread.ts";
+import { startThreadBeside } from "../../base/os/start-thread.ts";
 import { ThreadSteps } from "../thread-steps.ts";
 import type { TracePiece } from "../transfer/trace-pieces.ts";
 import { isOffered } from "./archive-paths.ts";

@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../../system/start-thread.ts";
+import { uninterrupted } from "../../base/os/start-thread.ts";
 import { compressedSuffix } from "../reading/trace-bytes.ts";
 
 const bytesAtOnce = 1 << 20;

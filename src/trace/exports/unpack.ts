@@ -2,7 +2,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync } from "node
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { UserError } from "../../base/errors.ts";
-import { uninterrupted } from "../../system/start-thread.ts";
+import { uninterrupted } from "../../base/os/start-thread.ts";
 import type { TraceLine } from "../event.ts";
 import { compressedSuffix } from "../reading/trace-bytes.ts";
 

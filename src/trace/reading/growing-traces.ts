@@ -2,7 +2,7 @@
 
 import { readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { recover, tryOr } from "../../system/expected-errors.ts";
+import { recover, tryOr } from "../../base/os/expected-errors.ts";
 import type { TraceFault } from "../fault.ts";
 import { LineFile } from "./line-file.ts";
 import { NodeOrder } from "./node-order.ts";

@@ -6,7 +6,7 @@
 
 import { fstatSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { withFileSync } from "../../system/open-file.ts";
+import { withFileSync } from "../../base/os/open-file.ts";
 import { lineBefore, lineBreakBefore } from "./last-line.ts";
 import { compressedSuffix, plainName } from "./trace-bytes.ts";
 import type { NodeTrace } from "./trace-files.ts";

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { groupBy } from "../../base/lists.ts";
-import { isError, recover, tryOr } from "../../system/expected-errors.ts";
+import { isError, recover, tryOr } from "../../base/os/expected-errors.ts";
 import type { TraceHeader, TraceLine } from "../event.ts";
 import { TraceFault } from "../fault.ts";
 import { noTraceFault } from "./file-forms.ts";

@@ -1,7 +1,7 @@
 /** Reads the trace of a node for other machines, in a thread. */
 
 import { UserError } from "../../base/errors.ts";
-import { startThreadBeside } from "../../system/start-thread.ts";
+import { startThreadBeside } from "../../base/os/start-thread.ts";
 import { ThreadSteps } from "../thread-steps.ts";
 import type { TracePiece, TracePosition } from "./trace-pieces.ts";
 

@@ -6,9 +6,9 @@
 import { appendFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../../system/start-thread.ts";
+import { uninterrupted } from "../../base/os/start-thread.ts";
 import { UserError } from "../../base/errors.ts";
-import { writeWholeSync } from "../../system/whole-file.ts";
+import { writeWholeSync } from "../../base/os/whole-file.ts";
 import { TraceFault } from "../fault.ts";
 import { removeOldFiles } from "../writing/removal.ts";
 import { lastRemoved, recordRemoval } from "../writing/removed-files.ts";

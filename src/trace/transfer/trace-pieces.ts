@@ -3,7 +3,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../../system/start-thread.ts";
+import { uninterrupted } from "../../base/os/start-thread.ts";
 import { lineBreakBefore } from "../reading/last-line.ts";
 import { fileLines, LineFile } from "../reading/line-file.ts";
 import { lastRemoved } from "../writing/removed-files.ts";

@@ -6,8 +6,8 @@
 import { existsSync, readdirSync, rmSync, statfsSync, statSync, utimesSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { uninterrupted } from "../../system/start-thread.ts";
-import { writeWholeSync } from "../../system/whole-file.ts";
+import { uninterrupted } from "../../base/os/start-thread.ts";
+import { writeWholeSync } from "../../base/os/whole-file.ts";
 import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "../trace-file-name.ts";
 import { fullerForm } from "../reading/trace-forms.ts";

@@ -7,8 +7,8 @@
 import { appendFileSync, existsSync, fsyncSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseJson } from "../../base/json.ts";
-import { withFileSync } from "../../system/open-file.ts";
-import { syncDirectorySync } from "../../system/own-directory.ts";
+import { withFileSync } from "../../base/os/open-file.ts";
+import { syncDirectorySync } from "../../base/os/own-directory.ts";
 
 /** The name does not end in `.jsonl`, so that no reader takes the file for a trace. */
 export const removedRecord = "removed.ndjson";

@@ -8,7 +8,7 @@ import { statSync } from "node:fs";
 import type { Worker } from "node:worker_threads";
 import { uncompressedFiles } from "./compression.ts";
 import { type Removal, type RemovalRules, storedBytes, storedFiles } from "./removal.ts";
-import { startThreadBeside } from "../../system/start-thread.ts";
+import { startThreadBeside } from "../../base/os/start-thread.ts";
 import type { TraceFileName } from "../trace-file-name.ts";
 import { bytesPerDay } from "./growth.ts";
 

@@ -3,8 +3,8 @@
 import { existsSync, fstatSync, ftruncateSync, readdirSync, readSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { parseJson } from "../../base/json.ts";
-import { withFileSync } from "../../system/open-file.ts";
-import { writeWholeSync } from "../../system/whole-file.ts";
+import { withFileSync } from "../../base/os/open-file.ts";
+import { writeWholeSync } from "../../base/os/whole-file.ts";
 import type { TraceLine } from "../event.ts";
 import { lineBefore, lineBreakBefore } from "../reading/last-line.ts";
 import { parseLine } from "../reading/parse-line.ts";

@@ -1,8 +1,8 @@
 /** Identity of the other side of a connection. The role of a caller decides which methods it may call. */
 
 import type { Phrase } from "../../base/phrase.ts";
-import type { Role } from "../../machine/model/access/role.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 
 export type Caller =
   /**

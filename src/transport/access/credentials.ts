@@ -3,7 +3,7 @@
 import { type OnReadOpts, type Server, type Socket, connect, createServer } from "node:net";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { unreachable } from "../../base/assert.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { type Caller, local } from "./caller.ts";
 import type { Limits } from "../serving/limits.ts";
 import { ConnectorCredentials, tlsConnector } from "../tls/channel-credentials.ts";

@@ -1,8 +1,8 @@
 /** Decides which callers may call a method. `blixard.proto` names the roles beside each method. */
 
 import { UserError } from "../../base/errors.ts";
-import { rightsInWords } from "../../machine/texts/rights-text.ts";
-import type { Role } from "../../machine/model/access/role.ts";
+import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
 import type { Caller } from "./caller.ts";
 
 /** One bit per requirement. A method has the bits of the roles that it allows; a caller, those that it satisfies. */

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { hidden, secretsIn, withoutSecrets } from "../../machine/model/access/hidden-secret.ts";
+import { hidden, secretsIn, withoutSecrets } from "../../core/state-machine/model/access/hidden-secret.ts";
 import type { Caller } from "./caller.ts";
 import type { VmCreateRequest, VmPlanResponse } from "../messages.generated.ts";
 import { methodsByService } from "../methods-by-service.ts";

@@ -2,7 +2,7 @@
 
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import type { Caller } from "./caller.ts";
 
 /** Key and certificate of this side, in PEM. */

@@ -11,7 +11,7 @@ import { endianness } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { parseIp } from "../../base/ip-address.ts";
-import { fallBack, logUnexpected } from "../../system/expected-errors.ts";
+import { fallBack, logUnexpected } from "../../base/os/expected-errors.ts";
 
 const files = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** Root needs two readings, see `acceptOwner`. A connection can be missed if the list changes while it is read. */

@@ -1,6 +1,6 @@
 /** The secrets with which the web process has made calls on one connection. */
 
-import { rightsInWords } from "../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
 import type { Caller } from "./caller.ts";
 
 /** Returns the user for whom a secret stands now. */

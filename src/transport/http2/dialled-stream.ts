@@ -5,7 +5,7 @@ import { Metadata, status } from "@grpc/grpc-js";
 import { hungDaemonMs } from "../../base/time-limits.ts";
 import { type Address, formatAddress } from "../address.ts";
 import { type Caller, stranger } from "../access/caller.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { openSocket } from "../access/credentials.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {

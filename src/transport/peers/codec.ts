@@ -5,7 +5,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { type Entry, packEntries, unpackEntries } from "../../base/entry.ts";
-import type { AppendEntriesRequest, RaftMessage, RelayRequest } from "../../raft/message.ts";
+import type { AppendEntriesRequest, RaftMessage, RelayRequest } from "../../core/raft/message.ts";
 import type { RaftFrame, RaftKind } from "../messages.generated.ts";
 import type { Init } from "../wire.ts";
 import { WireError } from "../wire-buffer.ts";

@@ -3,7 +3,7 @@
 import { status } from "@grpc/grpc-js";
 import { backoffMs } from "../../base/backoff.ts";
 import { hungDaemonMs } from "../../base/time-limits.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { parseAddress } from "../address.ts";
 import { peerSilenceMs } from "../channel.ts";
 import { DialledStream } from "../http2/dialled-stream.ts";

@@ -1,7 +1,7 @@
 /** Requests that this node has forwarded to a peer and that await a response. */
 
 import { UserError } from "../../base/errors.ts";
-import type { GroupId, NodeId } from "../../raft/message.ts";
+import type { GroupId, NodeId } from "../../core/raft/message.ts";
 import type { ForwardRequest, ForwardResponse } from "../messages.generated.ts";
 import type { Outgoing } from "./outbox.ts";
 import type { PeerStream } from "./peer-stream.ts";

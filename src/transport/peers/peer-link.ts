@@ -9,7 +9,7 @@
 
 import { status } from "@grpc/grpc-js";
 import { UserError } from "../../base/errors.ts";
-import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";
+import type { GroupId, NodeId, RaftMessage } from "../../core/raft/message.ts";
 import { parseAddress } from "../address.ts";
 import { type EntryPacker, fromFrame, maxEntryBytes, toFrame } from "./codec.ts";
 import { largestBodyBytes } from "../channel.ts";
@@ -51,7 +51,7 @@ type Frame = Init<PeerFrame>;
 
 /**
  * Returns the node that sends `message`. A voter may send a learner the entries of the leader, but no other message of
- * another node. The learner checks that the sender is a voter (`raft/relay.ts`).
+ * another node. The learner checks that the sender is a voter (`core/raft/relay.ts`).
  */
 function senderOf(message: RaftMessage): NodeId {
   return (message.kind === "AppendEntriesRequest" ? message.relay : undefined) ?? message.from;

@@ -1,6 +1,6 @@
 /** Options, limits and log events of the transport between daemons. */
 
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import type { DialLimits } from "./dialler.ts";
 import type { ProgramLevels } from "../messages.generated.ts";
 import type { PeerHandlers } from "./transport.ts";

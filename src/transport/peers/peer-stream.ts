@@ -4,7 +4,7 @@
  */
 
 import { status } from "@grpc/grpc-js";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import type { MessageStream, Refusal as StreamRefusal, StreamEvents } from "../http2/message-stream.ts";
 import { type Hello, type PeerFrame, readPeerFrame, writePeerFrame } from "../messages.generated.ts";
 import { type Init, decode, encode } from "../wire.ts";

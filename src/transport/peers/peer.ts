@@ -2,8 +2,8 @@
 
 import { status } from "@grpc/grpc-js";
 import { UserError } from "../../base/errors.ts";
-import type { Member } from "../../raft/configuration.ts";
-import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";
+import type { Member } from "../../core/raft/configuration.ts";
+import type { GroupId, NodeId, RaftMessage } from "../../core/raft/message.ts";
 import { isSameAddress } from "../address.ts";
 import { AnswerSender } from "../serving/answers.ts";
 import { EntryPacker } from "./codec.ts";

@@ -1,8 +1,8 @@
 /** Interface between the daemon and its network of peers. Messages may be lost but not damaged, and no call blocks. */
 
-import type { Member } from "../../raft/configuration.ts";
-import type { GroupId, NodeId, RaftMessage } from "../../raft/message.ts";
-import type { AppliedState, Row } from "../../storage/storage.ts";
+import type { Member } from "../../core/raft/configuration.ts";
+import type { GroupId, NodeId, RaftMessage } from "../../core/raft/message.ts";
+import type { AppliedState, Row } from "../../log-store/storage.ts";
 import type { ProgramLevels } from "../messages.generated.ts";
 
 /** Callbacks with which a daemon handles data from its peers. */

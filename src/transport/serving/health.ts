@@ -5,7 +5,7 @@
 
 import { EventEmitter, once } from "node:events";
 import { UserError } from "../../base/errors.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore } from "../../base/os/expected-errors.ts";
 import type { CallContext, StreamHandlers, UnaryHandlers } from "../service.ts";
 import { type Init, type ReadMessage, type WriteMessage, method } from "../wire.ts";
 

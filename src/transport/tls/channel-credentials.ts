@@ -5,7 +5,7 @@
 
 import type { Socket } from "node:net";
 import { CallCredentials, ChannelCredentials } from "@grpc/grpc-js";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { connectTls } from "./connect.ts";
 import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 

@@ -2,7 +2,7 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import { type SecureContext, type TLSSocket, connect, createSecureContext } from "node:tls";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import type { Caller } from "../access/caller.ts";
 import { protocol } from "./protocol.ts";
 import type { TlsKeys, TlsSecurity } from "../access/security.ts";

@@ -1,8 +1,8 @@
 /** Reads from a certificate which node or user is at the other end of a connection. */
 
 import type { X509Certificate } from "node:crypto";
-import type { Role } from "../../machine/model/access/role.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { type Caller, credentialId, stranger } from "../access/caller.ts";
 import { type Subject, hashOfKey, isIssuedBy, subjectOf, uriIn, uriOf } from "./certificate.ts";
 

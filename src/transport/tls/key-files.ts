@@ -4,8 +4,8 @@ import { constants } from "node:fs";
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
-import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
-import { draftSuffix, writeWhole } from "../../system/whole-file.ts";
+import { makeOwnDirectory, syncDirectory } from "../../base/os/own-directory.ts";
+import { draftSuffix, writeWhole } from "../../base/os/whole-file.ts";
 
 /** Larger files are no keys or certificates. */
 const mostBytes = 64 * 1024;

@@ -3,7 +3,7 @@
 import { X509Certificate, createPrivateKey, createPublicKey, randomUUID } from "node:crypto";
 import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { type KeyPair, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
 import { certifyOwnKey } from "./certificate-writer.ts";
 import { KeyFiles } from "./key-files.ts";

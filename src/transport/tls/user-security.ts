@@ -1,7 +1,7 @@
 /** Security of the connections of a user: the user proves a key, and verifies that a node of the cluster answers. */
 
 import type { X509Certificate } from "node:crypto";
-import type { NodeId } from "../../raft/message.ts";
+import type { NodeId } from "../../core/raft/message.ts";
 import { isIssuedBy } from "./certificate.ts";
 import { clientSecurity } from "./client-security.ts";
 import { identify } from "./identify.ts";

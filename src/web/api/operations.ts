@@ -2,7 +2,7 @@
 
 import { present } from "../../base/assert.ts";
 import { type AnyCall, allCalls } from "../../client/session/any-call.ts";
-import type { Role } from "../../machine/model/access/role.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
 import type { Field, Schema, ServiceMethod } from "../../transport/generate-schema.ts";
 import { JsonMapping, isBytes, isMessage } from "./json-mapping.ts";
 import { type Paging, pagingOf } from "./list-pages.ts";

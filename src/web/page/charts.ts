@@ -9,7 +9,7 @@ import {
   measured,
   type UsageData,
 } from "../../client/monitoring/usage-text.ts";
-import type { SeriesName } from "../../usage/series.ts";
+import type { SeriesName } from "../../monitoring/usage/series.ts";
 
 const height = 138;
 const font = "11px Inter, system-ui, sans-serif";

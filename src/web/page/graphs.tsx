@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { UsageData } from "../../client/monitoring/usage-text.ts";
-import { type RangeName, rangeNames } from "../../usage/series.ts";
+import { type RangeName, rangeNames } from "../../monitoring/usage/series.ts";
 import { asSentence } from "../sentence.ts";
 import type { Charts } from "./charts.ts";
 import { Heading } from "./parts.tsx";

@@ -1,7 +1,7 @@
 /** The page about rounds of maintenance. It starts only reboots; a round with a command needs the command line. */
 
 import { useState } from "preact/hooks";
-import { patchCommand } from "../../forms/patch-command.ts";
+import { patchCommand } from "../../client/settings/patch-command.ts";
 import type { RoundData, RoundPlan } from "../cluster-data.ts";
 import type { State } from "../page-data.ts";
 import { ClusterHead, flagWords, Opener, Read, Rows, Unread } from "./cluster-parts.tsx";

@@ -1,6 +1,6 @@
 /** The page about the targets of notifications. */
 
-import { webhookFormats } from "../../machine/model/cluster/webhook-format.ts";
+import { webhookFormats } from "../../core/state-machine/model/cluster/webhook-format.ts";
 import type { TargetRow } from "../notify-data.ts";
 import { useShell } from "./action.ts";
 import { ClusterHead, flagWords, NamedRows, Opener, Removal } from "./cluster-parts.tsx";

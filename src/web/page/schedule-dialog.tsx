@@ -1,7 +1,7 @@
 /** The dialog that creates or changes a schedule of backups. It never gets the stored keys of a schedule. */
 
 import { useState } from "preact/hooks";
-import { scheduleLimits } from "../../machine/model/disks/schedule-limits.ts";
+import { scheduleLimits } from "../../core/state-machine/model/disks/schedule-limits.ts";
 import type { ScheduleRow, ScheduleNotice } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
 import { asCheck, flagWords, Secret, Unread } from "./cluster-parts.tsx";

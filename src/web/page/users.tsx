@@ -1,7 +1,7 @@
 /** The page about users. */
 
 import { useState } from "preact/hooks";
-import { rightsInWords } from "../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
 import type { Invitation, ProjectRow, TokenRow, UserRow } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
 import { ClusterHead, NamedRows, Opener, Removal, Rows, Secret, Unread } from "./cluster-parts.tsx";

@@ -9,7 +9,7 @@ import type { Call, CallParts } from "./call.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import type { Fields } from "./fields.ts";
 import { Jobs } from "./jobs.ts";
-import { inputErrorOf } from "../../forms/usage-error.ts";
+import { inputErrorOf } from "../../client/settings/usage-error.ts";
 import { type RefusedRequest, subjectIn } from "./refused-request.ts";
 import { reportBug } from "./repeater.ts";
 import { UserError } from "../../base/errors.ts";

@@ -2,7 +2,7 @@
 
 import { listBackups } from "../../client/backups/backup-list.ts";
 import { UserError } from "../../base/errors.ts";
-import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
+import { scheduleFlags, scheduleRequestOf } from "../../client/settings/schedule-flags.ts";
 import { parseName } from "../../client/values/name.ts";
 import { backupsData, filesData, restoreRow } from "../views/backup-rows.ts";
 import { type Call, type CallParts, warningsOf } from "./call.ts";

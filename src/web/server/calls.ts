@@ -2,11 +2,11 @@
 
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { parseName, parseExistingSnapshot } from "../../client/values/name.ts";
-import { parseNewDisk } from "../../forms/new-disk.ts";
+import { parseNewDisk } from "../../client/settings/new-disk.ts";
 import { changeSnapshot } from "../../client/snapshots/snapshot-change.ts";
 import { joinAdvice } from "../../client/cluster/cluster-join.ts";
 import { assertedBy } from "../../client/workers/worker-drain.ts";
-import { parseAssertion } from "../../forms/assertion.ts";
+import { parseAssertion } from "../../client/settings/assertion.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { VmNameRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { Kind, Notice } from "../page-data.ts";

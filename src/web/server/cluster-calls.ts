@@ -1,8 +1,8 @@
 /** The calls of the pages about networks, projects, users and maintenance. */
 
 import { parseName } from "../../client/values/name.ts";
-import { networkFlags, networkSettingsOf } from "../../forms/network-flags.ts";
-import { projectFlags, projectSettingsOf } from "../../forms/project-flags.ts";
+import { networkFlags, networkSettingsOf } from "../../client/settings/network-flags.ts";
+import { projectFlags, projectSettingsOf } from "../../client/settings/project-flags.ts";
 import { ttlSecondsOf } from "../../client/logins/token-lifetime.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
 import type { UserTokenResponse } from "../../transport/messages.generated.ts";

@@ -2,7 +2,7 @@
 
 import { requireUserError, userErrorOf } from "../../client/session/user-error.ts";
 import { holdersOf } from "../../client/cluster/shard-health.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, projectsOf, votes } from "../views/cluster-state.ts";
 import { CpuLoads } from "../views/cpu-loads.ts";
@@ -11,7 +11,7 @@ import type { DaemonLink } from "./daemon-link.ts";
 import { HealthMirror } from "./health-mirror.ts";
 import { Repeater } from "./repeater.ts";
 import { WorkloadMirror } from "./workload-mirror.ts";
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { matchPhrase, received } from "../../core/state-machine/texts/phrase-match.ts";
 
 /** Poll interval of the status. A page lags behind the leader by at most twice this time. */
 const statusMs = 1_000;

@@ -1,5 +1,5 @@
 /**
- * The process that a voter starts for the web console (`node/host/web-process.ts`). It loads its code and opens its
+ * The process that a voter starts for the web console (`daemon/host/web-process.ts`). It loads its code and opens its
  * port, and then gives up the rights of root, before it accepts the first connection.
  */
 
@@ -9,11 +9,11 @@ import type { AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
 import { withAdvice } from "../../base/errors.ts";
 // Import it now: after dropping root, this process may be unable to read the module when a download needs it.
-import "../../importers/http-request.ts";
-import type { WebAccount, WebOrders, WebStartOptions, WebReport } from "../../node/host/web-process.ts";
-import { logUnexpectedErrors } from "../../system/expected-errors.ts";
-import { surviveLostFiles } from "../../system/lost-files.ts";
-import { printError } from "../../system/journal.ts";
+import "../../client/importers/http-request.ts";
+import type { WebAccount, WebOrders, WebStartOptions, WebReport } from "../../daemon/host/web-process.ts";
+import { logUnexpectedErrors } from "../../base/os/expected-errors.ts";
+import { surviveLostFiles } from "../../base/os/lost-files.ts";
+import { printError } from "../../base/os/journal.ts";
 import { ConsoleServer } from "./console-server.ts";
 
 const input = createInterface(process.stdin).once("close", () => process.exit(0));

@@ -2,8 +2,8 @@
 
 import { type Server, createServer } from "node:https";
 import type { Socket } from "node:net";
-import type { WebOrders, WebStartOptions } from "../../node/host/web-process.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import type { WebOrders, WebStartOptions } from "../../daemon/host/web-process.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import { apiPrefix } from "../api/operations.ts";
 import { bearerOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
 import { consoleRoutes } from "./console-routes.ts";

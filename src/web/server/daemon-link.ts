@@ -4,7 +4,7 @@ import { setMaxListeners } from "node:events";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../base/os/expected-errors.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 
 /** Connects to the address `member`, or for null to the daemon that the user named. Returns null if not allowed. */

@@ -1,25 +1,25 @@
 /** The calls of the page about images. This process downloads and converts them, as `image import` does. */
 
 import { UserError } from "../../base/errors.ts";
-import { parseDigest } from "../../forms/digest.ts";
+import { parseDigest } from "../../client/settings/digest.ts";
 import { parseName } from "../../client/values/name.ts";
 import { parseUrl } from "../../client/values/url.ts";
 import { requireUserError } from "../../client/session/user-error.ts";
-import { type CatalogueRow, catalogueRow, readCatalogue } from "../../importers/image-catalogue.ts";
+import { type CatalogueRow, catalogueRow, readCatalogue } from "../../client/importers/image-catalogue.ts";
 import { importedImages } from "../../client/disks/imported-images.ts";
-import { type AddressGuard, addressGuard, addressRefusal } from "../../importers/address-guard.ts";
-import { compareChecksum } from "../../importers/checksums.ts";
-import { withScratch } from "../../importers/scratch-directory.ts";
-import { type ImageSettings, type ImageSource, importDisk, importUrl } from "../../importers/disk-import.ts";
+import { type AddressGuard, addressGuard, addressRefusal } from "../../client/importers/address-guard.ts";
+import { compareChecksum } from "../../client/importers/checksums.ts";
+import { withScratch } from "../../client/importers/scratch-directory.ts";
+import { type ImageSettings, type ImageSource, importDisk, importUrl } from "../../client/importers/disk-import.ts";
 // The HTTPS process may be unable to read its code after it has become another user.
-import "../../importers/http-request.ts";
+import "../../client/importers/http-request.ts";
 import type { ImagesData } from "../page-data.ts";
 import { imagesData } from "../views/images.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { JobResult } from "./jobs.ts";
 import { requireRole } from "./required-role.ts";
 import { receiveUpload, requireSpace } from "./uploads.ts";
-import { says } from "../../machine/texts/phrase-match.ts";
+import { says } from "../../core/state-machine/texts/phrase-match.ts";
 
 export function catalogueOrProblem(): { readonly rows: readonly CatalogueRow[]; readonly problem: string } {
   try {

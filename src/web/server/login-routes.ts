@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
-import type { WebOrders } from "../../node/host/web-process.ts";
+import type { WebOrders } from "../../daemon/host/web-process.ts";
 import type { WebLogin } from "../../transport/messages.generated.ts";
 import type { LoginState, NewLogin, OtherConsole } from "../login-data.ts";
 import { cookieOf, setCookie, sourceOf } from "./console-guard.ts";

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { createGunzip } from "node:zlib";
 import { UserError } from "../../base/errors.ts";
-import { withSilenceLimit } from "../../system/silence-limit.ts";
+import { withSilenceLimit } from "../../base/os/silence-limit.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 

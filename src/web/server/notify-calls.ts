@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { setNotifyTarget } from "../../client/monitoring/notify-target.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { parseName } from "../../client/values/name.ts";
-import { parseNotifyInterval } from "../../forms/notify-interval.ts";
+import { parseNotifyInterval } from "../../client/settings/notify-interval.ts";
 import { targetRow } from "../views/target-rows.ts";
 import { type Call, type CallParts, warningsOf } from "./call.ts";
 import type { Fields } from "./fields.ts";

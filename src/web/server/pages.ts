@@ -1,7 +1,7 @@
 /** Computes the content of a page from its URL, and tells the mirrors which data is being viewed. */
 
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
-import type { Past } from "../../machine/model/vms/life-index.ts";
+import type { Past } from "../../core/state-machine/model/vms/life-index.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { clusterSections } from "../cluster-data.ts";
 import type { Kind, PageData, Update } from "../page-data.ts";

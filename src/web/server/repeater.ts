@@ -1,7 +1,7 @@
 /** Work that is repeated while the server runs. */
 
 import { userErrorOf } from "../../client/session/user-error.ts";
-import { printError } from "../../system/journal.ts";
+import { printError } from "../../base/os/journal.ts";
 
 export class Repeater {
   #isWoken = false;

@@ -1,6 +1,6 @@
 /** For work that this process does before the daemon gets a call that it could refuse, such as a download. */
 
-import { rightsInWords } from "../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { WebRefusal } from "../api/web-refusal.ts";
 

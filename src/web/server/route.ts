@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { UserError } from "../../base/errors.ts";
-import type { Role } from "../../machine/model/access/role.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
 import { Fields } from "./fields.ts";
 import { safetyHeaders } from "./guard.ts";
 import type { Visitor } from "./visitor.ts";

@@ -6,8 +6,8 @@ import { UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import { shareDone } from "../../client/session/progress.ts";
-import { scratchParent, withScratch } from "../../importers/scratch-directory.ts";
-import { reportedElsewhere } from "../../system/expected-errors.ts";
+import { scratchParent, withScratch } from "../../client/importers/scratch-directory.ts";
+import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import type { JobParts, Jobs } from "./jobs.ts";
 
 /** Appends the piece if the file ends at `offset`. Resolves to the size of the file. */

@@ -4,8 +4,8 @@ import { UserError } from "../../base/errors.ts";
 import { inParallel } from "../../base/serial-queue.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { type DaemonEndpoint, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
-import type { Role } from "../../machine/model/access/role.ts";
-import { reportedElsewhere } from "../../system/expected-errors.ts";
+import type { Role } from "../../core/state-machine/model/access/role.ts";
+import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";
 import { WebRefusal } from "../api/web-refusal.ts";
@@ -15,7 +15,7 @@ import { Repeater, reportBug } from "./repeater.ts";
 import { requestSource } from "./request-source.ts";
 import type { Exchange } from "./route.ts";
 import { Visitor } from "./visitor.ts";
-import { rightsInWords } from "../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
 
 interface Visit {
   /** The role and the projects, in words. */

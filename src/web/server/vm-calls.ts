@@ -1,15 +1,15 @@
 /** The calls of the dialogs that create, change, move and clone a VM. */
 
-import { cloneVm } from "../../backup/vm-clone.ts";
+import { cloneVm } from "../../client/backup/vm-clone.ts";
 import { UserError } from "../../base/errors.ts";
 import { listedPools } from "../../client/disks/pool-warnings.ts";
 import { parseName } from "../../client/values/name.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { importedImages } from "../../client/disks/imported-images.ts";
 import { installerWarnings } from "../../client/vms/installer-disks.ts";
-import { setVm } from "../../forms/vm-change.ts";
-import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
-import type { PlannedCreate } from "../../node/services/vms/vm-plan.ts";
+import { setVm } from "../../client/settings/vm-change.ts";
+import { catalogueRowOf, plannedVm } from "../../client/importers/catalogue-vm.ts";
+import type { PlannedCreate } from "../../daemon/services/vms/vm-plan.ts";
 import type { PoolView, ProjectView, VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { FormSection, MovePlanData, PlanData, Notice, VmSettingsData } from "../page-data.ts";
@@ -21,13 +21,13 @@ import { type Call, type CallParts, warningsOf } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
-import { withFirstBootNote } from "../../machine/texts/first-boot-note.ts";
-import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
-import { copyNotes } from "../../backup/copy-notes.ts";
-import { inStandardWords, received, says } from "../../machine/texts/phrase-match.ts";
+import { withFirstBootNote } from "../../core/state-machine/texts/first-boot-note.ts";
+import { settingNames, vmSettings } from "../../core/state-machine/model/vms/vm-settings.ts";
+import { copyNotes } from "../../client/backup/copy-notes.ts";
+import { inStandardWords, received, says } from "../../core/state-machine/texts/phrase-match.ts";
 import { settingsIn } from "../../client/vms/viewed-settings.ts";
-import { closedPortNotes } from "../../machine/model/networks/firewall.ts";
-import { phrase, phrasedError } from "../../machine/texts/wording.ts";
+import { closedPortNotes } from "../../core/state-machine/model/networks/firewall.ts";
+import { phrase, phrasedError } from "../../core/state-machine/texts/wording.ts";
 
 const mostWorkers = 50;
 

@@ -3,7 +3,7 @@
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say } from "../sentence.ts";
-import { requestIn } from "../../machine/texts/former-texts.ts";
+import { requestIn } from "../../core/state-machine/texts/former-texts.ts";
 import { standardDetails } from "../../client/vms/vm-words.ts";
 
 /** What follows "a request to", by the word of the event. `@` stands for its subject, and `#` for its snapshot. */

@@ -3,7 +3,7 @@
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say } from "../sentence.ts";
-import { subjectValue } from "../../machine/texts/former-texts.ts";
+import { subjectValue } from "../../core/state-machine/texts/former-texts.ts";
 
 /** By the kind and the word of the event. `@` stands for its subject, and `#` for its node. */
 const sentences: Readonly<Record<string, string>> = {

@@ -8,9 +8,9 @@ import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { accessSentence, isFailedRequest } from "./access-sentences.ts";
 import { clusterSentence } from "./cluster-sentences.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
-import type { Cause } from "../../machine/texts/event-wording.ts";
-import { causeIn } from "../../machine/texts/former-texts.ts";
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import type { Cause } from "../../core/state-machine/texts/event-wording.ts";
+import { causeIn } from "../../core/state-machine/texts/former-texts.ts";
+import { matchPhrase, received } from "../../core/state-machine/texts/phrase-match.ts";
 
 type NameOf = (node: string) => string;
 

@@ -1,6 +1,6 @@
 /** Reads the trace of one node line by line, and keeps the few lines that one workload's timeline needs. */
 
-import type { Past } from "../../machine/model/vms/life-index.ts";
+import type { Past } from "../../core/state-machine/model/vms/life-index.ts";
 import type { TraceLine } from "../../trace/event.ts";
 
 /** The workload of a timeline. */

@@ -2,7 +2,7 @@
 
 import { unscheduledWarnings } from "../../client/backups/schedule-notes.ts";
 import { formatDayTimes } from "../../client/backups/schedule-values.ts";
-import { scheduleWords } from "../../forms/schedule-flags.ts";
+import { scheduleWords } from "../../client/settings/schedule-flags.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import type {
   BackupView,

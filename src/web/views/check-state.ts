@@ -6,7 +6,7 @@ import type { Frame } from "../page-data.ts";
 import { asSentence, counted } from "../sentence.ts";
 import type { StepContext, Violation } from "../timeline/step-context.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { matchPhrase, received } from "../../core/state-machine/texts/phrase-match.ts";
 
 export interface CheckState extends StepContext {
   readonly verdict: Frame["verdict"];

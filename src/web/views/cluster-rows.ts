@@ -1,6 +1,6 @@
 /** The content of the pages about networks, projects and users. */
 
-import { rightsInWords } from "../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { networkKind, isNote } from "../../client/networks/network-text.ts";
 import type { NetworkStatusResponse, NetworkView, ProjectView, UserInfo } from "../../transport/messages.generated.ts";

@@ -1,7 +1,7 @@
 /** What the server knows about the cluster. All pages are computed from it. */
 
 import { kindOf, shortName } from "../../base/workload-name.ts";
-import { type Past, pastIn } from "../../machine/model/vms/life-index.ts";
+import { type Past, pastIn } from "../../core/state-machine/model/vms/life-index.ts";
 import type { HealthWarning } from "../../client/monitoring/health-warnings.ts";
 import { holdersOf, shardAdvice, shardHealth, shardSentence } from "../../client/cluster/shard-health.ts";
 import type { ReachedNode } from "../../client/cluster/node-survey.ts";

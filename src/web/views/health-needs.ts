@@ -5,7 +5,7 @@ import { peerState } from "../../client/cluster/cluster-wait.ts";
 import type { Link, Need } from "../page-data.ts";
 import { asSentence, bold, listed, say } from "../sentence.ts";
 import { type ClusterState, membersOf, reachedNodes } from "./cluster-state.ts";
-import { matchPhrase } from "../../machine/texts/phrase-match.ts";
+import { matchPhrase } from "../../core/state-machine/texts/phrase-match.ts";
 
 const links: Readonly<Partial<Record<WarningTopic, Link>>> = {
   backups: { label: "Backups", href: "/backups" },

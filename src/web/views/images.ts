@@ -1,8 +1,8 @@
 /** The images of the cluster and those of the catalogue. */
 
 import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
-import type { CatalogueRow } from "../../importers/image-catalogue.ts";
-import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
+import type { CatalogueRow } from "../../client/importers/image-catalogue.ts";
+import type { ImageManifest } from "../../core/state-machine/model/vms/image-record.ts";
 import type { ImageView } from "../../transport/messages.generated.ts";
 import type { Choice, ImagesData } from "../page-data.ts";
 import { listed } from "../sentence.ts";

@@ -20,10 +20,10 @@ import { healthNeeds } from "./health-needs.ts";
 import { vmSummary } from "./vm-summary.ts";
 import { workerRows } from "./worker-rows.ts";
 import { canStartWithoutDisk, type Workload, workText } from "./workloads.ts";
-import { matchPhrase, received, says } from "../../machine/texts/phrase-match.ts";
+import { matchPhrase, received, says } from "../../core/state-machine/texts/phrase-match.ts";
 import { silentSince } from "./silence.ts";
-import { predicateIn } from "../../machine/model/troubles/trouble.ts";
-import { vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
+import { predicateIn } from "../../core/state-machine/model/troubles/trouble.ts";
+import { vmTroubleTable } from "../../core/state-machine/model/troubles/vm-troubles.ts";
 import { reasonOf } from "../../client/vms/vm-condition.ts";
 
 const mostWorkers = 20;

@@ -1,6 +1,6 @@
 /** Says why a VM with a disk is on its worker. The record does not tell a user's choice from a move to its replica. */
 
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { matchPhrase, received } from "../../core/state-machine/texts/phrase-match.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 
 /** `events` are those of the VM. The replica and the owner change places when the VM moves to its replica. */

@@ -1,13 +1,13 @@
 /** Refusals name flags and fields of commands. The page names the fields of its dialogs instead. */
 
-import { settingFlags } from "../../forms/setting-flags.ts";
-import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
+import { settingFlags } from "../../client/settings/setting-flags.ts";
+import { settingNames, vmSettings } from "../../core/state-machine/model/vms/vm-settings.ts";
 import { labelOf } from "./vm-form.ts";
 import type { UserError } from "../../base/errors.ts";
 import { type NameOfFlag, ownText, withOwnAdvice, type Wording } from "../../client/session/own-advice.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import type { Phrase, Text } from "../../machine/texts/phrase.ts";
-import type { OwnWordings } from "../../machine/texts/wording.ts";
+import type { Phrase, Text } from "../../core/state-machine/texts/phrase.ts";
+import type { OwnWordings } from "../../core/state-machine/texts/wording.ts";
 
 const nameOf: NameOfFlag = (flag) => (Object.hasOwn(settingFlags, flag) ? `the field “${labelOf(flag)}”` : undefined);
 

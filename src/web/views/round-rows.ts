@@ -1,6 +1,6 @@
 /** The content of the page about rounds of maintenance. */
 
-import type { RoundStep } from "../../machine/model/cluster/round-record.ts";
+import type { RoundStep } from "../../core/state-machine/model/cluster/round-record.ts";
 import type {
   MaintainedMachine,
   MaintenancePlan,
@@ -10,8 +10,8 @@ import type {
 import type { RoundData, RoundPlan } from "../cluster-data.ts";
 import type { State, Tone } from "../page-data.ts";
 import { asSentence, counted, listed } from "../sentence.ts";
-import { inOwnWords } from "../../machine/texts/phrase-match.ts";
-import type { OwnWordings } from "../../machine/texts/wording.ts";
+import { inOwnWords } from "../../core/state-machine/texts/phrase-match.ts";
+import type { OwnWordings } from "../../core/state-machine/texts/wording.ts";
 
 const mostMoves = 20;
 

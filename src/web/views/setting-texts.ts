@@ -1,10 +1,10 @@
 /** The settings of a VM that flags write in a syntax of their own, as people read them. One line for each item. */
 
 import { hostOf } from "../../base/ip-address.ts";
-import { allowAll, allowNone, opensPort, rulesIn } from "../../machine/model/networks/firewall.ts";
-import { type FirewallRule, portsText, subnetText } from "../../machine/model/networks/firewall-rule.ts";
-import { nicsOf } from "../../machine/model/networks/nic.ts";
-import type { HealthProbe, Nic, PublishedPort, VmSpec } from "../../machine/model/records.ts";
+import { allowAll, allowNone, opensPort, rulesIn } from "../../core/state-machine/model/networks/firewall.ts";
+import { type FirewallRule, portsText, subnetText } from "../../core/state-machine/model/networks/firewall-rule.ts";
+import { nicsOf } from "../../core/state-machine/model/networks/nic.ts";
+import type { HealthProbe, Nic, PublishedPort, VmSpec } from "../../core/state-machine/model/records.ts";
 import { commandText } from "../../client/values/printable.ts";
 import { listed } from "../sentence.ts";
 

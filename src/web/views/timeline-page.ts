@@ -1,6 +1,6 @@
 /** The timeline with its three levels. Its headline claims only what the check has shown. */
 
-import { fallBack, tryOr } from "../../system/expected-errors.ts";
+import { fallBack, tryOr } from "../../base/os/expected-errors.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { shortName } from "../../base/workload-name.ts";
 import { parsePeriod } from "../../client/values/period.ts";

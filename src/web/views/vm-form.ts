@@ -4,14 +4,19 @@
  */
 
 import type { Interfaces } from "@oclif/core";
-import { changeableSettings } from "../../forms/change-flags.ts";
-import { osFlag } from "../../forms/os-presets.ts";
-import { settingFlags } from "../../forms/setting-flags.ts";
-import { comesFromFile, flagsOf, wordsOf } from "../../forms/setting-forms.ts";
-import type { VmSpec } from "../../machine/model/records.ts";
-import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vms/vm-settings.ts";
+import { changeableSettings } from "../../client/settings/change-flags.ts";
+import { osFlag } from "../../client/settings/os-presets.ts";
+import { settingFlags } from "../../client/settings/setting-flags.ts";
+import { comesFromFile, flagsOf, wordsOf } from "../../client/settings/setting-forms.ts";
+import type { VmSpec } from "../../core/state-machine/model/records.ts";
+import {
+  type SettingName,
+  settingNames,
+  settingValue,
+  vmSettings,
+} from "../../core/state-machine/model/vms/vm-settings.ts";
 import type { Choice, FormField, FormSection } from "../page-data.ts";
-import { helpOf } from "../../forms/list-flag.ts";
+import { helpOf } from "../../client/settings/list-flag.ts";
 
 export type Purpose = "create" | "change";
 /** What the cluster has, by flag. */

@@ -3,7 +3,7 @@
 import { counted, digits, listed } from "../sentence.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { vmCensus } from "./vm-census.ts";
-import { vmTroubleTable } from "../../machine/model/troubles/vm-troubles.ts";
+import { vmTroubleTable } from "../../core/state-machine/model/troubles/vm-troubles.ts";
 
 export interface VmSummary {
   readonly headline: string;

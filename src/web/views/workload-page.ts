@@ -1,18 +1,18 @@
 /** The page of one VM, service or task. */
 
 import { fullName } from "../../base/workload-name.ts";
-import { comesFromFile, settingText, wordsOf } from "../../forms/setting-forms.ts";
+import { comesFromFile, settingText, wordsOf } from "../../client/settings/setting-forms.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { settingsIn } from "../../client/vms/viewed-settings.ts";
 import { choiceText } from "../../client/vms/vm-words.ts";
-import { userAddress } from "../../machine/model/networks/nic.ts";
-import type { Placement, VmSpec } from "../../machine/model/records.ts";
+import { userAddress } from "../../core/state-machine/model/networks/nic.ts";
+import type { Placement, VmSpec } from "../../core/state-machine/model/records.ts";
 import { damageText } from "../../client/disks/damage-text.ts";
 import { rollbackNotes } from "../../client/snapshots/snapshot-notes.ts";
-import { killText } from "../../machine/texts/event-wording.ts";
+import { killText } from "../../core/state-machine/texts/event-wording.ts";
 import type { ClusterEvent, DiskDamage, SnapshotView } from "../../transport/messages.generated.ts";
-import { type SettingName, settingNames, settingValue } from "../../machine/model/vms/vm-settings.ts";
-import { disksOf } from "../../machine/model/disks/volume-layout.ts";
+import { type SettingName, settingNames, settingValue } from "../../core/state-machine/model/vms/vm-settings.ts";
+import { disksOf } from "../../core/state-machine/model/disks/volume-layout.ts";
 import type { State, Timeline, WorkloadPage } from "../page-data.ts";
 import { commandText } from "../../client/values/printable.ts";
 import { asSentence } from "../sentence.ts";
@@ -21,7 +21,7 @@ import { type ClusterState, namesIn, pastOf } from "./cluster-state.ts";
 import { manualReason } from "./placement-reason.ts";
 import { settingTexts, firewallLines } from "./setting-texts.ts";
 import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
-import { inOwnWords } from "../../machine/texts/phrase-match.ts";
+import { inOwnWords } from "../../core/state-machine/texts/phrase-match.ts";
 import { replicaState } from "./protection.ts";
 
 const latestSteps = 12;

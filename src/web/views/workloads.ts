@@ -3,15 +3,15 @@
 import { formatMebibytes } from "../../client/values/size.ts";
 import { detailsIn } from "../../client/vms/vm-details.ts";
 import { exitWords, waitingWords } from "../../client/vms/vm-words.ts";
-import type { PublishedPort, VmRecord } from "../../machine/model/records.ts";
-import { userAddress } from "../../machine/model/networks/nic.ts";
-import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
+import type { PublishedPort, VmRecord } from "../../core/state-machine/model/records.ts";
+import { userAddress } from "../../core/state-machine/model/networks/nic.ts";
+import type { SettingDetails } from "../../daemon/services/vms/setting-details.ts";
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
-import { received, says } from "../../machine/texts/phrase-match.ts";
+import { received, says } from "../../core/state-machine/texts/phrase-match.ts";
 import { reasonOf, troublesOf } from "../../client/vms/vm-condition.ts";
-import { restingState } from "../../machine/texts/state-text.ts";
-import type { Trouble } from "../../machine/model/troubles/trouble.ts";
+import { restingState } from "../../core/state-machine/texts/state-text.ts";
+import type { Trouble } from "../../core/state-machine/model/troubles/trouble.ts";
 
 export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
   readonly state?: string;

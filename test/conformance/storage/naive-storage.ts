@@ -1,7 +1,7 @@
 /** A simple storage in memory. It defines the expected result of every write. */
 
-import { noConfiguration } from "../../../src/raft/configuration.ts";
-import type { GroupWrite, Row, StoredGroup } from "../../../src/storage/storage.ts";
+import { noConfiguration } from "../../../src/core/raft/configuration.ts";
+import type { GroupWrite, Row, StoredGroup } from "../../../src/log-store/storage.ts";
 
 const rowName = (table: string, key: string): string => JSON.stringify([table, key]);
 

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
+import { openSqliteStorage } from "../../../src/log-store/sqlite.ts";
 
 test("opens with the room of its reserve, and has a reserve again when there is room", async ({ skip }) => {
   const disk = mkdtempSync(join(tmpdir(), "blixard-reserve-"));

@@ -4,8 +4,8 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import type { Storage } from "../../../src/storage/storage.ts";
+import { openSqliteStorage } from "../../../src/log-store/sqlite.ts";
+import type { Storage } from "../../../src/log-store/storage.ts";
 import type { StorageUnderTest } from "./storage-contract.ts";
 
 /** Opens a storage that writes every snapshot to a file and merges row files after each write. */

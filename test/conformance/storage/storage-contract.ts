@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import { present } from "../../../src/base/assert.ts";
 import { makeEntry, type Entry } from "../../../src/base/entry.ts";
-import type { GroupWrite, Row, Storage, StoredIdentity } from "../../../src/storage/storage.ts";
+import type { GroupWrite, Row, Storage, StoredIdentity } from "../../../src/log-store/storage.ts";
 import { comparableGroups, NaiveStorage } from "./naive-storage.ts";
 
 /** The disk of one node. */

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { diskHost } from "../../../src/verify/disk-host.ts";
-import { load, printed } from "../../unit/tla/specify.ts";
+import { diskHost } from "../../../src/checker/verify/disk-host.ts";
+import { load, printed } from "../../unit/checker/tla/specify.ts";
 
 /** Returns the value of each expression, or its error without the place. */
 function evaluate(modules: string, units: string, expressions: readonly string[]): string[] {

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { modelText } from "../../../src/verify/model/model-report.ts";
-import { runModel, type ModelReport } from "../../../src/verify/model/model-run.ts";
+import { modelText } from "../../../src/checker/verify/model/model-report.ts";
+import { runModel, type ModelReport } from "../../../src/checker/verify/model/model-run.ts";
 
 /** Explores the module M. `modules` contains the units of each module. */
 function explore(modules: Readonly<Record<string, string>>, configuration: string): Promise<ModelReport> {

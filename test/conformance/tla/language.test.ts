@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { runModel } from "../../../src/verify/model/model-run.ts";
-import { printed, specify, valuesOf } from "../../unit/tla/specify.ts";
+import { runModel } from "../../../src/checker/verify/model/model-run.ts";
+import { printed, specify, valuesOf } from "../../unit/checker/tla/specify.ts";
 import { language, mistakes } from "./language.ts";
 
 test.each(language)("$name", ({ units = "", values }) => {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { type ModelReport, runModel } from "../../../src/verify/model/model-run.ts";
+import { type ModelReport, runModel } from "../../../src/checker/verify/model/model-run.ts";
 
 async function explore(units: string, configuration: string): Promise<ModelReport & { printed: string[] }> {
   const directory = mkdtempSync(join(tmpdir(), "blixard-levels-"));

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
-import { showViolation, type ShownViolation } from "../../../src/tla/search/counterexample.ts";
-import { checkModel } from "../../../src/tla/search/model.ts";
-import { loadSpecification } from "../../../src/tla/specification.ts";
-import { loadGrammar } from "../../../src/verify/grammar.ts";
+import { parseConfiguration } from "../../../src/checker/tla/parse/configuration.ts";
+import { showViolation, type ShownViolation } from "../../../src/checker/tla/search/counterexample.ts";
+import { checkModel } from "../../../src/checker/tla/search/model.ts";
+import { loadSpecification } from "../../../src/checker/tla/specification.ts";
+import { loadGrammar } from "../../../src/checker/verify/grammar.ts";
 
 const parse = await loadGrammar();
 const text = readFileSync(join(import.meta.dirname, "Switch.tla"), "utf8");

@@ -1,11 +1,11 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, test } from "vitest";
-import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
-import { checkModel, type ModelResult } from "../../../src/tla/search/model.ts";
-import { loadSpecification } from "../../../src/tla/specification.ts";
-import { printValue } from "../../../src/tla/values/values.ts";
-import { loadGrammar } from "../../../src/verify/grammar.ts";
+import { parseConfiguration } from "../../../src/checker/tla/parse/configuration.ts";
+import { checkModel, type ModelResult } from "../../../src/checker/tla/search/model.ts";
+import { loadSpecification } from "../../../src/checker/tla/specification.ts";
+import { printValue } from "../../../src/checker/tla/values/values.ts";
+import { loadGrammar } from "../../../src/checker/verify/grammar.ts";
 
 const parse = await loadGrammar();
 const modules = new Map(

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
-import { showViolation } from "../../../src/tla/search/counterexample.ts";
-import { checkModel } from "../../../src/tla/search/model.ts";
-import { loadSpecification, type Specification } from "../../../src/tla/specification.ts";
-import { loadGrammar } from "../../../src/verify/grammar.ts";
+import { parseConfiguration } from "../../../src/checker/tla/parse/configuration.ts";
+import { showViolation } from "../../../src/checker/tla/search/counterexample.ts";
+import { checkModel } from "../../../src/checker/tla/search/model.ts";
+import { loadSpecification, type Specification } from "../../../src/checker/tla/specification.ts";
+import { loadGrammar } from "../../../src/checker/verify/grammar.ts";
 import { smallSpecifications } from "./small-specifications.ts";
-import type { Violation } from "../../../src/tla/search/search.ts";
+import type { Violation } from "../../../src/checker/tla/search/search.ts";
 
 const parse = await loadGrammar();
 

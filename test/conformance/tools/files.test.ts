@@ -1,4 +1,6 @@
-/** Files that standard tools read, too, mean the same here, or are refused with the cause (docs/reference/inputs.md). */
+/**
+ * Files that standard tools read, too, mean the same here, or are refused with the cause (docs/reference/inputs.md).
+ */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -6,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { parseCephConfig } from "../../../src/cli/flags/ceph-source.ts";
-import { parsePublicKeys } from "../../../src/forms/ssh-key-file.ts";
-import { checkSums } from "../../../src/importers/checksums.ts";
-import { withRawData } from "../../../src/importers/disk-image.ts";
-import { isWholeSshKey } from "../../../src/node/services/vms/ssh-key.ts";
-import { resolversIn } from "../../../src/system/resolv-conf.ts";
+import { parsePublicKeys } from "../../../src/client/settings/ssh-key-file.ts";
+import { checkSums } from "../../../src/client/importers/checksums.ts";
+import { withRawData } from "../../../src/client/importers/disk-image.ts";
+import { isWholeSshKey } from "../../../src/daemon/services/vms/ssh-key.ts";
+import { resolversIn } from "../../../src/base/os/resolv-conf.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { bootDisk } from "../../system/boot-disk.ts";
 

@@ -1,4 +1,6 @@
-/** Values that standard tools read, too, mean the same here, or are refused with the cause (docs/reference/inputs.md). */
+/**
+ * Values that standard tools read, too, mean the same here, or are refused with the cause (docs/reference/inputs.md).
+ */
 
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
@@ -8,8 +10,8 @@ import { formatDuration, parseDuration } from "../../../src/client/values/durati
 import { parsePeriod } from "../../../src/client/values/period.ts";
 import { diskBounds, parseMebibytes } from "../../../src/client/values/size.ts";
 import { parseTime } from "../../../src/client/values/time.ts";
-import { registry } from "../../../src/program/registry.ts";
-import { TimeZone } from "../../../src/schedule/time-zone.ts";
+import { registry } from "../../../src/cli/program/registry.ts";
+import { TimeZone } from "../../../src/core/retention/time-zone.ts";
 import { skipWithout } from "../../optional-programs.ts";
 
 const output = (program: string, args: readonly string[], env = {}): string =>

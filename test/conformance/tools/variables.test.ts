@@ -9,9 +9,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { trustedAuthorities } from "../../../src/system/authorities.ts";
-import { proxyFor } from "../../../src/system/proxy-choice.ts";
-import { proxyAuthorization } from "../../../src/system/proxy-variables.ts";
+import { trustedAuthorities } from "../../../src/base/os/authorities.ts";
+import { proxyFor } from "../../../src/base/os/proxy-choice.ts";
+import { proxyAuthorization } from "../../../src/base/os/proxy-variables.ts";
 import { skipWithout } from "../../optional-programs.ts";
 
 /** Starts a server on loopback that answers with its name, and with the login that it has got as a proxy. */

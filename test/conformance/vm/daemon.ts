@@ -1,7 +1,7 @@
 /** A substitute for the daemon. It starts one VM, prints its identity, and waits to be killed. */
 
-import type { DriverName } from "../../../src/machine/model/records.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
+import type { DriverName } from "../../../src/core/state-machine/model/records.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { TestVm } from "./fixture.ts";
 import { makeDriver } from "./make-driver.ts";
 

@@ -1,8 +1,8 @@
 /** What a cluster would say about the files of a VM, for tests that have none. */
 
-import type { RunDirectories } from "../../../src/node/host/run-directories.ts";
-import type { DiskRecords, RunDir } from "../../../src/vm/driver.ts";
-import { admit } from "../../../src/vm/volumes/disk-gate.ts";
+import type { RunDirectories } from "../../../src/daemon/host/run-directories.ts";
+import type { DiskRecords, RunDir } from "../../../src/drivers/driver.ts";
+import { admit } from "../../../src/drivers/volumes/disk-gate.ts";
 
 /** By default the VM is deleted, so the gate lets its files go. */
 export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunDir {

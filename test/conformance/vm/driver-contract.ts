@@ -5,11 +5,11 @@ import { join } from "node:path";
 
 import { afterAll, describe, expect, test } from "vitest";
 
-import type { DriverName, Name } from "../../../src/machine/model/records.ts";
-import { readConsole } from "../../../src/vm/guests/console-log.ts";
-import { readIdentity } from "../../../src/vm/run-directory.ts";
-import { forcedEnd } from "../../../src/vm/supervised-vm.ts";
-import { processState } from "../../../src/vm/vm-process.ts";
+import type { DriverName, Name } from "../../../src/core/state-machine/model/records.ts";
+import { readConsole } from "../../../src/drivers/guests/console-log.ts";
+import { readIdentity } from "../../../src/drivers/run-directory.ts";
+import { forcedEnd } from "../../../src/drivers/supervised-vm.ts";
+import { processState } from "../../../src/drivers/vm-process.ts";
 import { adopt, bootMs, Fixture, forced, graceful, start, type TestVm, until } from "./fixture.ts";
 import { describeExec, describeNoPause, describePause } from "./guest-contract.ts";
 import { describeSightings } from "./sighting-contract.ts";

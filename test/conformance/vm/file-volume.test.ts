@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe } from "vitest";
-import { FileVolume } from "../../../src/vm/volumes/file-volume.ts";
-import { runDirectory } from "../../../src/vm/run-directory.ts";
+import { FileVolume } from "../../../src/drivers/volumes/file-volume.ts";
+import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { newFileVolume, volumeContract } from "./volume-contract.ts";
 import { withRecords } from "./disk-records.ts";
 

@@ -10,11 +10,11 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import type { DriverName, Name, VmSpec } from "../../../src/machine/model/records.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { RunDir, VmDriver, VmHandle, VmIdentity } from "../../../src/vm/driver.ts";
-import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { findVmProcess, recognize, signalVm } from "../../../src/vm/vm-process.ts";
+import type { DriverName, Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import type { RunDir, VmDriver, VmHandle, VmIdentity } from "../../../src/drivers/driver.ts";
+import { runDirectory } from "../../../src/drivers/run-directory.ts";
+import { findVmProcess, recognize, signalVm } from "../../../src/drivers/vm-process.ts";
 import { bundledScript } from "../../bundled-script.ts";
 import { removeWithProcesses } from "../../system/own-processes.ts";
 import { makeDriver } from "./make-driver.ts";

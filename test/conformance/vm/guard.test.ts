@@ -13,12 +13,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, describe, expect, test } from "vitest";
 
 import { noDeadlineMs } from "../../../src/base/time-limits.ts";
-import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { ignore } from "../../../src/system/expected-errors.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { keeperTools, startGuarded } from "../../../src/vm/guard.ts";
-import { runnerDriver } from "../../../src/vm/runner-driver.ts";
-import { commandLine, parentOf, processState } from "../../../src/vm/vm-process.ts";
+import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { ignore } from "../../../src/base/os/expected-errors.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import { keeperTools, startGuarded } from "../../../src/drivers/guard.ts";
+import { runnerDriver } from "../../../src/drivers/runner-driver.ts";
+import { commandLine, parentOf, processState } from "../../../src/drivers/vm-process.ts";
 import { endLease, Fixture, type TestVm, forced, killAll, until } from "./fixture.ts";
 import { type Keepers, keepersIn, signalKeepers } from "./keepers.ts";
 

@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import { readConsole } from "../../../src/vm/guests/console-log.ts";
-import type { GuestInput, VmHandle } from "../../../src/vm/driver.ts";
+import { readConsole } from "../../../src/drivers/guests/console-log.ts";
+import type { GuestInput, VmHandle } from "../../../src/drivers/driver.ts";
 import { sampleBytes } from "../../seeds.ts";
 import { adopt, bootMs, type Fixture, forced, graceful, start, until } from "./fixture.ts";
 

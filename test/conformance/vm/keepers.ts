@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { commandLine } from "../../../src/vm/vm-process.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import { commandLine } from "../../../src/drivers/vm-process.ts";
 import { killIfThere } from "../../system/own-processes.ts";
 import { until } from "./fixture.ts";
 

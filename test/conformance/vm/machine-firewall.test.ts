@@ -3,11 +3,11 @@
 import { execFileSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
 
-import { dropsBridged } from "../../../src/vm/network/bridge-firewall.ts";
-import { replyRules } from "../../../src/vm/network/filter-rules.ts";
-import { overlayObstacle } from "../../../src/vm/network/overlay-support.ts";
-import { toolPath } from "../../../src/vm/network/tools.ts";
-import { lonePlan } from "../../unit/vm/network/plan.ts";
+import { dropsBridged } from "../../../src/drivers/network/bridge-firewall.ts";
+import { replyRules } from "../../../src/drivers/network/filter-rules.ts";
+import { overlayObstacle } from "../../../src/drivers/network/overlay-support.ts";
+import { toolPath } from "../../../src/drivers/network/tools.ts";
+import { lonePlan } from "../../unit/drivers/network/plan.ts";
 
 const reason = await overlayObstacle();
 if (reason !== null) process.stdout.write(`no firewall is tested on this machine: ${reason}\n`);

@@ -4,11 +4,11 @@ import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { DriverName } from "../../../src/machine/model/records.ts";
-import type { VmDriver } from "../../../src/vm/driver.ts";
-import { processDriver } from "../../../src/vm/process-driver.ts";
-import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
-import { runnerDriver } from "../../../src/vm/runner-driver.ts";
+import type { DriverName } from "../../../src/core/state-machine/model/records.ts";
+import type { VmDriver } from "../../../src/drivers/driver.ts";
+import { processDriver } from "../../../src/drivers/process-driver.ts";
+import { qemuDriver } from "../../../src/drivers/qemu/qemu-driver.ts";
+import { runnerDriver } from "../../../src/drivers/runner-driver.ts";
 
 /** Makes the driver `name`. Its guests receive `words` as arguments. */
 export function makeDriver(name: DriverName, cacheDirectory: string, words: readonly string[]): VmDriver {
@@ -29,7 +29,7 @@ function makeRunners(directory: string, guestArguments: readonly string[]): stri
   if (existsSync(runner)) return join(directory, "runners");
   mkdirSync(join(runner, "bin"), { recursive: true });
   mkdirSync(join(runner, "share/blixard"), { recursive: true });
-  const guest = fileURLToPath(new URL("../../../src/vm/process-guest.ts", import.meta.url));
+  const guest = fileURLToPath(new URL("../../../src/drivers/process-guest.ts", import.meta.url));
   const words = ["--input-type=module", "-", "-name", '"$BLIXARD_VM_NAME"', ...guestArguments].join(" ");
   const run = `#!/bin/sh\nexec '${process.execPath}' ${words} < '${guest}'\n`;
   const shutdown =

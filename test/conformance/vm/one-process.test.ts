@@ -3,12 +3,12 @@
 import { dirname } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { InvariantViolation } from "../../../src/base/assert.ts";
-import { stateFromRows } from "../../../src/machine/state/state.ts";
-import type { ExecutorOptions } from "../../../src/node/worker/executor-options.ts";
-import { LocalVms, type VmWorker } from "../../../src/node/worker/local-vms.ts";
-import { JobGrants } from "../../../src/shell/job-grants.ts";
-import type { VmHandle } from "../../../src/vm/driver.ts";
-import { runDirectory } from "../../../src/vm/run-directory.ts";
+import { stateFromRows } from "../../../src/core/state-machine/state/state.ts";
+import type { ExecutorOptions } from "../../../src/daemon/worker/executor-options.ts";
+import { LocalVms, type VmWorker } from "../../../src/daemon/worker/local-vms.ts";
+import { JobGrants } from "../../../src/core/loops/job-grants.ts";
+import type { VmHandle } from "../../../src/drivers/driver.ts";
+import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { Fixture, forced } from "./fixture.ts";
 
 const fixture = new Fixture("process");

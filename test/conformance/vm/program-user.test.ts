@@ -4,8 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { processDriver } from "../../../src/vm/process-driver.ts";
-import { findProgramUser } from "../../../src/vm/confinement/program-user.ts";
+import { processDriver } from "../../../src/drivers/process-driver.ts";
+import { findProgramUser } from "../../../src/drivers/confinement/program-user.ts";
 import { Fixture, forced } from "./fixture.ts";
 
 const fixture = new Fixture("process");

@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { readDeadline } from "../../../src/vm/lease-file.ts";
-import { Watchdog } from "../../../src/vm/watchdog.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import { readDeadline } from "../../../src/drivers/lease-file.ts";
+import { Watchdog } from "../../../src/drivers/watchdog.ts";
 
 function setUp() {
   const dir = { path: mkdtempSync(join(tmpdir(), "blixard-renewal-")) };

@@ -5,11 +5,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 
 import { noDeadlineMs } from "../../../src/base/time-limits.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { VmHandle } from "../../../src/vm/driver.ts";
-import { markReported, readUnreported } from "../../../src/vm/last-sighting.ts";
-import { readJson, writeJson } from "../../../src/vm/run-directory.ts";
-import { processState } from "../../../src/vm/vm-process.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import type { VmHandle } from "../../../src/drivers/driver.ts";
+import { markReported, readUnreported } from "../../../src/drivers/last-sighting.ts";
+import { readJson, writeJson } from "../../../src/drivers/run-directory.ts";
+import { processState } from "../../../src/drivers/vm-process.ts";
 import { endLease, type Fixture, type TestVm, until } from "./fixture.ts";
 import { suspendKeepers } from "./keepers.ts";
 import { keepersOf } from "./watchdog-contract.ts";

@@ -3,13 +3,13 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { stateFromRows } from "../../../src/machine/state/state.ts";
-import type { ExecutorOptions } from "../../../src/node/worker/executor-options.ts";
-import { LocalVms } from "../../../src/node/worker/local-vms.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { VmHandle } from "../../../src/vm/driver.ts";
-import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { Watchdog } from "../../../src/vm/watchdog.ts";
+import { stateFromRows } from "../../../src/core/state-machine/state/state.ts";
+import type { ExecutorOptions } from "../../../src/daemon/worker/executor-options.ts";
+import { LocalVms } from "../../../src/daemon/worker/local-vms.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import type { VmHandle } from "../../../src/drivers/driver.ts";
+import { runDirectory } from "../../../src/drivers/run-directory.ts";
+import { Watchdog } from "../../../src/drivers/watchdog.ts";
 import { Fixture, forced, type TestVm } from "./fixture.ts";
 
 const fixture = new Fixture("process");

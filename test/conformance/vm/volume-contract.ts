@@ -5,13 +5,13 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nvramOffsets } from "../../../src/base/nvram-format.ts";
-import { layoutOf } from "../../../src/machine/model/disks/snapshot-layout.ts";
-import { type Volume, withNvramFirst } from "../../../src/machine/model/disks/volume-layout.ts";
-import { FileVolume } from "../../../src/vm/volumes/file-volume.ts";
-import { makeRunDirectory, runDirectory } from "../../../src/vm/run-directory.ts";
-import { firmwareFiles } from "../../../src/vm/volumes/uefi-variables.ts";
-import type { ImageDisk, VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
-import { sectionOf } from "../../../src/vm/volumes/volume-transfer.ts";
+import { layoutOf } from "../../../src/core/state-machine/model/disks/snapshot-layout.ts";
+import { type Volume, withNvramFirst } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
+import { FileVolume } from "../../../src/drivers/volumes/file-volume.ts";
+import { makeRunDirectory, runDirectory } from "../../../src/drivers/run-directory.ts";
+import { firmwareFiles } from "../../../src/drivers/volumes/uefi-variables.ts";
+import type { ImageDisk, VolumeStore } from "../../../src/drivers/volumes/volume-store.ts";
+import { sectionOf } from "../../../src/drivers/volumes/volume-transfer.ts";
 import {
   chunkOf,
   contentOf,

@@ -9,10 +9,10 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { expect, test } from "vitest";
 
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { Adoption, VmHandle } from "../../../src/vm/driver.ts";
-import { commandLine, findVmProcess, processState } from "../../../src/vm/vm-process.ts";
-import { fenceMs, readWatchdog } from "../../../src/vm/watchdog.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import type { Adoption, VmHandle } from "../../../src/drivers/driver.ts";
+import { commandLine, findVmProcess, processState } from "../../../src/drivers/vm-process.ts";
+import { fenceMs, readWatchdog } from "../../../src/drivers/watchdog.ts";
 import { endLease, type Fixture, type TestVm, killAll, until } from "./fixture.ts";
 
 /** Longer than a busy machine needs to adopt a VM. */

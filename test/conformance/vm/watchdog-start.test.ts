@@ -7,7 +7,7 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { readWatchdog, Watchdog } from "../../../src/vm/watchdog.ts";
+import { readWatchdog, Watchdog } from "../../../src/drivers/watchdog.ts";
 import { eventually } from "../../system/eventually.ts";
 import { isAlive } from "../../system/own-processes.ts";
 

@@ -10,12 +10,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { RunDir } from "../../../src/vm/driver.ts";
-import { writeJson } from "../../../src/vm/run-directory.ts";
-import { readAliveMs } from "../../../src/vm/last-sighting.ts";
-import { processState } from "../../../src/vm/vm-process.ts";
-import { readFenced, readWatchdog, Watchdog } from "../../../src/vm/watchdog.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import type { RunDir } from "../../../src/drivers/driver.ts";
+import { writeJson } from "../../../src/drivers/run-directory.ts";
+import { readAliveMs } from "../../../src/drivers/last-sighting.ts";
+import { processState } from "../../../src/drivers/vm-process.ts";
+import { readFenced, readWatchdog, Watchdog } from "../../../src/drivers/watchdog.ts";
 import { isAlive, processesIn, removeWithProcesses } from "../../system/own-processes.ts";
 import { until } from "./fixture.ts";
 
@@ -23,7 +23,7 @@ const patienceMs = 30_000;
 const root = realpathSync(mkdtempSync(join(tmpdir(), "blixard-watchdogs-")));
 afterAll(() => removeWithProcesses(root));
 
-const sourceOf = (name: string): string => fileURLToPath(new URL(`../../../src/vm/${name}`, import.meta.url));
+const sourceOf = (name: string): string => fileURLToPath(new URL(`../../../src/drivers/${name}`, import.meta.url));
 const farMs = (): number => sinceBootMs() + 600_000;
 
 interface Guest {

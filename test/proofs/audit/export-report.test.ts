@@ -8,7 +8,7 @@ import type { ExportContent } from "../../../src/audit/export-writer.ts";
 import type { ClusterHead, ExportProtection } from "../../../src/audit/records.ts";
 import { formatDuration } from "../../../src/client/values/duration.ts";
 import { nameAmong } from "../../../src/trace/render.ts";
-import { specificationHash } from "../../../src/verify/checkpoints/continuation.ts";
+import { specificationHash } from "../../../src/checker/verify/checkpoints/continuation.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { blixard, root } from "../../unit/cli/captured.ts";
 import {

@@ -4,11 +4,11 @@ import { cpSync, readFileSync, readdirSync, rmSync, truncateSync, writeFileSync 
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { decodeSegment } from "../../../src/event-log/segment-format.ts";
-import { eventFloor, eventLimit } from "../../../src/machine/state/events.ts";
-import { applyRecovery } from "../../../src/machine/state/group-events.ts";
-import { MachineLog } from "../../unit/machine/machine-log.ts";
-import { keepAll, RecordedLog } from "../../unit/event-log/recorded-log.ts";
+import { decodeSegment } from "../../../src/monitoring/event-log/segment-format.ts";
+import { eventFloor, eventLimit } from "../../../src/core/state-machine/state/events.ts";
+import { applyRecovery } from "../../../src/core/state-machine/state/group-events.ts";
+import { MachineLog } from "../../unit/core/state-machine/machine-log.ts";
+import { keepAll, RecordedLog } from "../../unit/monitoring/event-log/recorded-log.ts";
 
 async function filled(count = 6_500): Promise<RecordedLog> {
   const one = await RecordedLog.start();

@@ -10,8 +10,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { decodeEnvelope } from "../../../src/machine/envelope.ts";
-import { digest } from "../../../src/machine/state/state.ts";
+import { decodeEnvelope } from "../../../src/core/state-machine/envelope.ts";
+import { digest } from "../../../src/core/state-machine/state/state.ts";
 import {
   GoldenPlayer,
   goldenLogOf,
@@ -32,7 +32,7 @@ import {
 } from "../../upgrade/second-level.ts";
 import { diskLogsAt, fourthLevelLog, playRaised } from "../../upgrade/fourth-level.ts";
 import { digits, logsAt, play as playThird, thirdLevelLog, type ThirdLevelLog } from "../../upgrade/third-level.ts";
-import { levels } from "../../../src/machine/model/level.ts";
+import { levels } from "../../../src/core/state-machine/model/level.ts";
 import { levelLogOf, ownLogOf, playOwn, type OwnLog } from "../../upgrade/level-logs.ts";
 
 test("the log of release dafe35a gives the same replies, digests and rows as in that release", () => {

@@ -6,14 +6,14 @@
 
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
-import { eventWordings } from "../../../src/machine/texts/event-wording.ts";
-import { placementWordings } from "../../../src/machine/texts/placement-wording.ts";
-import { refusalWordings } from "../../../src/machine/texts/refusal-wording.ts";
-import { eventsAfter, type ShownEvent } from "../../../src/machine/state/events.ts";
-import { levelOf } from "../../../src/machine/model/level.ts";
-import { listVms } from "../../../src/machine/state/query.ts";
-import { digest, rowsOf, stateFromRows } from "../../../src/machine/state/state.ts";
-import { vmView } from "../../../src/node/services/views.ts";
+import { eventWordings } from "../../../src/core/state-machine/texts/event-wording.ts";
+import { placementWordings } from "../../../src/core/state-machine/texts/placement-wording.ts";
+import { refusalWordings } from "../../../src/core/state-machine/texts/refusal-wording.ts";
+import { eventsAfter, type ShownEvent } from "../../../src/core/state-machine/state/events.ts";
+import { levelOf } from "../../../src/core/state-machine/model/level.ts";
+import { listVms } from "../../../src/core/state-machine/state/query.ts";
+import { digest, rowsOf, stateFromRows } from "../../../src/core/state-machine/state/state.ts";
+import { vmView } from "../../../src/daemon/services/views.ts";
 import { kindOf, shortName } from "../../../src/base/workload-name.ts";
 import { readLines, type GoldenPlayer, type Machine } from "../../upgrade/golden-log.ts";
 import {
@@ -27,7 +27,7 @@ import {
 import { counted } from "../../../src/base/counted.ts";
 
 /** An absolute path gives the sources, whose modules can be replaced. */
-const folder = fileURLToPath(new URL("../../../src/machine", import.meta.url));
+const folder = fileURLToPath(new URL("../../../src/core/state-machine", import.meta.url));
 
 const logs = firstLogs();
 

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command, VmCommand } from "../../../src/machine/model/commands.ts";
-import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
-import { getVm, listVms } from "../../../src/machine/state/query.ts";
-import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { serviceState, type ServiceState } from "../../../src/machine/model/vms/service-state.ts";
-import { create, MachineLog, name, report, worker } from "../../unit/machine/machine-log.ts";
+import type { Command, VmCommand } from "../../../src/core/state-machine/model/commands.ts";
+import { pendingMigrations } from "../../../src/core/state-machine/decisions/migrations/migration.ts";
+import { getVm, listVms } from "../../../src/core/state-machine/state/query.ts";
+import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { serviceState, type ServiceState } from "../../../src/core/state-machine/model/vms/service-state.ts";
+import { create, MachineLog, name, report, worker } from "../../unit/core/state-machine/machine-log.ts";
 
 type Kinds = readonly VmCommand["kind"][];
 

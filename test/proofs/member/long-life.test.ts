@@ -2,10 +2,10 @@
 
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { create, worker } from "../../unit/machine/machine-log.ts";
-import { member } from "../../unit/raft/member.ts";
-import { LoneNode } from "../../unit/member/lone-node.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { create, worker } from "../../unit/core/state-machine/machine-log.ts";
+import { member } from "../../unit/core/raft/member.ts";
+import { LoneNode } from "../../unit/core/member/lone-node.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
 const commands = 12_000;

@@ -1,9 +1,11 @@
-/** A node is killed at each step of `cluster secure` and `cluster rotate-ca`. The repeated command finishes the work. */
+/**
+ * A node is killed at each step of `cluster secure` and `cluster rotate-ca`. The repeated command finishes the work.
+ */
 
 import { expect, test, vi } from "vitest";
-import { listAuthorities } from "../../../src/machine/state/query.ts";
-import type { Certificates } from "../../../src/node/membership/certificates.ts";
-import { KeyRoom } from "../../unit/node/membership/key-room.ts";
+import { listAuthorities } from "../../../src/core/state-machine/state/query.ts";
+import type { Certificates } from "../../../src/daemon/membership/certificates.ts";
+import { KeyRoom } from "../../unit/daemon/membership/key-room.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { writeFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, expect, test } from "vitest";
-import { modelError, modelText } from "../../../src/verify/model/model-report.ts";
-import { runModel } from "../../../src/verify/model/model-run.ts";
+import { modelError, modelText } from "../../../src/checker/verify/model/model-report.ts";
+import { runModel } from "../../../src/checker/verify/model/model-run.ts";
 import { exploreCluster, exploreRaft } from "./seeded-raft.ts";
 import { makeTrace } from "../../conformance/tla/foreign/make-trace.ts";
 

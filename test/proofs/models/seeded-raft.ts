@@ -6,10 +6,10 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
-import { checkModel, type ModelResult } from "../../../src/tla/search/model.ts";
-import { loadSpecification } from "../../../src/tla/specification.ts";
-import { loadGrammar } from "../../../src/verify/grammar.ts";
+import { parseConfiguration } from "../../../src/checker/tla/parse/configuration.ts";
+import { checkModel, type ModelResult } from "../../../src/checker/tla/search/model.ts";
+import { loadSpecification } from "../../../src/checker/tla/specification.ts";
+import { loadGrammar } from "../../../src/checker/verify/grammar.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
 const parse = await loadGrammar();

@@ -7,8 +7,8 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { openModel, readModel } from "../../../src/verify/model-source.ts";
-import { runModel } from "../../../src/verify/model/model-run.ts";
+import { openModel, readModel } from "../../../src/checker/verify/model-source.ts";
+import { runModel } from "../../../src/checker/verify/model/model-run.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
 

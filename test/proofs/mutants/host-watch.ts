@@ -6,12 +6,12 @@
  * A harm does not end the run at once, as it would not in a real cluster. So the nodes write the lines that follow it.
  */
 
-import { isTestGuest } from "../../../src/machine/model/cluster/validation-record.ts";
-import type { VmRecord } from "../../../src/machine/model/records.ts";
-import { isTask } from "../../../src/machine/model/vms/task-state.ts";
-import { isExpired } from "../../../src/machine/decisions/failover/lease.ts";
-import { getVmByUuid } from "../../../src/machine/state/query.ts";
-import type { MachineRequest } from "../../../src/shell/executor.ts";
+import { isTestGuest } from "../../../src/core/state-machine/model/cluster/validation-record.ts";
+import type { VmRecord } from "../../../src/core/state-machine/model/records.ts";
+import { isTask } from "../../../src/core/state-machine/model/vms/task-state.ts";
+import { isExpired } from "../../../src/core/state-machine/decisions/failover/lease.ts";
+import { getVmByUuid } from "../../../src/core/state-machine/state/query.ts";
+import type { MachineRequest } from "../../../src/core/loops/executor.ts";
 import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { Process } from "../../../src/sim/node/host.ts";
 import { SimulatedNode } from "../../../src/sim/node/node.ts";

@@ -6,8 +6,8 @@
  */
 
 import { join } from "node:path";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { bundledWith } from "../simulation/planted-sources.ts";
 import type * as Runs from "./mutant-runs.ts";
 import { modulesIn, mutate, type Mutant, sources } from "./mutation.ts";
@@ -51,7 +51,11 @@ export class MutantSearch {
   }
 
   static async build(): Promise<MutantSearch> {
-    const files = [...modulesIn("worker"), ...modulesIn("shell/ceph"), ...shells.map((name) => `shell/${name}.ts`)];
+    const files = [
+      ...modulesIn("core/worker"),
+      ...modulesIn("core/loops/ceph"),
+      ...shells.map((name) => `core/loops/${name}.ts`),
+    ];
     const { mutants, texts } = mutate(files, new URL("mutant-switch.ts", import.meta.url));
     const byPath = new Map([...texts].map(([file, text]) => [join(sources, file), text]));
     return new MutantSearch(mutants, await bundledWith("test/proofs/mutants/mutant-runs.ts", byPath));

@@ -26,7 +26,9 @@ test("each rule makes mutants, and each mutant has a name of its own", () => {
   expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
 });
 
-/** One mutant of each kind that only a condition of level 9 rejects: a part of its name, its harm, and the invariant. */
+/**
+ * One mutant of each kind that only a condition of level 9 rejects: a part of its name, its harm, and the invariant.
+ */
 const knownMutants = [
   ['transfer: swap-request `kind: "send-memory"`', "runs twice", "AtMostOneOwnerRunning"],
   ["fill: negate `migration.disk === undefined", "loses data", "InSyncMeansAll"],
@@ -68,7 +70,7 @@ test("verify gets the run of a guest that stays frozen", { timeout }, async () =
 
 test("each request of the freezer is swapped", () => {
   for (const kind of ["permit-freeze", "forbid-freeze", "freeze", "thaw"])
-    expect(mutantNamed(`swap-request \`kind: "${kind}"\``).file).toBe("worker/vms/freezer.ts");
+    expect(mutantNamed(`swap-request \`kind: "${kind}"\``).file).toBe("core/worker/vms/freezer.ts");
 });
 
 test("a changed argument does harm: a launch with another generation", { timeout }, async () => {

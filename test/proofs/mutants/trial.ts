@@ -1,6 +1,6 @@
 /** The outcome of a mutant, which the searches in the simulator and with real daemons have in common. */
 
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import type { Mutant } from "./mutation.ts";
 
@@ -16,7 +16,9 @@ export const harmKinds = [
 
 export type HarmKind = (typeof harmKinds)[number];
 
-/** What a judge has seen in a run, without its traces. `unknown`: the run has gone wrong in a way that it cannot name. */
+/**
+ * What a judge has seen in a run, without its traces. `unknown`: the run has gone wrong in a way that it cannot name.
+ */
 export interface Symptom {
   readonly kind: HarmKind | "crash" | "unknown";
   readonly text: string;

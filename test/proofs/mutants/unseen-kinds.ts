@@ -21,11 +21,11 @@ const isKill = ({ kind, text }: Finding, when: RegExp): boolean => kind === "nee
 export const unseenKinds: readonly UnseenKind[] = [
   {
     row: "A driver does not do what it confirms",
-    covers: ({ file }) => /^shell\/ceph\/(fence|image-requests)\.ts$/.test(file),
+    covers: ({ file }) => /^core\/loops\/ceph\/(fence|image-requests)\.ts$/.test(file),
   },
   {
     row: "The port to Ceph misreads or omits the metadata",
-    covers: ({ file }, { run }) => file.startsWith("shell/ceph/") && hasSecondCluster(run),
+    covers: ({ file }, { run }) => file.startsWith("core/loops/ceph/") && hasSecondCluster(run),
   },
   {
     row: "A guest stays down or frozen, or a request is never carried out",

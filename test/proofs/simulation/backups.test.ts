@@ -22,37 +22,37 @@ test("every VM has its latest backups, whatever happens to the turns", { timeout
 
 const mistakes: Readonly<Record<string, SourceMistake>> = {
   "the base of a kept backup expires": {
-    file: "schedule/retention.ts",
+    file: "core/retention/retention.ts",
     right: ".filter((file) => !needed.has(file))",
     wrong: "",
     caughtBy: ["has lost its base"],
   },
   "a base is deleted before the file that builds on it": {
-    file: "schedule/retention.ts",
+    file: "core/retention/retention.ts",
     right: "other.length - one.length",
     wrong: "one.length - other.length",
     caughtBy: ["has lost its base"],
   },
   "nothing expires": {
-    file: "schedule/retention.ts",
+    file: "core/retention/retention.ts",
     right: "rule.latest ?? 0",
     wrong: "files.length",
     caughtBy: [" backups$"],
   },
   "every backup gets a turn at once": {
-    file: "machine/decisions/backups/backup-slots.ts",
+    file: "core/state-machine/decisions/backups/backup-slots.ts",
     right: ".length >= parallel) return false",
     wrong: ".length > parallel) return false",
     caughtBy: ["have a turn"],
   },
   "a worker writes two backups of a schedule at once": {
-    file: "machine/decisions/backups/backup-slots.ts",
+    file: "core/state-machine/decisions/backups/backup-slots.ts",
     right: " && own.every(({ schedule }) => schedule !== name)",
     wrong: "",
     caughtBy: ["two turns of one schedule"],
   },
   "a good backup is not reported": {
-    file: "shell/backup-loop.ts",
+    file: "core/loops/backup-loop.ts",
     right: "if (running.outcome !== null) reports",
     wrong: "if (running.outcome?.failure !== undefined) reports",
     caughtBy: ["without a whole backup"],

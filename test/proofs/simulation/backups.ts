@@ -1,7 +1,7 @@
 /** Runs of a schedule of backups in quick succession, while its VMs move and their workers fail. */
 
-import type { Name } from "../../../src/machine/model/records.ts";
-import type { MachineState } from "../../../src/machine/state/state.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";

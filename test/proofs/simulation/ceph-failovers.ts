@@ -3,9 +3,9 @@
  * are checked.
  */
 
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { cephBySeed } from "./ceph-runs.ts";
 
 const [seeds = 500, first = 1] = process.argv.slice(2).map(Number);

@@ -10,9 +10,9 @@ interface CephMistake extends SourceMistake {
   readonly needsShortEntry?: true;
 }
 
-const steps = "worker/vms/writers.ts";
-const decisions = "machine/decisions/ceph/writers.ts";
-const recovery = "machine/state/ceph-recovery.ts";
+const steps = "core/worker/vms/writers.ts";
+const decisions = "core/state-machine/decisions/ceph/writers.ts";
+const recovery = "core/state-machine/state/ceph-recovery.ts";
 const isUnconfirmed = "!isConfirmed(state, volume.pool)";
 
 export const cephMistakes: Readonly<Record<string, CephMistake>> = {
@@ -38,7 +38,7 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     seed: 85,
   },
   "a guest writes without an admission": {
-    file: "worker/vms/vm-launch.ts",
+    file: "core/worker/vms/vm-launch.ts",
     right: "yield* admitGuest(worker, vm, running, isOver);\n  if (isOver())",
     wrong: "running.pendingAdmission = null;\n  if (isOver())",
     caughtBy: ["OneWriter"],
@@ -73,14 +73,14 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     seed: 7,
   },
   "a failover drops the image": {
-    file: "machine/decisions/ceph/ceph-rules.ts",
+    file: "core/state-machine/decisions/ceph/ceph-rules.ts",
     right: "if (after === null)",
     wrong: 'if (after === null || command.kind === "vm-reassign")',
     caughtBy: ["ImageHasEntry"],
     seed: 4,
   },
   "a worker deletes an image without an entry": {
-    file: "worker/vms/ceph-check.ts",
+    file: "core/worker/vms/ceph-check.ts",
     right: 'state === "dropped" ? deleteImage : resolveDoubt',
     wrong: "deleteImage",
     caughtBy: ["ImageHasEntry"],
@@ -115,21 +115,21 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     seed: 1,
   },
   "the writers in the metadata are not fenced": {
-    file: "shell/ceph/image-notes.ts",
+    file: "core/loops/ceph/image-notes.ts",
     right: 'return found.map(([, address = ""]) => address).sort();',
     wrong: "return [];",
     caughtBy: ["has two writers"],
     seed: 19,
   },
   "a former machine does not read the claim": {
-    file: "shell/ceph/claims.ts",
+    file: "core/loops/ceph/claims.ts",
     right: "if (claim !== null && claim.epoch !== site.epoch) throw displaced(site);",
     wrong: "",
     caughtBy: ["in a pool that is not confirmed"],
     seed: 1,
   },
   "an entry of the blocklist is not read back, as in 0.4.0": {
-    file: "shell/ceph/fence.ts",
+    file: "core/loops/ceph/fence.ts",
     right: "all.filter((address) => !isEnough(list, pool, notes, address))",
     wrong: "[]",
     caughtBy: ["has two writers"],

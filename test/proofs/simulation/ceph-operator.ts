@@ -1,13 +1,13 @@
 /** An operator of a VM whose volume is in the simulated Ceph. */
 
 import { UserError } from "../../../src/base/errors.ts";
-import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
-import type { CephVolumeRecord } from "../../../src/machine/model/disks/ceph-volume-record.ts";
-import { cephVolumeOf } from "../../../src/machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../../src/machine/state/state.ts";
-import { claimNote } from "../../../src/shell/ceph/pool-notes.ts";
-import type { Grant } from "../../../src/shell/job-grants.ts";
-import { run, type Task, wait } from "../../../src/shell/task.ts";
+import type { Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import type { CephVolumeRecord } from "../../../src/core/state-machine/model/disks/ceph-volume-record.ts";
+import { cephVolumeOf } from "../../../src/core/state-machine/state/ceph-volumes.ts";
+import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
+import { claimNote } from "../../../src/core/loops/ceph/pool-notes.ts";
+import type { Grant } from "../../../src/core/loops/job-grants.ts";
+import { run, type Task, wait } from "../../../src/core/loops/task.ts";
 import type { NodeParts, SimulatedNode } from "../../../src/sim/node/node.ts";
 import { pending } from "../../../src/sim/node/virtual-timers.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";

@@ -2,7 +2,7 @@
 
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";
-import type { StoredGroup } from "../../../src/storage/storage.ts";
+import type { StoredGroup } from "../../../src/log-store/storage.ts";
 import { awayMs, type Steps } from "./pinned-vms.ts";
 import { type CephOperator, name } from "./ceph-operator.ts";
 import { recover, restore } from "./recovery.ts";

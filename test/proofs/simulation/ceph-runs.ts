@@ -1,13 +1,13 @@
 /** Random runs of a VM in Ceph. In each episode the operator asks for something, and a fault meets it in some step. */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem } from "../../../src/sim/world/world.ts";
-import type { StoredGroup } from "../../../src/storage/storage.ts";
-import type { VmEffect } from "../../../src/worker/vms/event.ts";
+import type { StoredGroup } from "../../../src/log-store/storage.ts";
+import type { VmEffect } from "../../../src/core/worker/vms/event.ts";
 import { awayMs, type Steps } from "./pinned-vms.ts";
 import { CephOperator, name, pool } from "./ceph-operator.ts";
 import { recoverFromOne, restoreBeside } from "./ceph-recoveries.ts";

@@ -1,6 +1,6 @@
 /** The stories of a VM in Ceph (`stories.ts`). */
 
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import type { Steps } from "./pinned-vms.ts";

@@ -1,7 +1,7 @@
 /** Random runs of a VM in Ceph never have two writers, and the checks find each planted mistake (row D7). */
 
 import { expect, test } from "vitest";
-import { invariantTable } from "../../../src/verify/invariant-table.ts";
+import { invariantTable } from "../../../src/checker/verify/invariant-table.ts";
 import { filesOf, invariantBrokenBy } from "../verify/changed-run.ts";
 import { cephMistakes } from "./ceph-mistakes.ts";
 import { cephBySeed } from "./ceph-runs.ts";

@@ -1,8 +1,8 @@
 /** The clock of a leader is wrong by days for some seconds, while nodes crash. */
 
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import { eventsAfter } from "../../../src/machine/state/events.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import { eventsAfter } from "../../../src/core/state-machine/state/events.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { World } from "../../../src/sim/world/world.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";

@@ -1,9 +1,9 @@
 /** Plays one cell of the table of commands: a VM is brought into a state, gets commands, and its daemons restart. */
 
-import { validateCommand } from "../../../src/machine/apply.ts";
-import type { Command, Reply } from "../../../src/machine/model/commands.ts";
-import type { VmRecord, VmSpec } from "../../../src/machine/model/records.ts";
-import type { MachineState } from "../../../src/machine/state/state.ts";
+import { validateCommand } from "../../../src/core/state-machine/apply.ts";
+import type { Command, Reply } from "../../../src/core/state-machine/model/commands.ts";
+import type { VmRecord, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";

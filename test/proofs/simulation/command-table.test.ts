@@ -1,8 +1,8 @@
 /** The check accepts an honest cluster whatever operators ask for, in every state of a VM (rows T2, T4). */
 
 import { expect, test } from "vitest";
-import { levels } from "../../../src/machine/model/level.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { levels } from "../../../src/core/state-machine/model/level.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { type Cast, type Cell, playCell, variantsOf } from "./command-case.ts";
 import { commands, kinds, states } from "./command-table.ts";
 import { verifyResult } from "./valid-result.ts";

@@ -1,9 +1,9 @@
 /** The table of the commands of operators and the states of a VM. `command-case.ts` plays one cell. */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name, VmRecord, VmSpec } from "../../../src/machine/model/records.ts";
-import { isExpired } from "../../../src/machine/decisions/failover/lease.ts";
-import { staysAtWorker } from "../../../src/machine/decisions/disks/local-volume.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name, VmRecord, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { isExpired } from "../../../src/core/state-machine/decisions/failover/lease.ts";
+import { staysAtWorker } from "../../../src/core/state-machine/decisions/disks/local-volume.ts";
 import type { Cast, Play } from "./command-case.ts";
 
 export const name = "db" as Name;

@@ -3,11 +3,11 @@
  * every tenth seed are checked. Then each planted mistake must be found.
  */
 
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { copyMistakes, endangersData } from "./copy-mistakes.ts";
 import { copiesBySeed } from "./replicas.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 
 const [wanted = 50_000, first = 1] = process.argv.slice(2).map(Number);
 const total = { seeds: 0, deaths: 0, failovers: 0, problems: 0 };

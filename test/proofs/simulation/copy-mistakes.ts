@@ -1,12 +1,12 @@
 /** Planted mistakes about replicas. `Replicas.tla` is checked with the same ones. */
 
-import { apply } from "../../../src/machine/apply.ts";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import { copyKey } from "../../../src/machine/model/disks/volume-record.ts";
-import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
-import type { Store } from "../../../src/machine/state/state.ts";
+import { apply } from "../../../src/core/state-machine/apply.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import { copyKey } from "../../../src/core/state-machine/model/disks/volume-record.ts";
+import { copyInSync, replicaOf } from "../../../src/core/state-machine/state/query.ts";
+import type { Store } from "../../../src/core/state-machine/state/state.ts";
 import { commandOf, periodicallyOnLeader } from "../../../src/sim/planted/reservations.ts";
-import type { VmEffect } from "../../../src/worker/vms/event.ts";
+import type { VmEffect } from "../../../src/core/worker/vms/event.ts";
 import { type Mistake, name, uuid, withoutCommand } from "./replicas.ts";
 
 const exclusionIn = (effect: VmEffect) =>

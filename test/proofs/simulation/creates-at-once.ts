@@ -4,9 +4,9 @@
  */
 
 import { expect } from "vitest";
-import { listVms } from "../../../src/machine/state/query.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
-import type { Envelope, Reply } from "../../../src/machine/model/commands.ts";
+import { listVms } from "../../../src/core/state-machine/state/query.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import type { Envelope, Reply } from "../../../src/core/state-machine/model/commands.ts";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import { swarm } from "../../../src/sim/faults/fault-kinds.ts";
 import { simulate } from "../../../src/sim/simulate.ts";

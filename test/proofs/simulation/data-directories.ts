@@ -1,7 +1,7 @@
 /** Data directories that go back in time or are lost, while the pools of their machines stay as they are. */
 
-import type { Name } from "../../../src/machine/model/records.ts";
-import { acknowledgedBy, hasForgotten } from "../../../src/raft/forgotten.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { acknowledgedBy, hasForgotten } from "../../../src/core/raft/forgotten.ts";
 import type { MemoryDisk } from "../../../src/sim/disk/memory-disk.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";

@@ -5,18 +5,18 @@
 
 import { describe, expect, test } from "vitest";
 import { present } from "../../../src/base/assert.ts";
-import { checkedRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
-import { volumeWait } from "../../../src/machine/decisions/disks/local-volume.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
-import { getVm } from "../../../src/machine/state/query.ts";
+import { checkedRun, failureOf, findingsText } from "../../../src/cli/checks/simulated-run.ts";
+import { volumeWait } from "../../../src/core/state-machine/decisions/disks/local-volume.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { getVm } from "../../../src/core/state-machine/state/query.ts";
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
-import { volumeAdvice } from "../../../src/node/services/disks/volume-advice.ts";
+import { volumeAdvice } from "../../../src/daemon/services/disks/volume-advice.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { movingDisks } from "./moving-disks.ts";
 import { specDirectory } from "./specification.ts";
-import { textOf } from "../../../src/machine/texts/wording.ts";
+import { textOf } from "../../../src/core/state-machine/texts/wording.ts";
 
 const mixes: readonly (readonly FaultKind[])[] = [
   [],

@@ -5,13 +5,13 @@
 
 import { beforeAll, describe, expect, test } from "vitest";
 import { simulate } from "../../../src/sim/simulate.ts";
-import type { State } from "../../../src/tla/search/state.ts";
-import { FunctionValue, fromJson, setOf } from "../../../src/tla/values/values.ts";
-import { GroupChecker } from "../../../src/verify/group-checker.ts";
-import { Invariants } from "../../../src/verify/invariants.ts";
-import { loadTraceSpecification } from "../../../src/verify/load-specification.ts";
-import type { TraceSpecification } from "../../../src/verify/trace-specification.ts";
-import { changesOf, type Line } from "../../unit/verify/line-change.ts";
+import type { State } from "../../../src/checker/tla/search/state.ts";
+import { FunctionValue, fromJson, setOf } from "../../../src/checker/tla/values/values.ts";
+import { GroupChecker } from "../../../src/checker/verify/group-checker.ts";
+import { Invariants } from "../../../src/checker/verify/invariants.ts";
+import { loadTraceSpecification } from "../../../src/checker/verify/load-specification.ts";
+import type { TraceSpecification } from "../../../src/checker/verify/trace-specification.ts";
+import { changesOf, type Line } from "../../unit/checker/verify/line-change.ts";
 import { specDirectory } from "./specification.ts";
 
 const timeoutMs = 240_000;

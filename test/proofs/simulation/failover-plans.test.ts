@@ -1,12 +1,15 @@
 /** The dry run of a failover (row W18) is compared with what a simulated cluster does when the machine is lost. */
 
 import { expect, test } from "vitest";
-import { type FailoverOutcome, planFailover } from "../../../src/machine/decisions/failover/failover-plan.ts";
-import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
-import { copyInSync, listVms } from "../../../src/machine/state/query.ts";
+import {
+  type FailoverOutcome,
+  planFailover,
+} from "../../../src/core/state-machine/decisions/failover/failover-plan.ts";
+import type { Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { copyInSync, listVms } from "../../../src/core/state-machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";
-import { finish } from "../../unit/machine/decisions/failover-cluster.ts";
+import { finish } from "../../unit/core/state-machine/decisions/failover-cluster.ts";
 import { awayMs, type Steps } from "./pinned-vms.ts";
 import { CopyOperator } from "./replicas.ts";
 

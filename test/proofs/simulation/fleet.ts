@@ -1,9 +1,9 @@
 /** A simulated cluster of many workers and VMs, with the default settings of a daemon. */
 
-import type { Name } from "../../../src/machine/model/records.ts";
-import { listVms } from "../../../src/machine/state/query.ts";
-import { leaseTimes } from "../../../src/node/host/lease-times.ts";
-import { defaultRaftOptions } from "../../../src/raft/state.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { listVms } from "../../../src/core/state-machine/state/query.ts";
+import { leaseTimes } from "../../../src/daemon/host/lease-times.ts";
+import { defaultRaftOptions } from "../../../src/core/raft/state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationOptions, SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";

@@ -6,9 +6,9 @@
 import { expect, test } from "vitest";
 import { eachPause } from "../../../src/sim/simulate.ts";
 import type { World } from "../../../src/sim/world/world.ts";
-import { Examination } from "../../../src/verify/explanations/examination.ts";
-import { LineQueue } from "../../../src/verify/follow/line-queue.ts";
-import { StreamChecker } from "../../../src/verify/follow/stream-checker.ts";
+import { Examination } from "../../../src/checker/verify/explanations/examination.ts";
+import { LineQueue } from "../../../src/checker/verify/follow/line-queue.ts";
+import { StreamChecker } from "../../../src/checker/verify/follow/stream-checker.ts";
 import { specDirectory } from "./specification.ts";
 
 /** Virtual time between reading one node and reading the next. */

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "vitest";
 import { longestFreezeMs } from "../../../src/base/time-limits.ts";
-import { freezeDefaultLevel } from "../../../src/machine/model/level.ts";
-import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
-import { copyInSync } from "../../../src/machine/state/query.ts";
+import { freezeDefaultLevel } from "../../../src/core/state-machine/model/level.ts";
+import type { Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { copyInSync } from "../../../src/core/state-machine/state/query.ts";
 import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";

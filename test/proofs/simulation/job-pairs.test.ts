@@ -12,7 +12,7 @@ import {
   type Verdict,
   type WantedKind,
   wantedKinds,
-} from "../../../src/worker/vms/job-table.ts";
+} from "../../../src/core/worker/vms/job-table.ts";
 import { operations, type Pair, playPair } from "./job-pairs.ts";
 
 const isComplete = process.env["BLIXARD_PAIR_SEEDS"] === "all";

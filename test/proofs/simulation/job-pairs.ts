@@ -3,17 +3,17 @@
  * The host does not know the table of jobs. It knows what each operation touches, and what users are promised.
  */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
-import { newestLevel } from "../../../src/machine/model/level.ts";
-import { getVm } from "../../../src/machine/state/query.ts";
-import { Executor, type ExecutorPorts, type MachineRequest } from "../../../src/shell/executor.ts";
-import type { Grant } from "../../../src/shell/job-grants.ts";
-import type { Pending } from "../../../src/shell/ports.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
+import { getVm } from "../../../src/core/state-machine/state/query.ts";
+import { Executor, type ExecutorPorts, type MachineRequest } from "../../../src/core/loops/executor.ts";
+import type { Grant } from "../../../src/core/loops/job-grants.ts";
+import type { Pending } from "../../../src/core/loops/ports.ts";
 import { Scheduler } from "../../../src/sim/world/scheduler.ts";
-import type { Result } from "../../../src/worker/vms/event.ts";
-import { type JobTable, type WantedKind, wantedKinds } from "../../../src/worker/vms/job-table.ts";
-import { step } from "../../../src/worker/vms/step.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../unit/machine/machine-log.ts";
+import type { Result } from "../../../src/core/worker/vms/event.ts";
+import { type JobTable, type WantedKind, wantedKinds } from "../../../src/core/worker/vms/job-table.ts";
+import { step } from "../../../src/core/worker/vms/step.ts";
+import { create, MachineLog, name, report, uuidFor, worker } from "../../unit/core/state-machine/machine-log.ts";
 
 export const operations = [...wantedKinds, "kill", "lease-end", "crash"] as const;
 type Operation = (typeof operations)[number];

@@ -1,11 +1,11 @@
 /** A leader ends a lease, and is cut off before the entry is stored. Its successor renews the lease. */
 
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { BondOperator, type Steps } from "./pinned-vms.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 

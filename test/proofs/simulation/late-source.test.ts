@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/machine/model/commands.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
 import { expectValidResult } from "./valid-result.ts";
 import { playMove, type MoveOutcome } from "./migration-case.ts";
 import { livePhases, vmName, vmUuid, type Stage } from "./migration-cases.ts";

@@ -1,9 +1,9 @@
 /** Leases change their durations while VMs run (row W16): no VM ends for it, and none runs twice. */
 
 import { expect, test } from "vitest";
-import { apply } from "../../../src/machine/apply.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
-import type { Store } from "../../../src/machine/state/state.ts";
+import { apply } from "../../../src/core/state-machine/apply.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import type { Store } from "../../../src/core/state-machine/state/state.ts";
 import { commandOf } from "../../../src/sim/planted/reservations.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf, type Operator } from "../../../src/sim/world/operator.ts";

@@ -1,10 +1,10 @@
 /** Simulated clients list a few keys in four shards, while others write all or some of them without a pause. */
 
-import type { KvOperation } from "../../../src/machine/model/commands.ts";
-import { spawn, type Task } from "../../../src/shell/task.ts";
+import type { KvOperation } from "../../../src/core/state-machine/model/commands.ts";
+import { spawn, type Task } from "../../../src/core/loops/task.ts";
 import { KeyClient } from "../../../src/sim/shards/key-client.ts";
 import { ShardCluster } from "../../../src/sim/shards/shard-cluster.ts";
-import type { HistoryOperation } from "../../../src/verify/history/history-operation.ts";
+import type { HistoryOperation } from "../../../src/checker/verify/history/history-operation.ts";
 import { listedTogether, writtenTogether } from "../../system/batch-history.ts";
 
 export interface Race {

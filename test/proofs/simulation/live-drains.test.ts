@@ -1,7 +1,7 @@
 /** A worker is drained live and gets its VMs back, while one daemon after the other dies (row W12). */
 
 import { expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "./pinned-vms.ts";
 import { CopyOperator } from "./replicas.ts";

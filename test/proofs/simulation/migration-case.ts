@@ -1,7 +1,7 @@
 /** One case of the table of moves: a cluster, a VM that moves, a fault in one phase, and the result. */
 
-import { getVm, listVms } from "../../../src/machine/state/query.ts";
-import { noUsage } from "../../../src/machine/state/views.ts";
+import { getVm, listVms } from "../../../src/core/state-machine/state/query.ts";
+import { noUsage } from "../../../src/core/state-machine/state/views.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { simulate } from "../../../src/sim/simulate.ts";

@@ -3,8 +3,8 @@
  * committed state and by the processes on the hosts. The fault is injected at that moment.
  */
 
-import { getVm } from "../../../src/machine/state/query.ts";
-import type { Name, VmRecord } from "../../../src/machine/model/records.ts";
+import { getVm } from "../../../src/core/state-machine/state/query.ts";
+import type { Name, VmRecord } from "../../../src/core/state-machine/model/records.ts";
 import type { HostTrouble } from "../../../src/sim/node/host.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";

@@ -4,13 +4,13 @@
  * *possible*, whichever is in favour of the leader.
  */
 
-import { usualLeaseMs } from "../../../src/machine/decisions/failover/lease-terms.ts";
-import type { LeaseRecord, NodeId } from "../../../src/machine/model/records.ts";
+import { usualLeaseMs } from "../../../src/core/state-machine/decisions/failover/lease-terms.ts";
+import type { LeaseRecord, NodeId } from "../../../src/core/state-machine/model/records.ts";
 import type { LeaseWorld, Leases } from "../../../src/sim/node/leases.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
-import { overdueShare } from "../../../src/worker/duties/lease-book.ts";
+import { overdueShare } from "../../../src/core/worker/duties/lease-book.ts";
 
 /** Leases of 3 s, which are renewed ten times within their duration, as those of a daemon are. */
 export const frequentRenewals: LeaseWorld = {

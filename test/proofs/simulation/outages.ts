@@ -1,6 +1,6 @@
 /** An operator who takes the network away from a cluster that freezes its guests, and disturbs their thaws. */
 
-import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
+import type { Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
 import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { Process } from "../../../src/sim/node/host.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";

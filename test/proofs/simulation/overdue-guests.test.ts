@@ -1,14 +1,14 @@
 /** Guests that outlive their deadline (row W6): how a worker comes to find them, and what the verdict says. */
 
 import { describe, expect, test } from "vitest";
-import { killTraceLevel } from "../../../src/machine/model/level.ts";
-import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
+import { killTraceLevel } from "../../../src/core/state-machine/model/level.ts";
+import type { Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { awayMs, BondOperator, type Steps } from "./pinned-vms.ts";
 import { verifyResult } from "./valid-result.ts";
 

@@ -1,7 +1,7 @@
 /** Outages of any subset of the machines, in simulated clusters that freeze their guests (row W9). */
 
 import { expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";

@@ -3,15 +3,15 @@
  */
 
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
-import { eventsAfter } from "../../../src/machine/state/events.ts";
-import { listCopies } from "../../../src/machine/state/query.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { eventsAfter } from "../../../src/core/state-machine/state/events.ts";
+import { listCopies } from "../../../src/core/state-machine/state/query.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { verifyRest, tracesOf, withoutFirst } from "../verify/removed-lines.ts";
 import { awayMs, BondOperator, boundSeconds, pinnedVms, type Steps } from "./pinned-vms.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";

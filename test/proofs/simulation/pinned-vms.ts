@@ -1,7 +1,9 @@
-/** An operator of pinned VMs: changes their bonds, moves them, cuts off their workers, and asserts only what is true. */
+/**
+ * An operator of pinned VMs: changes their bonds, moves them, cuts off their workers, and asserts only what is true.
+ */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name, VmRecord } from "../../../src/machine/model/records.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name, VmRecord } from "../../../src/core/state-machine/model/records.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
@@ -145,7 +147,9 @@ const episodes: readonly Episode[] = [
   },
 ];
 
-/** The script of a run in which the seed selects what happens to two pinned VMs, until `untilMs` after its beginning. */
+/**
+ * The script of a run in which the seed selects what happens to two pinned VMs, until `untilMs` after its beginning.
+ */
 export function pinnedVms(parts: SimulationParts, untilMs = 40_000): void {
   const { chance, scheduler } = parts.world;
   const operator = new BondOperator(parts);

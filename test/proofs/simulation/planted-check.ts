@@ -1,11 +1,11 @@
 /** Finds out which check detects an error in a run: first the specification, then the history of the clients. */
 
-import { historyOf } from "../../../src/checks/simulated-history.ts";
+import { historyOf } from "../../../src/cli/checks/simulated-history.ts";
 import type { SimulationResult } from "../../../src/sim/simulate.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import type { RejectedVerdict } from "../../../src/verify/verdict.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { checkLinearizability } from "../../../src/checker/verify/history/linearizability.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import type { RejectedVerdict } from "../../../src/checker/verify/verdict.ts";
 
 export interface Detection {
   /**

@@ -4,14 +4,14 @@
  */
 
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
-import type { RaftOptions } from "../../../src/raft/state.ts";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import { levelOf, workingLevel } from "../../../src/machine/model/level.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { RaftOptions } from "../../../src/core/raft/state.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import { levelOf, workingLevel } from "../../../src/core/state-machine/model/level.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
 import { plantedPinning } from "../../../src/sim/planted/pinning.ts";
 import { boundSeconds, pinnedVms } from "./pinned-vms.ts";
-import { configurationInForce } from "../../../src/raft/state.ts";
+import { configurationInForce } from "../../../src/core/raft/state.ts";
 import { disconnectPeers } from "../../../src/sim/node/peer-disconnection.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";

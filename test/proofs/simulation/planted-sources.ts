@@ -1,6 +1,7 @@
 /**
- * Mistakes in the source text of the shells, and of decisions that have no hook for a planted bug. The simulator is bundled with the changed file, so a check can find the
- * mistake only if the simulator really runs the code of the daemon.
+ * Mistakes in the source text of the shells, and of decisions that have no hook for a planted bug. The simulator is
+ * bundled with the changed file, so a check can find the mistake only if the simulator really runs the code of the
+ * daemon.
  */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -21,73 +22,73 @@ export interface SourceMistake {
 
 export const sourceMistakes: Readonly<Record<string, SourceMistake>> = {
   "message-sent-before-its-lines": {
-    file: "shell/loop.ts",
+    file: "core/loops/loop.ts",
     right: "if (messages.length > 0) this.#options.trace.flush();",
     wrong: "",
     caughtBy: ["HandleAppendEntriesRequest", "HandleAppendEntriesResponse"],
   },
   "write-begun-before-its-lines": {
-    file: "shell/loop.ts",
+    file: "core/loops/loop.ts",
     right: "this.#options.trace.flush();\n    this.#options.storage.write(",
     wrong: "this.#options.storage.write(",
     caughtBy: ["Restart", "RestoreRows"],
   },
   "answer-given-to-another-request": {
-    file: "shell/attempts.ts",
+    file: "core/loops/attempts.ts",
     right: "this.#open.remove(output.id)",
     wrong: "this.#open.remove(this.#open.all().at(-1)?.id ?? 0)",
     caughtBy: ["linearizability"],
   },
   "read-not-passed-to-the-core": {
-    file: "shell/attempts.ts",
+    file: "core/loops/attempts.ts",
     right: 'this.#loop.handle(this.#group, { kind: "read", ids });',
     wrong: 'for (const id of ids) this.settle({ kind: "readable", id, index: 0 });',
     caughtBy: ["linearizability"],
   },
   "refused-renewal-taken-for-granted": {
-    file: "shell/lease-loop.ts",
+    file: "core/loops/lease-loop.ts",
     right: '"renew-answered", question, isGranted }',
     wrong: '"renew-answered", question, isGranted: true }',
     caughtBy: ["SetDeadline", "two owners", "AtMostOneOwnerRunning", "HoldLease"],
   },
   "watchdog-given-a-later-deadline": {
-    file: "shell/lease-loop.ts",
+    file: "core/loops/lease-loop.ts",
     right: "vms.renew(effect.untilMs)",
     wrong: "vms.renew(effect.untilMs + 60_000)",
     caughtBy: ["SetDeadline"],
   },
   "line-written-after-its-action": {
-    file: "shell/executor.ts",
+    file: "core/loops/executor.ts",
     right: "return trace(effect.step);",
     wrong: "return void this.#ports.timers.after(20, () => trace(effect.step));",
     caughtBy: ["Apply", "AdoptVm", "ClientRequest"],
   },
   "lease-not-asked-before-a-launch": {
-    file: "shell/executor.ts",
+    file: "core/loops/executor.ts",
     right: "mayRun: mayRun()",
     wrong: "mayRun: true",
     caughtBy: ["LaunchVm", "ReportVm"],
   },
   "address-given-twice": {
-    file: "machine/decisions/vms/vm-addresses.ts",
+    file: "core/state-machine/decisions/vms/vm-addresses.ts",
     right: "if (other === undefined) continue;",
     wrong: "if (other === undefined || state.vms.get(other)?.desired === 'stopped') continue;",
     caughtBy: ["AddressesAreUnique"],
   },
   "address-lost-by-a-change": {
-    file: "machine/decisions/vms/vm-patch.ts",
+    file: "core/state-machine/decisions/vms/vm-patch.ts",
     right: "withAddresses(state, asked, vm)",
     wrong: "withAddresses(state, { ...asked, nics: asked.nics?.map(({ network }) => ({ network })) })",
     caughtBy: ["Apply"],
   },
   "port-given-twice": {
-    file: "machine/state/views.ts",
+    file: "core/state-machine/state/views.ts",
     right: "portNic(spec) === undefined ? holders(vm) : [everyNode]",
     wrong: "portNic(spec) === undefined ? holders(vm) : []",
     caughtBy: ["PortsAreUnique"],
   },
   "worker-left-out-of-a-network": {
-    file: "worker/networks.ts",
+    file: "core/worker/networks.ts",
     right: "peers: members.filter((member) => member !== self)",
     wrong: "peers: members.filter((member) => member.node > node)",
     caughtBy: ["networks"],

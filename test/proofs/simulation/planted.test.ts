@@ -6,7 +6,7 @@
 import { afterAll, describe, expect, test } from "vitest";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { verifyResult } from "./valid-result.ts";
 import { specialNames } from "./planted-conditions.ts";
 import { knownSeeds } from "./planted-known.ts";

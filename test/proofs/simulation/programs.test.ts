@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationResult } from "../../../src/sim/simulate.ts";
 import { expectValidResult } from "./valid-result.ts";

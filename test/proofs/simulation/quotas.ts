@@ -1,7 +1,7 @@
 /** An operator who fills projects up to their limits and beyond, and a network with the addresses that it has. */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import type { FaultKind } from "../../../src/sim/faults/fault-kinds.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import type { Chance } from "../../../src/sim/world/chance.ts";

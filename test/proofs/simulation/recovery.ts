@@ -1,10 +1,10 @@
 /** `cluster recover` and `cluster restore` on simulated nodes, with the functions that these commands use. */
 
-import { rowsOf } from "../../../src/machine/state/state.ts";
-import { foundCluster, recoveryStateOf } from "../../../src/member/recovery-state.ts";
+import { rowsOf } from "../../../src/core/state-machine/state/state.ts";
+import { foundCluster, recoveryStateOf } from "../../../src/core/member/recovery-state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { groupName as group } from "../../../src/sim/world/world.ts";
-import type { StoredGroup } from "../../../src/storage/storage.ts";
+import type { StoredGroup } from "../../../src/log-store/storage.ts";
 
 const epoch = 2;
 

@@ -1,8 +1,8 @@
 /** A replica that the cluster moves stays in sync until its successor is (`spec/ReplicaSwaps.tla`). */
 
 import { expect, test } from "vitest";
-import { drainObstacles } from "../../../src/machine/decisions/migrations/drain.ts";
-import { copyInSync, listCopies, successorOf } from "../../../src/machine/state/query.ts";
+import { drainObstacles } from "../../../src/core/state-machine/decisions/migrations/drain.ts";
+import { copyInSync, listCopies, successorOf } from "../../../src/core/state-machine/state/query.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { endangersData } from "./copy-mistakes.ts";
 import { awayMs, type Steps } from "./pinned-vms.ts";

@@ -1,9 +1,9 @@
 /** Planted mistakes in the move of a replica in sync, and the runs that find them. */
 
-import { apply } from "../../../src/machine/apply.ts";
-import { copyKey } from "../../../src/machine/model/disks/volume-record.ts";
-import { successorOf } from "../../../src/machine/state/query.ts";
-import type { Store } from "../../../src/machine/state/state.ts";
+import { apply } from "../../../src/core/state-machine/apply.ts";
+import { copyKey } from "../../../src/core/state-machine/model/disks/volume-record.ts";
+import { successorOf } from "../../../src/core/state-machine/state/query.ts";
+import type { Store } from "../../../src/core/state-machine/state/state.ts";
 import { commandOf } from "../../../src/sim/planted/reservations.ts";
 import type { copyMistakes } from "./copy-mistakes.ts";
 import { uuid, withoutCommand } from "./replicas.ts";

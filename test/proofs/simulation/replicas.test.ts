@@ -1,10 +1,10 @@
 /** Disks with a replica (row D5): a copy in sync lacks nothing, and only such a copy takes over. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { drainObstacles } from "../../../src/machine/decisions/migrations/drain.ts";
-import { PauseReasons } from "../../../src/machine/model/vms/pause-reasons.ts";
-import { copyInSync } from "../../../src/machine/state/query.ts";
-import { replaceAfterMs } from "../../../src/worker/vms/replica.ts";
+import { drainObstacles } from "../../../src/core/state-machine/decisions/migrations/drain.ts";
+import { PauseReasons } from "../../../src/core/state-machine/model/vms/pause-reasons.ts";
+import { copyInSync } from "../../../src/core/state-machine/state/query.ts";
+import { replaceAfterMs } from "../../../src/core/worker/vms/replica.ts";
 import { awayMs, type Steps } from "./pinned-vms.ts";
 import { copyMistakes, endangersData, moveMistakes } from "./copy-mistakes.ts";
 import { play, stop } from "./replica-play.ts";

@@ -1,9 +1,9 @@
 /** An operator of a VM whose disk has a replica, who kills and cuts off its workers, and moves it. */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
-import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
-import type { MachineState } from "../../../src/machine/state/state.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { copyInSync, replicaOf } from "../../../src/core/state-machine/state/query.ts";
+import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
@@ -11,7 +11,7 @@ import { recordProblem, type World } from "../../../src/sim/world/world.ts";
 import { awayMs, BondOperator, type Steps } from "./pinned-vms.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
-import type { VmEffect } from "../../../src/worker/vms/event.ts";
+import type { VmEffect } from "../../../src/core/worker/vms/event.ts";
 
 export const name = "db" as Name;
 export const uuid = "uuid-of-db";

@@ -3,8 +3,8 @@ import { optionsOf, parseScenario, recordedScenario } from "../../../src/sim/sce
 import { shrink } from "../../../src/sim/shrink.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
-import { failureOf } from "../../../src/checks/simulated-run.ts";
-import { checkedScenario } from "../../../src/checks/simulated-failure.ts";
+import { failureOf } from "../../../src/cli/checks/simulated-run.ts";
+import { checkedScenario } from "../../../src/cli/checks/simulated-failure.ts";
 import { specDirectory } from "./specification.ts";
 
 /** Faults are drawn as steps of a scenario, so that a random run can be saved, repeated and reduced. */

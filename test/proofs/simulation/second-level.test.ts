@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "vitest";
-import { checkedRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
+import { checkedRun, failureOf, findingsText } from "../../../src/cli/checks/simulated-run.ts";
 import { plantedBug } from "../../../src/sim/planted/planted-bugs.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import { specDirectory } from "./specification.ts";

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, test } from "vitest";
-import { RunsCount, summaryText } from "../../../src/checks/simulated-report.ts";
+import { RunsCount, summaryText } from "../../../src/cli/checks/simulated-report.ts";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import type { StorageMode } from "../../../src/sim/scenario.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
@@ -10,7 +10,9 @@ import { randomOptions, withFewerRequests } from "./crowd.ts";
 import { expectValidRun } from "./valid-run.ts";
 
 const count = new RunsCount();
-/** With more requests, a few clusters would take most of the time. `npm run simulate:ci -- --crowds` runs them longer. */
+/**
+ * With more requests, a few clusters would take most of the time. `npm run simulate:ci -- --crowds` runs them longer.
+ */
 const mostRequests = 5_000;
 
 async function expectValid(options: SimulationOptions, storage?: StorageMode): Promise<void> {

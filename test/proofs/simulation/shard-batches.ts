@@ -3,7 +3,7 @@
  * batches over several shards have an outcome. It writes no traces; `blixard simulate --shards` checks them.
  */
 
-import { shardsText } from "../../../src/checks/simulated-report.ts";
+import { shardsText } from "../../../src/cli/checks/simulated-report.ts";
 import { addedShardStats, batchesIn, noShardStats } from "../../../src/sim/shards/shard-world.ts";
 import type * as Simulator from "../../../src/sim/simulate-shards.ts";
 import { bundled } from "./planted-sources.ts";

@@ -1,12 +1,12 @@
 /** A batch over several shards has one outcome, whenever the leader of `meta` dies and whatever else fails (row G3). */
 
 import { describe, expect, test } from "vitest";
-import { getBatch } from "../../../src/machine/batch-steps.ts";
-import type { KvOperation, Reply } from "../../../src/machine/model/commands.ts";
-import { shardOf } from "../../../src/machine/model/kv/shard-layout.ts";
-import { getShard, layoutOf, listShards } from "../../../src/machine/state/shards.ts";
-import { voteWithinMs } from "../../../src/shell/batch-driver.ts";
-import { spawn, type Task } from "../../../src/shell/task.ts";
+import { getBatch } from "../../../src/core/state-machine/batch-steps.ts";
+import type { KvOperation, Reply } from "../../../src/core/state-machine/model/commands.ts";
+import { shardOf } from "../../../src/core/state-machine/model/kv/shard-layout.ts";
+import { getShard, layoutOf, listShards } from "../../../src/core/state-machine/state/shards.ts";
+import { voteWithinMs } from "../../../src/core/loops/batch-driver.ts";
+import { spawn, type Task } from "../../../src/core/loops/task.ts";
 import { KeyClient } from "../../../src/sim/shards/key-client.ts";
 import { ShardCluster } from "../../../src/sim/shards/shard-cluster.ts";
 import type { ShardNode } from "../../../src/sim/shards/shard-node.ts";

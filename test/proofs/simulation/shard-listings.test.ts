@@ -1,7 +1,7 @@
 /** Consistent listings over several shards show whole batches, and do not starve (row G3). */
 
 import { expect, test } from "vitest";
-import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";
+import { checkLinearizability } from "../../../src/checker/verify/history/linearizability.ts";
 import type * as Race from "./listing-race.ts";
 import { bundled, type SourceMistake } from "./planted-sources.ts";
 import { listingMistakes, pagesAsRead } from "./shard-mistakes.ts";

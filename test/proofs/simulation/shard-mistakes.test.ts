@@ -10,8 +10,8 @@ import { listingMistakes, mistakeRun, shardMistakes } from "./shard-mistakes.ts"
 const mostSeeds = 30;
 
 test("each file that daemon and simulator share for shards has a mistake", () => {
-  const files = readdirSync(new URL("../../../src/shell/shards", import.meta.url)).map(
-    (name) => `shell/shards/${name}`,
+  const files = readdirSync(new URL("../../../src/core/loops/shards", import.meta.url)).map(
+    (name) => `core/loops/shards/${name}`,
   );
   expect(Object.values({ ...shardMistakes, ...listingMistakes }).map(({ file }) => file)).toEqual(
     expect.arrayContaining(files),

@@ -11,19 +11,19 @@ export const mistakeRun: ShardOptions = { seed: 1, nodes: 4, seconds: 4, clients
 /** A run that makes no progress goes on for a long time, which is cheap only with few clients. */
 const idle = { seconds: 2, clients: 1 };
 
-const batch = "machine/decisions/kv/batch.ts";
-const share = "machine/decisions/kv/share.ts";
+const batch = "core/state-machine/decisions/kv/batch.ts";
+const share = "core/state-machine/decisions/kv/share.ts";
 
 export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   "sessions are not copied": {
-    file: "machine/shard-rows.ts",
+    file: "core/state-machine/shard-rows.ts",
     right: "[...sessionRows(store)]",
     wrong: "[]",
     caughtBy: ["AppliedOnce"],
   },
   "a shard is founded before shard-part": {
     seed: 3,
-    file: "machine/state/shards.ts",
+    file: "core/state-machine/state/shards.ts",
     right: "shareOf(state)?.gave.some((child) => child.shard === shard) === true",
     wrong: "true",
     caughtBy: ["OneHome"],
@@ -35,13 +35,13 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
   },
   "keys are dropped before the shard is open": {
-    file: "shell/keeping-step.ts",
+    file: "core/loops/keeping-step.ts",
     right: "Math.min(share.count, layoutOf(meta).count)",
     wrong: "share.count",
     caughtBy: ["NothingLost"],
   },
   "a second founder is opened": {
-    file: "machine/decisions/kv/shard.ts",
+    file: "core/state-machine/decisions/kv/shard.ts",
     right: "if (now.group !== group) return changed(now);",
     wrong: 'if (now.group !== group) now = { ...now, group, founder: "" };',
     caughtBy: ["OneHome"],
@@ -62,7 +62,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     clients: 4,
   },
   "batch-finish goes only to shards that have locked": {
-    file: "shell/batch-driver.ts",
+    file: "core/loops/batch-driver.ts",
     right: "!finished.has(partKey(part))",
     wrong:
       '!finished.has(partKey(part)) && part.indexes.every((at) => batch.outcome.items?.[at].outcome !== "refused")',
@@ -98,7 +98,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   },
   "a request that is held back is stored in the session": {
     seed: 3,
-    file: "machine/apply.ts",
+    file: "core/state-machine/apply.ts",
     right: "if (blocker !== null) return unwritten(refusalOf(blocker, index, levelOf(store)));",
     wrong: `if (blocker !== null) {
       const [refusal, rows] = [refusalOf(blocker, index, levelOf(store)), []];
@@ -117,7 +117,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   },
   "batches with a common key are decided out of order": {
     seed: 2,
-    file: "shell/batch-driver.ts",
+    file: "core/loops/batch-driver.ts",
     right: "before.length === 0",
     wrong: "true",
     caughtBy: ["AllOrNothing"],
@@ -129,7 +129,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["NobodySeesHalf"],
   },
   "a recovered shard does not get the outcomes again": {
-    file: "machine/batch-steps.ts",
+    file: "core/state-machine/batch-steps.ts",
     right: "...meta.outcomes.keys().map(Number), ",
     wrong: "",
     caughtBy: ["AllOrNothing"],
@@ -138,7 +138,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   },
   "the begin of a batch is taken for its reply": {
     seed: 2,
-    file: "machine/apply.ts",
+    file: "core/state-machine/apply.ts",
     right: "mayHaveBegun ? undefined : ",
     wrong: "",
     caughtBy: ["AppliedOnce"],
@@ -148,7 +148,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     seconds: 5,
   },
   "a shard without keys gets the sessions of meta": {
-    file: "machine/shard-rows.ts",
+    file: "core/state-machine/shard-rows.ts",
     right: "isEmpty ? [] : ",
     wrong: "",
     caughtBy: ["AppliedOnce"],
@@ -156,40 +156,40 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     pace: 0.1,
   },
   "a founder does not wait until the parent has given the keys away": {
-    file: "shell/shards/founder.ts",
+    file: "core/loops/shards/founder.ts",
     right: "if (!hasGiven(machine, shard)) return null;",
     wrong: "",
     caughtBy: ["OneHome"],
   },
   "a founder copies no keys": {
-    file: "shell/shards/founder.ts",
+    file: "core/loops/shards/founder.ts",
     right: "if (value !== null) page.push",
     wrong: 'if (value !== null && table !== "kv") page.push',
     caughtBy: ["NothingLost"],
   },
   "a member does not start its shard": {
-    file: "shell/shards/local-groups.ts",
+    file: "core/loops/shards/local-groups.ts",
     right: "if (isFounder && loaded.stored === undefined)",
     wrong: "if (loaded.stored === undefined)",
     caughtBy: ["Progress"],
     ...idle,
   },
   "the next shard is not planned": {
-    file: "shell/shards/shard-planning.ts",
+    file: "core/loops/shards/shard-planning.ts",
     right: "    this.#isBusy = false;\n",
     wrong: "",
     caughtBy: ["Progress"],
     ...idle,
   },
   "nobody keeps the shards": {
-    file: "shell/shards/shard-duties.ts",
+    file: "core/loops/shards/shard-duties.ts",
     right: "    this.#keeping.maintain();\n",
     wrong: "",
     caughtBy: ["Progress", "Bounded"],
     ...idle,
   },
   "a recovered shard is opened without the batches that it has lost": {
-    file: "shell/shards/shard-keeping.ts",
+    file: "core/loops/shards/shard-keeping.ts",
     right: "for (const finish of missed) yield* this.#submit(group, finish);",
     wrong: "",
     caughtBy: ["AllOrNothing"],
@@ -197,7 +197,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     pace: 0.2,
   },
   "a shard is recovered at a node without its files": {
-    file: "shell/shards/shard-recovery.ts",
+    file: "core/loops/shards/shard-recovery.ts",
     right: "founder: best?.node ?? self",
     wrong: "founder: self",
     caughtBy: ["Progress"],
@@ -206,13 +206,13 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     ...idle,
   },
   "a batch is answered before its outcome": {
-    file: "shell/shards/key-groups.ts",
+    file: "core/loops/shards/key-groups.ts",
     right: "if (id === undefined) return { reply: begun, group };",
     wrong: "return { reply: begun, group };",
     caughtBy: ["AppliedOnce"],
   },
   "a member is asked for a stale read": {
-    file: "shell/shards/shard-calls.ts",
+    file: "core/loops/shards/shard-calls.ts",
     right: "{ question, atLeast: known.written }",
     wrong: "{ question: { ...question, read: null }, atLeast: 0 }",
     nodes: 6,
@@ -220,31 +220,31 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
   },
   "a listing has the keys that its shard has given away": {
-    file: "shell/shards/tree-questions.ts",
+    file: "core/loops/shards/tree-questions.ts",
     right: "shardOf(key, layout) === share.shard",
     wrong: "true",
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf", "Pages"],
   },
   "a read is answered by a group that has given the key away": {
-    file: "shell/shards/tree-questions.ts",
+    file: "core/loops/shards/tree-questions.ts",
     right: "if (moved !== null) throw",
     wrong: "if (false) throw",
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
   },
   "a consistent read does not ask the leader": {
-    file: "shell/freshness.ts",
+    file: "core/loops/freshness.ts",
     right: "read?.consistent === true || ",
     wrong: "",
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf"],
   },
   "the keys of several shards are not sorted": {
-    file: "shell/shards/merged-listing.ts",
+    file: "core/loops/shards/merged-listing.ts",
     right: "(one.key < other.key ? -1 : 1)",
     wrong: "0",
     caughtBy: ["ReadsAreFresh", "NobodySeesHalf", "Pages"],
   },
   "a position is before its listing": {
-    file: "shell/shards/position.ts",
+    file: "core/loops/shards/position.ts",
     right: "${index ?? 0}",
     wrong: "0",
     caughtBy: ["Pages"],
@@ -252,14 +252,14 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
 };
 
 export const pagesAsRead: SourceMistake = {
-  file: "shell/shards/key-groups.ts",
+  file: "core/loops/shards/key-groups.ts",
   right: "yield* wholePages(whole, read)",
   wrong: "yield* read",
   caughtBy: ["NobodySeesHalf"],
 };
 
 const inListing = (right: string, wrong: string, ...caughtBy: readonly string[]): SourceMistake => ({
-  file: "shell/shards/whole-listing.ts",
+  file: "core/loops/shards/whole-listing.ts",
   right,
   wrong,
   caughtBy,

@@ -1,7 +1,7 @@
 /** Simulated clusters with shards under random faults: nobody sees half of a batch (row G3). */
 
 import { expect, test } from "vitest";
-import { checkedShardRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
+import { checkedShardRun, failureOf, findingsText } from "../../../src/cli/checks/simulated-run.ts";
 import { shardFaultKinds } from "../../../src/sim/shards/shard-faults.ts";
 import { addedShardStats, batchesIn } from "../../../src/sim/shards/shard-world.ts";
 import type * as Simulator from "../../../src/sim/simulate-shards.ts";

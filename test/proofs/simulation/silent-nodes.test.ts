@@ -4,9 +4,9 @@
  */
 
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../src/raft/random.ts";
+import { seededRandom } from "../../../src/core/raft/random.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
 import { follow, linesOf, reasonOf, type Run, seeds, simulated, withCheckpoints } from "../verify/simulated-source.ts";
 
 // With seeds 17 and 33, a follower asks for a read index while it cannot be read.

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { runSimulations } from "../../../src/checks/simulated-runs.ts";
-import { verifyRuns } from "../../../src/verify/check.ts";
+import { runSimulations } from "../../../src/cli/checks/simulated-runs.ts";
+import { verifyRuns } from "../../../src/checker/verify/check.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../spec", import.meta.url));
 

@@ -1,8 +1,8 @@
 /** With the default settings of a daemon, slow disks cost no VM, also if the leader dies meanwhile. */
 
 import { expect, test } from "vitest";
-import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { leaseTimes } from "../../../src/node/host/lease-times.ts";
+import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { leaseTimes } from "../../../src/daemon/host/lease-times.ts";
 import { goodDisk } from "../../../src/sim/faults/faults.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";

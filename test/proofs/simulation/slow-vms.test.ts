@@ -13,13 +13,13 @@ test("runs are accepted in which VMs change while their workers wait", { timeout
 
 const mistakes: Readonly<Record<string, SourceMistake>> = {
   "a line has the name from before a wait": {
-    file: "worker/vms/work.ts",
+    file: "core/worker/vms/work.ts",
     right: "getVmByUuid(worker.machine, uuid)?.spec.name ?? known",
     wrong: "known",
     caughtBy: ["VmEnded", "AdoptVm"],
   },
   "a line has the request from before a wait": {
-    file: "worker/vms/vm-check.ts",
+    file: "core/worker/vms/vm-check.ts",
     right: "isSuperseded(worker.machine, vm) || ",
     wrong: "",
     caughtBy: ["PauseVm"],

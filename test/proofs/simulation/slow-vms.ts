@@ -1,8 +1,8 @@
 /** Runs in which the state changes while a worker waits for its machine. */
 
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name } from "../../../src/machine/model/records.ts";
-import { getVmByUuid } from "../../../src/machine/state/query.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { getVmByUuid } from "../../../src/core/state-machine/state/query.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { BondOperator, type Steps } from "./pinned-vms.ts";

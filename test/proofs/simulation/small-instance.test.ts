@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
-import { checkModel } from "../../../src/tla/search/model.ts";
-import type { ModelResult } from "../../../src/tla/search/model.ts";
-import { loadSpecification } from "../../../src/tla/specification.ts";
-import { loadGrammar } from "../../../src/verify/grammar.ts";
+import { parseConfiguration } from "../../../src/checker/tla/parse/configuration.ts";
+import { checkModel } from "../../../src/checker/tla/search/model.ts";
+import type { ModelResult } from "../../../src/checker/tla/search/model.ts";
+import { loadSpecification } from "../../../src/checker/tla/specification.ts";
+import { loadGrammar } from "../../../src/checker/verify/grammar.ts";
 
 const read = (name: string): string => readFileSync(new URL(`../../../spec/${name}`, import.meta.url), "utf8");
 

@@ -1,8 +1,8 @@
 /** The rows "went back in time" and "is another one" of the table of damage, each followed by every operation. */
 
-import type { Damage } from "../../../src/machine/model/disks/damage-record.ts";
-import { copyInSync, isAlive } from "../../../src/machine/state/query.ts";
-import { run } from "../../../src/shell/task.ts";
+import type { Damage } from "../../../src/core/state-machine/model/disks/damage-record.ts";
+import { copyInSync, isAlive } from "../../../src/core/state-machine/state/query.ts";
+import { run } from "../../../src/core/loops/task.ts";
 import type { GuestVolume } from "../../../src/sim/node/guest-volumes.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";

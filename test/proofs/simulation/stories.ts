@@ -2,11 +2,11 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { filesOf } from "../../unit/verify/run-files.ts";
+import { filesOf } from "../../unit/checker/verify/run-files.ts";
 import { recordedStories } from "../verify/blind-spots/honest-runs.ts";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import type { Name, VmRecord, VmSpec } from "../../../src/machine/model/records.ts";
-import { copyInSync, replicaOf } from "../../../src/machine/state/query.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import type { Name, VmRecord, VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { copyInSync, replicaOf } from "../../../src/core/state-machine/state/query.ts";
 import { isFrozen } from "../../../src/sim/node/guest-freezers.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationOptions, type SimulationParts } from "../../../src/sim/simulate.ts";
@@ -311,7 +311,8 @@ export const stories = {
   "fence-test": { steps: fenceTest },
   room: { steps: room },
   task: { steps: task },
-  // A cluster is raised from level 6 to 9 while a VM runs. Its leases become three times as long, and the owner is cut off.
+  // A cluster is raised from level 6 to 9 while a VM runs. Its leases become three times as long, and the owner is cut
+  // off.
   "long-lease": { recorded: "long-lease" },
   freezes: { steps: freezes, options: { freezes: true } },
   "live-migrations": { steps: liveMigrations },

@@ -2,12 +2,12 @@
 
 import { expect } from "vitest";
 import type { SimulationResult } from "../../../src/sim/simulate.ts";
-import { historyOf } from "../../../src/checks/simulated-history.ts";
-import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";
-import { linearizabilityText } from "../../../src/verify/history/linear-report.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { historyOf } from "../../../src/cli/checks/simulated-history.ts";
+import { checkLinearizability } from "../../../src/checker/verify/history/linearizability.ts";
+import { linearizabilityText } from "../../../src/checker/verify/history/linear-report.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { specDirectory } from "./specification.ts";
 
 export function verifyResult(result: SimulationResult): Promise<Verdict> {

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { type CheckedRun, checkedRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
+import { type CheckedRun, checkedRun, failureOf, findingsText } from "../../../src/cli/checks/simulated-run.ts";
 import type { StorageMode } from "../../../src/sim/scenario.ts";
 import type { SimulationOptions } from "../../../src/sim/simulation.ts";
 import { specDirectory } from "./specification.ts";

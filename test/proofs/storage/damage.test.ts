@@ -8,7 +8,7 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { DamagedCopies, flip, segment } from "../../unit/storage/damaged-copies.ts";
+import { DamagedCopies, flip, segment } from "../../unit/log-store/damaged-copies.ts";
 
 let copies: DamagedCopies;
 beforeAll(async () => void (copies = await DamagedCopies.make()));

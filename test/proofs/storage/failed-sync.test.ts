@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { type DiskFiles, readDiskFiles, writeDiskFiles } from "../../../src/sim/disk/disk-files.ts";
-import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import { canTrace } from "../../unit/storage/can-trace.ts";
-import { type Ended, storeInALoop } from "../../unit/storage/child.ts";
-import { lastWriteIn } from "../../unit/storage/last-write.ts";
-import { loopWrite } from "../../unit/storage/loop-write.ts";
-import { diskAfter, powerCuts, tracer } from "../../unit/storage/power-cut.ts";
+import { openSqliteStorage } from "../../../src/log-store/sqlite.ts";
+import { canTrace } from "../../unit/log-store/can-trace.ts";
+import { type Ended, storeInALoop } from "../../unit/log-store/child.ts";
+import { lastWriteIn } from "../../unit/log-store/last-write.ts";
+import { loopWrite } from "../../unit/log-store/loop-write.ts";
+import { diskAfter, powerCuts, tracer } from "../../unit/log-store/power-cut.ts";
 
 let root = "";
 beforeEach(() => {

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
-import { areWorthAFile } from "../../../src/storage/gatherer.ts";
-import { openSqliteStorage, type SqliteStorage } from "../../../src/storage/sqlite.ts";
-import type { Row, RowWrite } from "../../../src/storage/storage.ts";
+import { areWorthAFile } from "../../../src/log-store/gatherer.ts";
+import { openSqliteStorage, type SqliteStorage } from "../../../src/log-store/sqlite.ts";
+import type { Row, RowWrite } from "../../../src/log-store/storage.ts";
 import { appliedAt, entriesOf } from "../../conformance/storage/storage-contract.ts";
 
 let directory = "";

@@ -4,10 +4,10 @@ import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { Connection } from "../../../src/storage/disk/connection.ts";
-import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import { DamagedCopies, flip, read, segment } from "../../unit/storage/damaged-copies.ts";
-import { loopWrite } from "../../unit/storage/loop-write.ts";
+import { Connection } from "../../../src/log-store/disk/connection.ts";
+import { openSqliteStorage } from "../../../src/log-store/sqlite.ts";
+import { DamagedCopies, flip, read, segment } from "../../unit/log-store/damaged-copies.ts";
+import { loopWrite } from "../../unit/log-store/loop-write.ts";
 
 let copies: DamagedCopies;
 beforeAll(async () => void (copies = await DamagedCopies.make()));

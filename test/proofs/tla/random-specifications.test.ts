@@ -6,9 +6,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { runModel } from "../../../src/verify/model/model-run.ts";
+import { runModel } from "../../../src/checker/verify/model/model-run.ts";
 import { seed } from "../../seeds.ts";
-import { useForeignFiles } from "../../unit/verify/foreign/foreign-files.ts";
+import { useForeignFiles } from "../../unit/checker/verify/foreign/foreign-files.ts";
 import { type Point, randomSpecification, type RandomSpecification, size } from "./random-specification.ts";
 
 const { checkerOf, directoryWith } = useForeignFiles();

@@ -1,12 +1,12 @@
 /** Expressions over large sets have the value that the interpreter gives them, after any series of changes. */
 
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../src/raft/random.ts";
-import { type FiniteSet } from "../../../src/tla/values/finite-set.ts";
-import { LargeFunction } from "../../../src/tla/values/mapping.ts";
-import { equal, record, setOf, type Value } from "../../../src/tla/values/values.ts";
-import { workOf } from "../../unit/tla/evaluation-work.ts";
-import { specify } from "../../unit/tla/specify.ts";
+import { seededRandom } from "../../../src/core/raft/random.ts";
+import { type FiniteSet } from "../../../src/checker/tla/values/finite-set.ts";
+import { LargeFunction } from "../../../src/checker/tla/values/mapping.ts";
+import { equal, record, setOf, type Value } from "../../../src/checker/tla/values/values.ts";
+import { workOf } from "../../unit/checker/tla/evaluation-work.ts";
+import { specify } from "../../unit/checker/tla/specify.ts";
 
 const fold = (name: string, base: string, step: string): string => `
 RECURSIVE ${name}(_, _, _)

@@ -13,11 +13,11 @@ import { lineProblem } from "../../../src/trace/schema.ts";
 import { readSchema } from "../../../src/trace/schema-file.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { Unpacking } from "../../../src/trace/exports/unpack.ts";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { sampleLines, stamp } from "../../unit/trace/sample-lines.ts";
 import { fileURLToPath } from "node:url";
-import { checkRun } from "../../../src/verify/run-check.ts";
+import { checkRun } from "../../../src/checker/verify/run-check.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-redaction-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));

@@ -1,7 +1,7 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { expect, test } from "vitest";
-import { TimeSeries, type Annotation, mostAnnotations } from "../../../src/usage/time-series.ts";
-import { rangeNames, ranges, type Sample, valuesOf } from "../../../src/usage/series.ts";
+import { TimeSeries, type Annotation, mostAnnotations } from "../../../src/monitoring/usage/time-series.ts";
+import { rangeNames, ranges, type Sample, valuesOf } from "../../../src/monitoring/usage/series.ts";
 
 const second = 1_000;
 const hour = 3_600_000;

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import type { Line, NewLine } from "../../conformance/sample-files.ts";
 import { stories } from "../simulation/stories.ts";
 import { again } from "./recorded-run.ts";

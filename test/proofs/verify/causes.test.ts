@@ -1,14 +1,14 @@
 /** The lines of level 7: terms of leases, reasons of kills, refusals (`Expiries.tla`, `Kills.tla`, `Effects.tla`). */
 
 import { describe, expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { redaction } from "../../../src/trace/exports/redaction.ts";
 import { readSchema } from "../../../src/trace/schema-file.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { append, type Files, find, isEvent, type Line, type NewLine } from "../../conformance/sample-files.ts";
 import { play, stories } from "../simulation/stories.ts";
 import { applied, invariantBrokenBy } from "./changed-run.ts";

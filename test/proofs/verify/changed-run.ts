@@ -2,8 +2,8 @@
 
 import type { SimulationResult } from "../../../src/sim/simulation.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { type Files, type Line, renumber } from "../../conformance/sample-files.ts";
 
 /** Returns a copy of the lines, as one file for each node. */

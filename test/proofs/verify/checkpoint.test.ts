@@ -12,12 +12,12 @@ import { openRun } from "../../../src/trace/reading/merge.ts";
 import type { PlacedLine } from "../../../src/trace/reading/reader.ts";
 import { removeOldFiles } from "../../../src/trace/writing/removal.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
-import { checkFiles } from "../../../src/verify/check.ts";
-import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { checkRun } from "../../../src/verify/run-check.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { checkFiles } from "../../../src/checker/verify/check.ts";
+import { latestCheckpoint, writeCheckpoint } from "../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { checkRun } from "../../../src/checker/verify/run-check.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 const specDirectory = ownSpecDirectory();

@@ -4,15 +4,19 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { follow } from "../../../src/checks/following.ts";
+import { follow } from "../../../src/cli/checks/following.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { Coverage } from "../../../src/verify/coverage.ts";
-import { actionNames } from "../../../src/verify/unexercised.ts";
-import { invariantTable } from "../../../src/verify/invariant-table.ts";
-import { loadTraceSpecification, ownSpecDirectory, readModules } from "../../../src/verify/load-specification.ts";
-import { withUnknown } from "../../../src/verify/gaps/removed-lines.ts";
-import { constantsFor } from "../../../src/verify/run-check.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { Coverage } from "../../../src/checker/verify/coverage.ts";
+import { actionNames } from "../../../src/checker/verify/unexercised.ts";
+import { invariantTable } from "../../../src/checker/verify/invariant-table.ts";
+import {
+  loadTraceSpecification,
+  ownSpecDirectory,
+  readModules,
+} from "../../../src/checker/verify/load-specification.ts";
+import { withUnknown } from "../../../src/checker/verify/gaps/removed-lines.ts";
+import { constantsFor } from "../../../src/checker/verify/run-check.ts";
 import { type Line, load } from "../../conformance/sample-files.ts";
 import { textOf } from "../../manual.ts";
 import { samplePath } from "../../samples/sample-path.ts";

@@ -5,8 +5,8 @@
 
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { damageReport, damageText, type DamageReport, joined } from "../../unit/verify/damage.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { damageReport, damageText, type DamageReport, joined } from "../../unit/checker/verify/damage.ts";
 
 const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 const samples = process.argv.length > 2 ? process.argv.slice(2) : readdirSync(accepted).sort();

@@ -8,8 +8,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import {
   damagedFiles,
   damageReport,
@@ -18,9 +18,9 @@ import {
   joined,
   planned,
   sampleOf,
-} from "../../unit/verify/damage.ts";
-import { Replay } from "../../unit/verify/replay.ts";
-import { filesOf, writeFiles } from "../../unit/verify/run-files.ts";
+} from "../../unit/checker/verify/damage.ts";
+import { Replay } from "../../unit/checker/verify/replay.ts";
+import { filesOf, writeFiles } from "../../unit/checker/verify/run-files.ts";
 import { argumentFor } from "./harmless.ts";
 
 const accepted = resolve(import.meta.dirname, "../../samples/accepted");

@@ -4,12 +4,12 @@
  */
 
 import { expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
-import { successorOf } from "../../../src/machine/state/query.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { successorOf } from "../../../src/core/state-machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { TracedDiskChange } from "../../../src/trace/event.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { append, type Files, find, type Line, type NewLine, type Location } from "../../conformance/sample-files.ts";
 import type { Steps } from "../simulation/pinned-vms.ts";
 import { CopyOperator, name as db, uuid as dbId } from "../simulation/replicas.ts";

@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 import type { SimulationResult } from "../../../src/sim/simulate.ts";
-import { type FunctionValue, fromJson, setOf } from "../../../src/tla/values/values.ts";
-import { GroupChecker } from "../../../src/verify/group-checker.ts";
-import { Invariants } from "../../../src/verify/invariants.ts";
-import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { type FunctionValue, fromJson, setOf } from "../../../src/checker/tla/values/values.ts";
+import { GroupChecker } from "../../../src/checker/verify/group-checker.ts";
+import { Invariants } from "../../../src/checker/verify/invariants.ts";
+import { loadTraceSpecification, ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { cephBySeed } from "../simulation/ceph-runs.ts";
 import { copiesBySeed, uuid } from "../simulation/replicas.ts";
 import { tracesOf, verifyRest, withoutFirst } from "./removed-lines.ts";

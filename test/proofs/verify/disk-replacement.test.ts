@@ -1,7 +1,7 @@
 /** The check rejects a rollback that a move or a copy could undo (`NoLostReplacement`, row D8). */
 
 import { expect, test } from "vitest";
-import { replicaOf } from "../../../src/machine/state/query.ts";
+import { replicaOf } from "../../../src/core/state-machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "../simulation/pinned-vms.ts";
 import { CopyOperator, name, uuid } from "../simulation/replicas.ts";

@@ -2,13 +2,13 @@ import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { type Followed, type FollowOptions, followTraces } from "../../../src/verify/follow/follow.ts";
+import { latestCheckpoint, writeCheckpoint } from "../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { type Followed, type FollowOptions, followTraces } from "../../../src/checker/verify/follow/follow.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { writeSlowly } from "../../unit/verify/follow/running-nodes.ts";
+import { writeSlowly } from "../../unit/checker/verify/follow/running-nodes.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 const sample = samplePath("accepted/leader-killed");

@@ -1,4 +1,6 @@
-/** The flags and exit codes of `verify --spec FILE.tla`. `test/unit/verify/foreign` has the meaning of lines. */
+/**
+ * The flags and exit codes of `verify --spec FILE.tla`. `test/unit/checker/verify/foreign` has the meaning of lines.
+ */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,7 +10,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { makeTrace } from "../../conformance/tla/foreign/make-trace.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { blixard, root } from "../../unit/cli/captured.ts";
-import { acquire, grant, jsonLines, useForeignFiles } from "../../unit/verify/foreign/foreign-files.ts";
+import { acquire, grant, jsonLines, useForeignFiles } from "../../unit/checker/verify/foreign/foreign-files.ts";
 
 const { directoryWith, lock, moduleOf } = useForeignFiles();
 const good = [grant("r1", "c1"), grant("r2", "c1"), acquire("c1")];

@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
-import { LongTrace } from "../../unit/verify/long-trace.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
+import { LongTrace } from "../../unit/checker/verify/long-trace.ts";
 
 /** More than twice the remembered amount, in few lines. */
 const entriesPerWrite = 50;

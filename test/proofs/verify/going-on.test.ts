@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { TraceHeader, TraceLine } from "../../../src/trace/event.ts";
-import type { FollowOptions } from "../../../src/verify/follow/follow.ts";
+import type { FollowOptions } from "../../../src/checker/verify/follow/follow.ts";
 import { follow, linesOf, reasonOf, type Run, seeds, simulated, withCheckpoints } from "./simulated-source.ts";
 
 /** Returns the run in which the first line of consensus of `node` from this round on has a wrong term. */

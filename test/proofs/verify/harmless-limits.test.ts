@@ -1,8 +1,8 @@
 /** Each reason in `harmless.ts` that says "is refused" is true. `harmless-limits.ts` has the lies. */
 
 import { describe, expect, test } from "vitest";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { claims } from "./harmless-limits.ts";
 import { reasons } from "./harmless.ts";

@@ -1,15 +1,15 @@
 /**
- * The edits of a trace that the verifier accepts, each with the reason why it is harmless or cannot be seen. In general,
- * the edited trace is a behaviour that the specification allows, so all invariants hold for it. The reasons explain
- * which facts about the real run may be lost. `damage.test.ts` and `blind-spots` make the edits.
+ * The edits of a trace that the verifier accepts, each with the reason why it is harmless or cannot be seen. In
+ * general, the edited trace is a behaviour that the specification allows, so all invariants hold for it. The reasons
+ * explain which facts about the real run may be lost. `damage.test.ts` and `blind-spots` make the edits.
  *
- * `field` changes a field and `omit` leaves it out. `hidden` drops, repeats or swaps lines, and numbers them anew. `all`
- * makes the edit in all lines that say the same; for an item of a list, the name then has no event.
+ * `field` changes a field and `omit` leaves it out. `hidden` drops, repeats or swaps lines, and numbers them anew.
+ * `all` makes the edit in all lines that say the same; for an item of a list, the name then has no event.
  *
  * A reason that says what the check refuses needs a lie in `harmless-limits.ts`.
  */
 
-import type { AcceptedDamage } from "../../unit/verify/damage.ts";
+import type { AcceptedDamage } from "../../unit/checker/verify/damage.ts";
 
 const sentAndLost =
   "the message differs from the one that was sent, or is missing, and no line says that it was received: the network may lose, delay and repeat anything, so that a message which nobody receives does nothing";

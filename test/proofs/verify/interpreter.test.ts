@@ -3,10 +3,10 @@
 import { readdirSync } from "node:fs";
 import { Worker } from "node:worker_threads";
 import { afterEach, expect, test, vi } from "vitest";
-import { Specification } from "../../../src/tla/specification.ts";
-import { GeneratedCode } from "../../../src/tla/generated-code.ts";
-import { verifyRuns } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { Specification } from "../../../src/checker/tla/specification.ts";
+import { GeneratedCode } from "../../../src/checker/tla/generated-code.ts";
+import { verifyRuns } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { verifyRuns } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { runModelApart } from "../../../src/verify/model/model-apart.ts";
+import { verifyRuns } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { runModelApart } from "../../../src/checker/verify/model/model-apart.ts";
 
 const traces = resolve(import.meta.dirname, "../../samples");
 const scratch = mkdtempSync(join(tmpdir(), "blixard-interruption-"));

@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../src/raft/random.ts";
+import { seededRandom } from "../../../src/core/raft/random.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { MemoryLines } from "../../../src/trace/reading/memory-lines.ts";
@@ -10,9 +10,9 @@ import { mergeLines, openRun } from "../../../src/trace/reading/merge.ts";
 import type { PlacedLine } from "../../../src/trace/reading/reader.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import type { TraceGap } from "../../../src/trace/transfer/trace-period.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
-import { checkRun } from "../../../src/verify/run-check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
+import { checkRun } from "../../../src/checker/verify/run-check.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 const specDirectory = ownSpecDirectory();

@@ -1,12 +1,12 @@
 /** Checks that the answers to clients of simulated clusters with faults are linearizable. */
 
 import { describe, expect, test } from "vitest";
-import { historyOf } from "../../../src/checks/simulated-history.ts";
+import { historyOf } from "../../../src/cli/checks/simulated-history.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import { checkSessionGuarantees } from "../../histories/history-sessions.ts";
-import type { HistoryOperation } from "../../../src/verify/history/history-operation.ts";
-import { linearizabilityText } from "../../../src/verify/history/linear-report.ts";
-import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";
+import type { HistoryOperation } from "../../../src/checker/verify/history/history-operation.ts";
+import { linearizabilityText } from "../../../src/checker/verify/history/linear-report.ts";
+import { checkLinearizability } from "../../../src/checker/verify/history/linearizability.ts";
 
 function historyOfSeed(seed: number): HistoryOperation[] {
   const { requests } = simulate({

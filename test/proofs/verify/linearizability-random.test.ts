@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { HistoryOperation } from "../../../src/verify/history/history-operation.ts";
-import { checkLinearizability } from "../../../src/verify/history/linearizability.ts";
+import type { HistoryOperation } from "../../../src/checker/verify/history/history-operation.ts";
+import { checkLinearizability } from "../../../src/checker/verify/history/linearizability.ts";
 import {
   found,
   get,
@@ -11,7 +11,7 @@ import {
   put,
   randomRun,
   type RunOptions,
-} from "../../unit/verify/linear-history.ts";
+} from "../../unit/checker/verify/linear-history.ts";
 
 const shapes: readonly (readonly [string, RunOptions])[] = [
   ["one key", { operations: 60, keys: 1, clients: 5 }],

@@ -4,9 +4,9 @@ import { readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { openRun } from "../../../src/trace/reading/merge.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { checkRun } from "../../../src/verify/run-check.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { checkRun } from "../../../src/checker/verify/run-check.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 const specDirectory = ownSpecDirectory();

@@ -1,8 +1,15 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { fromJson } from "../../../src/tla/values/values.ts";
-import { workOf } from "../../unit/tla/evaluation-work.ts";
-import { changesVm, otherVms, type Stretch, stretchOf, withNewVms, withVms } from "../../unit/verify/many-vms.ts";
+import { fromJson } from "../../../src/checker/tla/values/values.ts";
+import { workOf } from "../../unit/checker/tla/evaluation-work.ts";
+import {
+  changesVm,
+  otherVms,
+  type Stretch,
+  stretchOf,
+  withNewVms,
+  withVms,
+} from "../../unit/checker/verify/many-vms.ts";
 
 const sample = (name: string): Promise<Stretch> =>
   stretchOf(fileURLToPath(new URL(`../../samples/accepted/${name}`, import.meta.url)));

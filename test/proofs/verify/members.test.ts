@@ -1,10 +1,10 @@
 /** The members that a node uses, and what only members and workers may do (`spec/Members.tla`). */
 
 import { describe, expect, test } from "vitest";
-import type { Name } from "../../../src/machine/model/records.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import type { Files, Line, NewLine } from "../../conformance/sample-files.ts";
 import { readCompressed } from "../../upgrade/golden-log.ts";
 import { play, stories } from "../simulation/stories.ts";

@@ -4,9 +4,9 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { followTraces } from "../../../src/verify/follow/follow.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { followTraces } from "../../../src/checker/verify/follow/follow.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 
 const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 

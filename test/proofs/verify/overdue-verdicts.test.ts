@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { OverdueGuests, overdueTexts } from "../../../src/verify/overdue-guests.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { OverdueGuests, overdueTexts } from "../../../src/checker/verify/overdue-guests.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { linesOf } from "../../unit/audit/page/sample-traces.ts";
 import { blixard } from "../../unit/cli/captured.ts";

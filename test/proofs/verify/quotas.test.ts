@@ -77,13 +77,13 @@ test.each(Object.entries(lies))("%s", async (_what, [invariant, lie]) => {
 
 const mistakes: Readonly<Record<string, SourceMistake>> = {
   "a change of a VM is not held against the limits": {
-    file: "machine/decisions/access/project.ts",
+    file: "core/state-machine/decisions/access/project.ts",
     right: '"vm-create",\n  "vm-set",',
     wrong: '"vm-create",',
     caughtBy: ["StaysWithinLimits"],
   },
   "a VM gets the address of a worker": {
-    file: "machine/decisions/networks/network-addresses.ts",
+    file: "core/state-machine/decisions/networks/network-addresses.ts",
     right: "number < first || number > last || ",
     wrong: "number < first || ",
     caughtBy: ["AddressesAreInRange"],

@@ -5,11 +5,11 @@
 
 import { join, resolve } from "node:path";
 import { describe, expect, test } from "vitest";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { damagedFiles, planned } from "../../unit/verify/damage.ts";
-import { Replay } from "../../unit/verify/replay.ts";
-import type { Line } from "../../unit/verify/line-change.ts";
-import { type Files, filesOf } from "../../unit/verify/run-files.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { damagedFiles, planned } from "../../unit/checker/verify/damage.ts";
+import { Replay } from "../../unit/checker/verify/replay.ts";
+import type { Line } from "../../unit/checker/verify/line-change.ts";
+import { type Files, filesOf } from "../../unit/checker/verify/run-files.ts";
 
 const accepted = resolve(import.meta.dirname, "../../samples/accepted");
 

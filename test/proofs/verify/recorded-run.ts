@@ -2,9 +2,9 @@
 
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { type Line, type NewLine, renumber } from "../../conformance/sample-files.ts";
 import { honestRuns } from "./blind-spots/honest-runs.ts";
 

@@ -8,12 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { removeOldFiles } from "../../../src/trace/writing/removal.ts";
-import { errorOf, verifyTraces } from "../../../src/verify/check.ts";
-import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
-import { type FollowState, followTraces } from "../../../src/verify/follow/follow.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { errorOf, verifyTraces } from "../../../src/checker/verify/check.ts";
+import { latestCheckpoint, writeCheckpoint } from "../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
+import { type FollowState, followTraces } from "../../../src/checker/verify/follow/follow.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 

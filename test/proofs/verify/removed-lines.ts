@@ -3,9 +3,9 @@
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { MemoryLines } from "../../../src/trace/reading/memory-lines.ts";
 import { mergeLines } from "../../../src/trace/reading/merge.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { checkRun } from "../../../src/verify/run-check.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { checkRun } from "../../../src/checker/verify/run-check.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import type { SimulationResult } from "../../../src/sim/simulation.ts";
 
 export type Traces = readonly (readonly TraceLine[])[];

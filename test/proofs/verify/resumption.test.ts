@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationOptions } from "../../../src/sim/simulation.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { sampleOf } from "../../unit/verify/damage.ts";
-import { changesOf, type Line } from "../../unit/verify/line-change.ts";
+import { sampleOf } from "../../unit/checker/verify/damage.ts";
+import { changesOf, type Line } from "../../unit/checker/verify/line-change.ts";
 import { verifyRest, type Traces, tracesOf, withoutFirst } from "./removed-lines.ts";
 
 const crashes = { nodes: 3, faults: ["crash"], leases: true, clients: 1, thinkMs: 400, vmShare: 0.6 } as const;

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { simulate } from "../../../src/sim/simulate.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
 import { specDirectory } from "../simulation/specification.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "blixard-room-laws-"));

@@ -4,7 +4,7 @@ import { vi } from "vitest";
 import { MemoryTrace } from "../../../src/sim/node/memory-trace.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
-import { verdictText } from "../../../src/verify/report/report.ts";
+import { verdictText } from "../../../src/checker/verify/report/report.ts";
 import { type Line, type NewLine, renumber } from "../../conformance/sample-files.ts";
 import { play } from "../simulation/stories.ts";
 import { consensusOf } from "./recorded-run.ts";

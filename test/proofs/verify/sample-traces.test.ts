@@ -6,8 +6,8 @@
 import { globSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 /** The content of `verdict.json` in a sample. For a rejected one, it has everything that the verdict must name. */

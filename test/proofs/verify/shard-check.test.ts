@@ -4,23 +4,27 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { seededRandom } from "../../../src/raft/random.ts";
+import { seededRandom } from "../../../src/core/raft/random.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { removeOldFiles } from "../../../src/trace/writing/removal.ts";
 import { shardEvents } from "../../../src/trace/lines/traced-shard.ts";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
-import { Examination } from "../../../src/verify/explanations/examination.ts";
-import { followTraces } from "../../../src/verify/follow/follow.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { ShardCheck } from "../../../src/verify/shard-check.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import {
+  type Checkpoint,
+  latestCheckpoint,
+  writeCheckpoint,
+} from "../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
+import { Examination } from "../../../src/checker/verify/explanations/examination.ts";
+import { followTraces } from "../../../src/checker/verify/follow/follow.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { ShardCheck } from "../../../src/checker/verify/shard-check.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import { write } from "../../conformance/make-samples.ts";
 import { type Files, type Line, load, renumber, sizeOf } from "../../conformance/sample-files.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { writeSlowly } from "../../unit/verify/follow/running-nodes.ts";
+import { writeSlowly } from "../../unit/checker/verify/follow/running-nodes.ts";
 
 const specDirectory = ownSpecDirectory();
 const sample = samplePath("accepted/shards");

@@ -8,16 +8,16 @@ import { eachPause } from "../../../src/sim/simulate.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { recordRemoval } from "../../../src/trace/writing/removed-files.ts";
 import { traceFileName } from "../../../src/trace/trace-file-name.ts";
-import type { Checkpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
+import type { Checkpoint } from "../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
 import {
   type Followed,
   type FollowOptions,
   type FollowState,
   followTraces,
-} from "../../../src/verify/follow/follow.ts";
-import type { SkippingCheckpoint } from "../../../src/verify/follow/skipped-lines.ts";
-import type { MemberCopy } from "../../../src/verify/follow/trace-source.ts";
+} from "../../../src/checker/verify/follow/follow.ts";
+import type { SkippingCheckpoint } from "../../../src/checker/verify/follow/skipped-lines.ts";
+import type { MemberCopy } from "../../../src/checker/verify/follow/trace-source.ts";
 import { specDirectory } from "../simulation/specification.ts";
 
 /** The lines of a node, each with the round before which it was written. */

@@ -1,10 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test } from "vitest";
-import { verifyRuns, type VerifyResult } from "../../../src/verify/check.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
-import { RingTrace, specDirectory } from "../../unit/verify/ring-trace.ts";
-import type { VerifyOptions } from "../../../src/verify/check-options.ts";
+import { verifyRuns, type VerifyResult } from "../../../src/checker/verify/check.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
+import { RingTrace, specDirectory } from "../../unit/checker/verify/ring-trace.ts";
+import type { VerifyOptions } from "../../../src/checker/verify/check-options.ts";
 
 const rings: RingTrace[] = [];
 afterEach(() => {

@@ -13,12 +13,16 @@ import { removeOldFiles, storedBytes } from "../../../src/trace/writing/removal.
 import type { TraceFileName } from "../../../src/trace/trace-file-name.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { openTraceWriter, type TraceFiles } from "../../../src/trace/writing/writer.ts";
-import { checkFiles } from "../../../src/verify/check.ts";
-import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
-import { followTraces } from "../../../src/verify/follow/follow.ts";
-import { LongTrace } from "../../unit/verify/long-trace.ts";
+import { checkFiles } from "../../../src/checker/verify/check.ts";
+import {
+  type Checkpoint,
+  latestCheckpoint,
+  writeCheckpoint,
+} from "../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/checker/verify/checkpoints/continuation.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
+import { followTraces } from "../../../src/checker/verify/follow/follow.ts";
+import { LongTrace } from "../../unit/checker/verify/long-trace.ts";
 
 const budgetBytes = 640_000;
 const { rotateBytes, mostBytes } = traceSizes(budgetBytes, 64_000);

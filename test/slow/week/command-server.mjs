@@ -6,7 +6,7 @@
  */
 
 const [program] = process.argv.slice(2);
-const { runProgram } = await import(`${program}/dist/program/program.js`);
+const { runProgram } = await import(`${program}/dist/cli/program/program.js`);
 
 let written = { stdout: "", stderr: "" };
 for (const name of ["stdout", "stderr"]) {

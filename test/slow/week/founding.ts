@@ -2,7 +2,7 @@
 
 import { mkdirSync } from "node:fs";
 import { expect } from "vitest";
-import { settingValue } from "../../../src/machine/model/vms/vm-settings.ts";
+import { settingValue } from "../../../src/core/state-machine/model/vms/vm-settings.ts";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
 import { writeGuestFiles } from "./guests.ts";

@@ -6,9 +6,9 @@
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { cpioArchive } from "../../../src/vm/qemu/guests/cpio-archive.ts";
-import { defaultGuestImage } from "../../../src/vm/qemu/guests/guest-image.ts";
-import { guestInit } from "../../../src/vm/qemu/guests/guest-init.ts";
+import { cpioArchive } from "../../../src/drivers/qemu/guests/cpio-archive.ts";
+import { defaultGuestImage } from "../../../src/drivers/qemu/guests/guest-image.ts";
+import { guestInit } from "../../../src/drivers/qemu/guests/guest-init.ts";
 import { echoDisk } from "../../system/boot-disk.ts";
 import { processesIn } from "../../system/own-processes.ts";
 import { isFrozen } from "../../system/freezer-here.ts";

@@ -1,6 +1,6 @@
-/** The place of each setting in the week. `test/unit/program/week-settings.test.ts` fails if one has no row. */
+/** The place of each setting in the week. `test/unit/cli/program/week-settings.test.ts` fails if one has no row. */
 
-import type { SettingName } from "../../../src/machine/model/vms/vm-settings.ts";
+import type { SettingName } from "../../../src/core/state-machine/model/vms/vm-settings.ts";
 
 export type Workload = "db" | "pc" | "api";
 

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { findCommand } from "../../../src/program/program.ts";
+import { findCommand } from "../../../src/cli/program/program.ts";
 import type { CephLocation, TestCeph } from "../../system/ceph.ts";
 import { makeNetwork } from "../../system/machine-network.ts";
 import { type Json, type Outcome, blixard, succeeded } from "../../system/program.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { expect } from "vitest";
-import { settingValue } from "../../../src/machine/model/vms/vm-settings.ts";
+import { settingValue } from "../../../src/core/state-machine/model/vms/vm-settings.ts";
 import { eventually } from "../../system/eventually.ts";
 import { type Json } from "../../system/program.ts";
 import { pcDisk, pcDiskOffset } from "./guests.ts";

@@ -1,4 +1,6 @@
-/** The driver of QEMU with confinement: its users, its fallbacks, and what a QEMU that is hostile could try (row Y8). */
+/**
+ * The driver of QEMU with confinement: its users, its fallbacks, and what a QEMU that is hostile could try (row Y8).
+ */
 
 import { once } from "node:events";
 import {
@@ -15,25 +17,25 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { withNvramBehind } from "../../../src/machine/model/disks/volume-layout.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { launched } from "../../../src/vm/confinement/confined-command.ts";
-import { fileGroup, newUser } from "../../../src/vm/confinement/confined-user.ts";
-import type { Agent } from "../../../src/vm/guests/guest-agent.ts";
-import type { VmControl } from "../../../src/vm/mechanism.ts";
-import { nicDescriptors } from "../../../src/vm/qemu/qemu-arguments.ts";
-import { VmCounters } from "../../../src/vm/guests/vm-counters.ts";
-import { confineDirectory, readOwn, shareFile } from "../../../src/vm/confinement/confined-directory.ts";
-import { machineObstacle } from "../../../src/vm/confinement/confinement-support.ts";
-import type { VmDriver, VmHandle } from "../../../src/vm/driver.ts";
-import { endReason } from "../../../src/vm/end-reason.ts";
-import { NbdProcess } from "../../../src/vm/qemu/replicas/nbd-process.ts";
-import { imagePath } from "../../../src/vm/qemu/qemu-confinement.ts";
-import { qemuDriver, type QemuDriverOptions } from "../../../src/vm/qemu/qemu-driver.ts";
-import { connectIn, readUnconfined } from "../../../src/vm/run-directory.ts";
-import { commandLine, parentOf, processState } from "../../../src/vm/vm-process.ts";
-import { readWatchdog } from "../../../src/vm/watchdog.ts";
+import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { withNvramBehind } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import { launched } from "../../../src/drivers/confinement/confined-command.ts";
+import { fileGroup, newUser } from "../../../src/drivers/confinement/confined-user.ts";
+import type { Agent } from "../../../src/drivers/guests/guest-agent.ts";
+import type { VmControl } from "../../../src/drivers/mechanism.ts";
+import { nicDescriptors } from "../../../src/drivers/qemu/qemu-arguments.ts";
+import { VmCounters } from "../../../src/drivers/guests/vm-counters.ts";
+import { confineDirectory, readOwn, shareFile } from "../../../src/drivers/confinement/confined-directory.ts";
+import { machineObstacle } from "../../../src/drivers/confinement/confinement-support.ts";
+import type { VmDriver, VmHandle } from "../../../src/drivers/driver.ts";
+import { endReason } from "../../../src/drivers/end-reason.ts";
+import { NbdProcess } from "../../../src/drivers/qemu/replicas/nbd-process.ts";
+import { imagePath } from "../../../src/drivers/qemu/qemu-confinement.ts";
+import { qemuDriver, type QemuDriverOptions } from "../../../src/drivers/qemu/qemu-driver.ts";
+import { connectIn, readUnconfined } from "../../../src/drivers/run-directory.ts";
+import { commandLine, parentOf, processState } from "../../../src/drivers/vm-process.ts";
+import { readWatchdog } from "../../../src/drivers/watchdog.ts";
 import { adopt, bootMs, Fixture, forced, killAll, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { missingProgram } from "../../optional-programs.ts";
 import { asQemu, expectConfined, lowPorts, userOf } from "../confined-process.ts";

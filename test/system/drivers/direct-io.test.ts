@@ -8,8 +8,8 @@ import { join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
-import { runDirectory, volumePath } from "../../../src/vm/run-directory.ts";
+import { qemuDriver } from "../../../src/drivers/qemu/qemu-driver.ts";
+import { runDirectory, volumePath } from "../../../src/drivers/run-directory.ts";
 import { bootMs, Fixture, forced, runInGuest, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { hasDirectVolume } from "../direct-files.ts";
 import { missingForQemu } from "../qemu-here.ts";

@@ -7,8 +7,8 @@ import { join } from "node:path";
 
 import { afterAll, describe, expect, test } from "vitest";
 
-import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
-import { runDirectory } from "../../../src/vm/run-directory.ts";
+import { qemuDriver } from "../../../src/drivers/qemu/qemu-driver.ts";
+import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { adopt, bootMs, Fixture, forced, runInGuest, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 /** Starts QEMU with the options for disks of version 0.1.0. */

@@ -9,14 +9,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { withLargerRange, withNewDisk } from "../../../src/machine/model/disks/vm-disks.ts";
-import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { ensureVolume } from "../../../src/vm/volumes/volume-file.ts";
-import { qemuArguments, rangeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
-import { QemuDisks } from "../../../src/vm/qemu/disks/qemu-disks.ts";
-import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
-import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
-import { disksOf } from "../../../src/machine/model/disks/volume-layout.ts";
+import { withLargerRange, withNewDisk } from "../../../src/core/state-machine/model/disks/vm-disks.ts";
+import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { ensureVolume } from "../../../src/drivers/volumes/volume-file.ts";
+import { qemuArguments, rangeNode } from "../../../src/drivers/qemu/qemu-arguments.ts";
+import { QemuDisks } from "../../../src/drivers/qemu/disks/qemu-disks.ts";
+import { QmpClient } from "../../../src/drivers/qemu/qmp-client.ts";
+import { type AskQemu, Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
+import { disksOf } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
 import { withRecords } from "../../conformance/vm/disk-records.ts";
 
 const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work() };

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
-import type { Name } from "../../../src/machine/model/records.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import { readDeadline } from "../../../src/vm/lease-file.ts";
-import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { runnerDriver } from "../../../src/vm/runner-driver.ts";
+import type { Name } from "../../../src/core/state-machine/model/records.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import { readDeadline } from "../../../src/drivers/lease-file.ts";
+import { runDirectory } from "../../../src/drivers/run-directory.ts";
+import { runnerDriver } from "../../../src/drivers/runner-driver.ts";
 import { Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { keepersIn, signalKeepers } from "../../conformance/vm/keepers.ts";
 import { HangingDisk, missingForHangingDisk } from "../hanging-disk.ts";

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { expect, test } from "vitest";
 
 const namespaces = ["--net", "--pid", "--fork", "--mount-proc", "--kill-child"];
-const source = (name: string): string => new URL(`../../../src/vm/network/${name}.ts`, import.meta.url).href;
+const source = (name: string): string => new URL(`../../../src/drivers/network/${name}.ts`, import.meta.url).href;
 
 /** Answers each question with itself, marked as an answer. */
 const server = `

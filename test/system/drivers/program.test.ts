@@ -6,11 +6,11 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import type { Program } from "../../../src/machine/model/records.ts";
-import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
-import type { VmHandle } from "../../../src/vm/driver.ts";
-import { processState } from "../../../src/vm/vm-process.ts";
-import { readWatchdog } from "../../../src/vm/watchdog.ts";
+import type { Program } from "../../../src/core/state-machine/model/records.ts";
+import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
+import type { VmHandle } from "../../../src/drivers/driver.ts";
+import { processState } from "../../../src/drivers/vm-process.ts";
+import { readWatchdog } from "../../../src/drivers/watchdog.ts";
 import { adopt, Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 const patienceMs = 30_000;

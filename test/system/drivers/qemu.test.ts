@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { describe, test } from "vitest";
 
-import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
+import { qemuDriver } from "../../../src/drivers/qemu/qemu-driver.ts";
 import { describeDriverContract } from "../../conformance/vm/driver-contract.ts";
 
 const cacheDirectory = mkdtempSync(join(tmpdir(), "blixard-probe-"));

@@ -3,15 +3,15 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-import { unfencedWriters } from "../../../src/machine/model/disks/ceph-volume-record.ts";
-import { promiseOf } from "../../../src/node/host/task-promise.ts";
-import { imageSteps } from "../../../src/node/worker/ceph/ceph-volumes.ts";
-import type { ImageSite } from "../../../src/shell/ceph/ceph-port.ts";
-import { releaseWriters } from "../../../src/shell/ceph/fence.ts";
-import type { ImageRecord, ImageFencingEpoch } from "../../../src/vm/ceph/image-record.ts";
-import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
-import { RbdVolume } from "../../../src/vm/ceph/rbd-volume.ts";
-import type { VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
+import { unfencedWriters } from "../../../src/core/state-machine/model/disks/ceph-volume-record.ts";
+import { promiseOf } from "../../../src/daemon/host/task-promise.ts";
+import { imageSteps } from "../../../src/daemon/worker/ceph/ceph-volumes.ts";
+import type { ImageSite } from "../../../src/core/loops/ceph/ceph-port.ts";
+import { releaseWriters } from "../../../src/core/loops/ceph/fence.ts";
+import type { ImageRecord, ImageFencingEpoch } from "../../../src/drivers/ceph/image-record.ts";
+import { RbdImage } from "../../../src/drivers/ceph/rbd-image.ts";
+import { RbdVolume } from "../../../src/drivers/ceph/rbd-volume.ts";
+import type { VolumeStore } from "../../../src/drivers/volumes/volume-store.ts";
 import { newFileVolume, volumeContract } from "../../conformance/vm/volume-contract.ts";
 import {
   contentOf,
@@ -22,8 +22,8 @@ import {
   withDisk,
   withLarger,
 } from "../../conformance/vm/volume-steps.ts";
-import { createDb, db, CephCluster } from "../../unit/machine/decisions/ceph-cluster.ts";
-import { siteAt } from "../../unit/shell/ceph/ceph-bench.ts";
+import { createDb, db, CephCluster } from "../../unit/core/state-machine/decisions/ceph-cluster.ts";
+import { siteAt } from "../../unit/core/loops/ceph/ceph-bench.ts";
 import { missingForCeph, TestCeph } from "../ceph.ts";
 
 const node = "n1";

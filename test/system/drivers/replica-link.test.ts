@@ -5,12 +5,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { volumeBlockdev, volumeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
-import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
-import { Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
-import { writeKey } from "../../../src/vm/qemu/replicas/link-key.ts";
-import { linkDirectoryName, LinkNodes } from "../../../src/vm/qemu/replicas/link-nodes.ts";
-import { NbdProcess } from "../../../src/vm/qemu/replicas/nbd-process.ts";
+import { volumeBlockdev, volumeNode } from "../../../src/drivers/qemu/qemu-arguments.ts";
+import { QmpClient } from "../../../src/drivers/qemu/qmp-client.ts";
+import { Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
+import { writeKey } from "../../../src/drivers/qemu/replicas/link-key.ts";
+import { linkDirectoryName, LinkNodes } from "../../../src/drivers/qemu/replicas/link-nodes.ts";
+import { NbdProcess } from "../../../src/drivers/qemu/replicas/nbd-process.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { eventually } from "../eventually.ts";
 

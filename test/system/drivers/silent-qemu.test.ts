@@ -1,6 +1,6 @@
 /**
- * A real QEMU that is slow, or silent under SIGSTOP. A missing answer is never taken for a fact, and a cleanup ends only
- * when QEMU has confirmed it or has ended.
+ * A real QEMU that is slow, or silent under SIGSTOP. A missing answer is never taken for a fact, and a cleanup ends
+ * only when QEMU has confirmed it or has ended.
  */
 
 import { spawn } from "node:child_process";
@@ -13,19 +13,19 @@ import { Duplex, PassThrough, Transform } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { InvariantViolation } from "../../../src/base/assert.ts";
 import { hangMs } from "../../../src/base/time-limits.ts";
-import { PauseReasons } from "../../../src/machine/model/vms/pause-reasons.ts";
-import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { blockNodes } from "../../../src/vm/qemu/disks/block-nodes.ts";
-import { DiskMirror } from "../../../src/vm/qemu/disks/disk-mirror.ts";
-import { qemuArguments } from "../../../src/vm/qemu/qemu-arguments.ts";
-import { QemuDisks } from "../../../src/vm/qemu/disks/qemu-disks.ts";
-import { openQemuView } from "../../../src/vm/qemu/disks/qemu-view.ts";
-import { QemuMemory } from "../../../src/vm/qemu/qemu-memory.ts";
-import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
-import { QmpConnection } from "../../../src/vm/qemu/qmp-connection.ts";
-import { recordedState } from "../../../src/vm/qemu/recorded-state.ts";
-import { processState } from "../../../src/vm/vm-process.ts";
-import { ensureVolume } from "../../../src/vm/volumes/volume-file.ts";
+import { PauseReasons } from "../../../src/core/state-machine/model/vms/pause-reasons.ts";
+import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
+import { blockNodes } from "../../../src/drivers/qemu/disks/block-nodes.ts";
+import { DiskMirror } from "../../../src/drivers/qemu/disks/disk-mirror.ts";
+import { qemuArguments } from "../../../src/drivers/qemu/qemu-arguments.ts";
+import { QemuDisks } from "../../../src/drivers/qemu/disks/qemu-disks.ts";
+import { openQemuView } from "../../../src/drivers/qemu/disks/qemu-view.ts";
+import { QemuMemory } from "../../../src/drivers/qemu/qemu-memory.ts";
+import { type AskQemu, Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
+import { QmpConnection } from "../../../src/drivers/qemu/qmp-connection.ts";
+import { recordedState } from "../../../src/drivers/qemu/recorded-state.ts";
+import { processState } from "../../../src/drivers/vm-process.ts";
+import { ensureVolume } from "../../../src/drivers/volumes/volume-file.ts";
 import { missingProgram, skipWithout } from "../../optional-programs.ts";
 import { eventually } from "../eventually.ts";
 

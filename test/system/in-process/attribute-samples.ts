@@ -1,14 +1,14 @@
 /** For each attribute of each resource of the provider: a change, in all spellings that are accepted. */
 
 import { createHash } from "node:crypto";
-import type { Value, Values } from "../../../src/provider/values.ts";
-import { BackupKey } from "../../../src/system/backup-key.ts";
+import type { Value, Values } from "../../../src/cli/provider/values.ts";
+import { BackupKey } from "../../../src/base/os/backup-key.ts";
 import { bootDisk } from "../boot-disk.ts";
 
 export interface Sample {
   /**
-   * One value in its spellings and orders. The first is the one that an import gives; the others are no change. `$ROOT` is the folder of the
-   * test, and `$SERVER` and `$PORT` are the URL and the port of its HTTP server.
+   * One value in its spellings and orders. The first is the one that an import gives; the others are no change. `$ROOT`
+   * is the folder of the test, and `$SERVER` and `$PORT` are the URL and the port of its HTTP server.
    */
   readonly to: readonly Value[];
   /** Further spellings, for which the plan shows an update: only the cluster knows that they mean the same. */

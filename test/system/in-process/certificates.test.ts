@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
-import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
+import { startDaemon, type Daemon } from "../../../src/daemon/daemon.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
 import { uriOf } from "../../../src/transport/tls/certificate.ts";
 import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";

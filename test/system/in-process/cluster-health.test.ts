@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
+import { type Daemon, startDaemon } from "../../../src/daemon/daemon.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 
 async function run({ address }: Daemon, ...argv: readonly string[]): Promise<string> {

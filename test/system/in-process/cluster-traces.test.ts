@@ -4,9 +4,9 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { startDaemon } from "../../../src/node/daemon.ts";
+import { startDaemon } from "../../../src/daemon/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
-import { latestCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
+import { latestCheckpoint } from "../../../src/checker/verify/checkpoints/checkpoint.ts";
 import { atThisPace, eventually } from "../eventually.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 

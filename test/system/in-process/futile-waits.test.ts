@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { awaitMoved, awaitRestarted, waitForVm } from "../../../src/client/vms/vm-wait.ts";
 import { awaitReturned, monitorDrain } from "../../../src/client/workers/worker-drain.ts";
-import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
+import { type Daemon, startDaemon } from "../../../src/daemon/daemon.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 import { answerOf } from "../command-here.ts";
 import { eventually } from "../eventually.ts";

@@ -14,7 +14,7 @@ import { parse } from "yaml";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { login as logIn } from "../../../src/client/logins/login.ts";
 import { readContext } from "../../../src/client/logins/context.ts";
-import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
+import { type Daemon, startDaemon } from "../../../src/daemon/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { uriOf } from "../../../src/transport/tls/certificate.ts";
 import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encode } from "@msgpack/msgpack";
 import { expect, vi } from "vitest";
-import { startDaemon } from "../../../src/node/daemon.ts";
-import { Provider, type Request } from "../../../src/provider/provider.ts";
-import { isKnown, unpack, type Values } from "../../../src/provider/values.ts";
+import { startDaemon } from "../../../src/daemon/daemon.ts";
+import { Provider, type Request } from "../../../src/cli/provider/provider.ts";
+import { isKnown, unpack, type Values } from "../../../src/cli/provider/values.ts";
 import { blixard, type RunResult } from "../../unit/cli/captured.ts";
 import type { Json } from "../program.ts";
 

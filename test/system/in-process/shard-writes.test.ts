@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { connectClient } from "../../../src/transport/client.ts";
-import { startedDaemon } from "../../unit/node/started-daemon.ts";
+import { startedDaemon } from "../../unit/daemon/started-daemon.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 
 const newId = () => ({ request: { client: randomUUID(), sequence: 1, acknowledged: 1 } });

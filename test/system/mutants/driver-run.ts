@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { writeWhole } from "../../../src/system/whole-file.ts";
-import type { Verdict } from "../../../src/verify/verdict.ts";
+import { writeWhole } from "../../../src/base/os/whole-file.ts";
+import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import type { Mutant } from "../../proofs/mutants/mutation.ts";
 import { type Finding, gravest, lawOf, type Symptom } from "../../proofs/mutants/trial.ts";
 import { afterFailedCommand } from "../../proofs/mutants/unseen-kinds.ts";

@@ -29,11 +29,11 @@ export interface DriverPlan {
  * the first part that matches.
  */
 const parts = [
-  /^vm\/(?:permits\/|volumes\/disk-gate)/,
-  /^vm\/(?:volumes|snapshots|replicas|pools)\//,
-  /^vm\/qemu\//,
-  /^vm\//,
-  /^node\/worker\//,
+  /^drivers\/(?:permits\/|volumes\/disk-gate)/,
+  /^drivers\/(?:volumes|snapshots|replicas|pools)\//,
+  /^drivers\/qemu\//,
+  /^drivers\//,
+  /^daemon\/worker\//,
 ];
 
 /** After more runs that fail without their mutant, the search ends. */

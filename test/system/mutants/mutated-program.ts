@@ -10,7 +10,7 @@ import { programUnderTest } from "../program.ts";
 
 /** `directory` must be empty. */
 export async function buildMutatedProgram(directory: string): Promise<readonly Mutant[]> {
-  const files = [...modulesIn("vm"), ...modulesIn("node/worker")];
+  const files = [...modulesIn("drivers"), ...modulesIn("daemon/worker")];
   const { mutants, texts } = mutate(files, new URL("daemon-switch.ts", import.meta.url));
   const filter = (path: string): boolean => !/\.(?:map|d\.ts)$/.test(path);
   for (const name of ["package.json", "tsconfig.json", "bin", "dist", "src"])
@@ -21,7 +21,7 @@ export async function buildMutatedProgram(directory: string): Promise<readonly M
 
   const dist = join(directory, "dist");
   const { bundle } = await import(pathToFileURL(join(programUnderTest, "bin/bundle.js")).href);
-  await bundle(directory, dist, { daemon: ["node/daemon.js"] });
+  await bundle(directory, dist, { daemon: ["daemon/daemon.js"] });
   await promisify(execFile)(process.execPath, [join(directory, "bin/code-cache.js"), "daemon", directory, dist, dist]);
   return mutants;
 }

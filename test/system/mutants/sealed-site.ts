@@ -11,7 +11,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readlinkSync, rmdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cgroupDirectory, cgroupOf } from "../../../src/system/cgroups.ts";
+import { cgroupDirectory, cgroupOf } from "../../../src/base/os/cgroups.ts";
 import { DamageSite, missingForSite } from "../../chaos/damage-site.ts";
 import { missingProgram } from "../../optional-programs.ts";
 import { patientLeases, shortLeases, steadyLeader } from "../cluster.ts";

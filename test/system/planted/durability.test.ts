@@ -12,7 +12,9 @@ import { earlyElections, waitMs } from "./planted-cluster.ts";
 
 const plantedBug = usePlantedBugs();
 
-/** A new member syncs the directory of its history on its main thread. A disk that hangs then would freeze the daemon. */
+/**
+ * A new member syncs the directory of its history on its main thread. A disk that hangs then would freeze the daemon.
+ */
 async function hasMadeHistory(node: TestNode): Promise<void> {
   await eventually(() => existsSync(join(node.dataDir, "history")), waitMs, `${node.name} has made its history`);
   await node.groupStatus();
@@ -21,7 +23,7 @@ async function hasMadeHistory(node: TestNode): Promise<void> {
 plantedBug("a follower acknowledges entries before they are durable", {
   patches: [
     {
-      file: "raft/state.js",
+      file: "core/raft/state.js",
       right: "if (last === undefined)",
       wrong: 'if (last === undefined || message.kind === "AppendEntriesResponse")',
     },
@@ -46,7 +48,7 @@ plantedBug("a follower acknowledges entries before they are durable", {
 plantedBug("a voter sends its vote before it is durable", {
   patches: [
     {
-      file: "raft/state.js",
+      file: "core/raft/state.js",
       right: "if (last === undefined)",
       wrong: 'if (last === undefined || message.kind === "RequestVoteResponse")',
     },
@@ -72,7 +74,7 @@ plantedBug("a voter sends its vote before it is durable", {
 });
 
 plantedBug("a leader counts its own entries before they are durable", {
-  patches: [{ file: "raft/commit.js", right: "? state.durableIndex : 0", wrong: "? state.log.lastIndex : 0" }],
+  patches: [{ file: "core/raft/commit.js", right: "? state.durableIndex : 0", wrong: "? state.log.lastIndex : 0" }],
   law: "LeaderHasCommitted",
   rejectedAt: ["AdvanceCommitIndex"],
   says: /n1 commits entry \d+, which .*; it is not on the disk of n1 yet/,
@@ -88,7 +90,7 @@ plantedBug("a leader counts its own entries before they are durable", {
 });
 
 plantedBug("a node does not store its vote", {
-  patches: [{ file: "raft/state.js", right: "votedFor: state.votedFor", wrong: "votedFor: null" }],
+  patches: [{ file: "core/raft/state.js", right: "votedFor: state.votedFor", wrong: "votedFor: null" }],
   law: "DurableVoteIsKept",
   rejectedAt: ["Restart"],
   says: /n1 had voted for n1, and has voted for nobody after a restart/,
@@ -104,7 +106,7 @@ plantedBug("a node does not store its vote", {
 plantedBug("a node stores a new term only together with a vote", {
   patches: [
     {
-      file: "member/pending-write.js",
+      file: "core/member/pending-write.js",
       right: "effect.hardState !== null",
       wrong: "effect.hardState?.votedFor != null",
     },
@@ -125,7 +127,7 @@ plantedBug("a node stores a new term only together with a vote", {
 plantedBug("a restart drops the log after the rows", {
   patches: [
     {
-      file: "member/group-member.js",
+      file: "core/member/group-member.js",
       right: "startTerm: logStart.term, entries,",
       wrong: "startTerm: logStart.term, entries: entries.filter(({ index }) => index <= applied.index),",
     },
@@ -145,7 +147,7 @@ plantedBug("a restart drops the log after the rows", {
 });
 
 plantedBug("the deletion of a row does not reach the disk", {
-  patches: [{ file: "member/changed-rows.js", right: "row.isGone && !row.isStored", wrong: "row.isGone" }],
+  patches: [{ file: "core/member/changed-rows.js", right: "row.isGone && !row.isStored", wrong: "row.isGone" }],
   law: "VmsAgree",
   rejectedAt: ["RestoreRows"],
   says: /at entry \d+ the state of n1 is not that of the nodes which applied it before/,
@@ -162,7 +164,7 @@ plantedBug("the deletion of a row does not reach the disk", {
 });
 
 plantedBug("a follower applies entries with the time of its own clock", {
-  patches: [{ file: "member/group-member.js", right: "timeMs: entry.timeMs", wrong: "timeMs: Date.now() + 1" }],
+  patches: [{ file: "core/member/group-member.js", right: "timeMs: entry.timeMs", wrong: "timeMs: Date.now() + 1" }],
   law: "VmsAgree",
   rejectedAt: ["Apply"],
   says: /at entry \d+ the state of n2 is not that of the nodes which applied it before/,

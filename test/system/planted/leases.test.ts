@@ -60,7 +60,7 @@ async function outliveLease(cluster: PlantedCluster): Promise<void> {
 plantedBug("the watchdog gets its deadline in the wrong unit", {
   patches: [
     {
-      file: "worker/vms/vm-launch.js",
+      file: "core/worker/vms/vm-launch.js",
       right: '{ kind: "renew", uuid, untilMs }',
       wrong: '{ kind: "renew", uuid, untilMs: untilMs * 1000 }',
     },
@@ -75,7 +75,7 @@ plantedBug("the watchdog gets its deadline in the wrong unit", {
 plantedBug("the driver gets another deadline than the request has", {
   patches: [
     {
-      file: "node/worker/local-vms.js",
+      file: "daemon/worker/local-vms.js",
       right: "this.#running(uuid).renew(untilMs)",
       wrong: "this.#running(uuid).renew(untilMs * 1000)",
     },
@@ -89,12 +89,12 @@ plantedBug("the driver gets another deadline than the request has", {
 plantedBug("a leader that is elected again keeps the renewal times of its former term", {
   patches: [
     {
-      file: "worker/duties/lease-book.js",
+      file: "core/worker/duties/lease-book.js",
       right: "            renewal.ms = nowMs;",
       wrong: "            renewal.ms ??= nowMs;",
     },
     // The outdated times look like an outage, whose grace would hide the bug.
-    { file: "worker/duties/lease-book.js", right: "|| graceMs > 0", wrong: "" },
+    { file: "core/worker/duties/lease-book.js", right: "|| graceMs > 0", wrong: "" },
   ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["ExpireLease"],
@@ -114,7 +114,9 @@ plantedBug("a leader that is elected again keeps the renewal times of its former
 });
 
 plantedBug("a worker takes the milliseconds of its lease for seconds", {
-  patches: [{ file: "worker/lease/lease-keeper.js", right: "sentMs + leaseMs;", wrong: "sentMs + leaseMs * 1000;" }],
+  patches: [
+    { file: "core/worker/lease/lease-keeper.js", right: "sentMs + leaseMs;", wrong: "sentMs + leaseMs * 1000;" },
+  ],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["SetDeadline"],
   says: /n2 gives its guests a deadline \d+ ms after it asked for its last granted renewal/,
@@ -124,7 +126,7 @@ plantedBug("a worker takes the milliseconds of its lease for seconds", {
 plantedBug("a leader waits for its own failover time, although the lease of the worker is longer", {
   patches: [
     {
-      file: "worker/duties/lease-book.js",
+      file: "core/worker/duties/lease-book.js",
       right: "Math.max(failoverAfterOf(state)",
       wrong: "Math.min(failoverAfterOf(state)",
     },
@@ -139,7 +141,7 @@ plantedBug("a leader waits for its own failover time, although the lease of the 
 });
 
 plantedBug("a leader does not wait for the kill budget", {
-  patches: [{ file: "worker/duties/lease-book.js", right: "/ 1000) + lease.killBudgetMs", wrong: "/ 1000)" }],
+  patches: [{ file: "core/worker/duties/lease-book.js", right: "/ 1000) + lease.killBudgetMs", wrong: "/ 1000)" }],
   law: "AtMostOneOwnerRunning",
   rejectedAt: ["ExpireLease"],
   says: /n1 calls the lease of n2 expired after \d+ ms, and its VMs may run for \d+ ms/,
@@ -158,12 +160,12 @@ plantedBug("a leader does not wait for the kill budget", {
 plantedBug("a node that never had a lease runs a VM", {
   patches: [
     {
-      file: "worker/lease/lease-keeper.js",
+      file: "core/worker/lease/lease-keeper.js",
       right: "lease === undefined && !this.#wanted && !state.workers.has(this.#self)",
       wrong: "lease === undefined",
     },
     {
-      file: "worker/lease/lease-keeper.js",
+      file: "core/worker/lease/lease-keeper.js",
       right: "return this.#holding !== 0 &&",
       wrong: "return lease === undefined || this.#holding !== 0 &&",
     },
@@ -183,13 +185,17 @@ plantedBug("a node that never had a lease runs a VM", {
 plantedBug("a worker that returns removes the directory of a VM that has left, with the last copy of its data", {
   patches: [
     {
-      file: "worker/vms/left-directory.js",
+      file: "core/worker/vms/left-directory.js",
       right: 'if (kindOf(vm) === "vm" && ',
       wrong: 'if (kindOf(vm) !== "vm" && ',
     },
-    { file: "worker/vms/left-directory.js", right: "worker.machine.copies.has(copyKey(uuid, self)) || ", wrong: "" },
     {
-      file: "machine/model/disks/destruction.js",
+      file: "core/worker/vms/left-directory.js",
+      right: "worker.machine.copies.has(copyKey(uuid, self)) || ",
+      wrong: "",
+    },
+    {
+      file: "core/state-machine/model/disks/destruction.js",
       right: "if (!hasData)",
       wrong: 'if (!hasData || step.kind === "delete")',
     },

@@ -1,7 +1,7 @@
 /** Bugs in the changes of members. `planted-bugs.ts` explains these tests. */
 
 import { expect } from "vitest";
-import { configurationOf } from "../../../src/raft/configuration.ts";
+import { configurationOf } from "../../../src/core/raft/configuration.ts";
 import { eventually, within } from "../eventually.ts";
 import {
   catchesUp,
@@ -19,12 +19,12 @@ import { waitMs } from "./planted-cluster.ts";
 const plantedBug = usePlantedBugs();
 
 /** Without this, a daemon ends a moment after its removal, and most bugs of a removed node have no time to happen. */
-const ignoredRemoval = { file: "node/running-daemon.js", right: "|| this.#isLeaving", wrong: "|| !this.#isLeaving" };
+const ignoredRemoval = { file: "daemon/running-daemon.js", right: "|| this.#isLeaving", wrong: "|| !this.#isLeaving" };
 
 plantedBug("a follower ignores an entry that removes a member", {
   patches: [
     {
-      file: "raft/append-entries.js",
+      file: "core/raft/append-entries.js",
       right: 'entry.kind === "configuration"',
       wrong:
         'entry.kind === "configuration" && configurationOf(entry).voters.length >= configurationInForce(state).configuration.voters.length',
@@ -46,7 +46,7 @@ plantedBug("a follower ignores an entry that removes a member", {
 plantedBug("a leader removes another member than it was asked to", {
   patches: [
     {
-      file: "raft/next-configuration.js",
+      file: "core/raft/next-configuration.js",
       right: "voters.filter(({ id }) => !leaving.includes(id))",
       wrong: "voters.filter(({ id }) => leaving.length === 0 || leaving.includes(id))",
     },
@@ -65,7 +65,7 @@ plantedBug("a leader removes another member than it was asked to", {
 plantedBug("a follower takes the name in a removal for that of another member", {
   patches: [
     {
-      file: "node/membership/membership.js",
+      file: "daemon/membership/membership.js",
       right: "member.id === node || member.name === node",
       wrong: 'member.id === node || member.name === node.replace("n3", "n2")',
     },
@@ -84,7 +84,7 @@ plantedBug("a follower takes the name in a removal for that of another member", 
 plantedBug("a leader goes on leading after its removal", {
   patches: [
     {
-      file: "raft/commit.js",
+      file: "core/raft/commit.js",
       right: "committed.index > 0 && !isVoter(",
       wrong: "committed.index === 0 && !isVoter(",
     },
@@ -111,7 +111,7 @@ plantedBug("a leader goes on leading after its removal", {
 plantedBug("a learner takes every change of the members for its removal", {
   patches: [
     {
-      file: "raft/commit.js",
+      file: "core/raft/commit.js",
       right: "&& !isMember(committed.configuration, state.self)",
       wrong: "&& !isVoter(committed.configuration, state.self)",
     },
@@ -131,7 +131,7 @@ plantedBug("a learner takes every change of the members for its removal", {
 plantedBug("a leader replaces a voter without a joint configuration", {
   patches: [
     {
-      file: "raft/next-configuration.js",
+      file: "core/raft/next-configuration.js",
       right: "{ ...next, outgoing: configuration.voters }",
       wrong: "{ ...next }",
     },
@@ -154,12 +154,12 @@ plantedBug("a leader replaces a voter without a joint configuration", {
 plantedBug("a node leaves with a service, goes on after its removal, and starts the service", {
   patches: [
     {
-      file: "node/membership/member-changes.js",
+      file: "daemon/membership/member-changes.js",
       right: "refuseOccupied(groupMember.machine, resolve(id))",
       wrong: "resolve(id)",
     },
     ignoredRemoval,
-    { file: "node/daemon.js", right: " && !node.groupMember.isRemoved", wrong: "" },
+    { file: "daemon/daemon.js", right: " && !node.groupMember.isRemoved", wrong: "" },
   ],
   law: "MembershipAgreedAfterRemove",
   rejectedAt: ["LaunchVm"],

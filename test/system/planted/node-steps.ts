@@ -1,8 +1,8 @@
 /** What the tests of planted bugs do with one node, and ask it. Nothing here reads a trace. */
 
 import { randomUUID } from "node:crypto";
-import { openStorageIn } from "../../../src/node/host/node-storage.ts";
-import type { StoredGroup } from "../../../src/storage/storage.ts";
+import { openStorageIn } from "../../../src/daemon/host/node-storage.ts";
+import type { StoredGroup } from "../../../src/log-store/storage.ts";
 import type { GroupStatus } from "../../../src/transport/messages.generated.ts";
 import { eventually } from "../eventually.ts";
 import { processesIn } from "../own-processes.ts";
@@ -92,8 +92,8 @@ export async function storedAt(node: TestNode): Promise<StoredGroup> {
 
 /**
  * Kills the node after a write, so that the log on its disk has the entry, and the rows do not. `write` gets a new name
- * and returns the index of its entry. The rows follow after half a second, or later on a busy machine. If the kill comes
- * too late, the node starts again for another attempt. Returns the name of the last write.
+ * and returns the index of its entry. The rows follow after half a second, or later on a busy machine. If the kill
+ * comes too late, the node starts again for another attempt. Returns the name of the last write.
  */
 export async function killBeforeRows(node: TestNode, write: (name: string) => Promise<number>): Promise<string> {
   for (let attempt = 1; attempt <= 20; attempt++) {

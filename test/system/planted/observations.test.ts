@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
-import { mostDifferentMs } from "../../../src/shell/firewall-lines.ts";
+import { mostDifferentMs } from "../../../src/core/loops/firewall-lines.ts";
 import { countingDisk, countsOn } from "../boot-disk.ts";
 import { eventually } from "../eventually.ts";
 import { freeAddress } from "../free-port.ts";
@@ -57,7 +57,7 @@ async function isInSync({ n1 }: CountingVm): Promise<void> {
 plantedBug("after a thaw, a driver resumes a guest that a user has paused", {
   patches: [
     {
-      file: "vm/qemu/qemu-control.js",
+      file: "drivers/qemu/qemu-control.js",
       right: "this.#pause.resumeIfFree((command) => patient.attempt(command))",
       wrong: 'patient.attempt("cont")',
     },
@@ -98,7 +98,7 @@ plantedBug("a worker stops the source of a live migration without force", {
   ...gracefulDiscard,
   patches: [
     {
-      file: "worker/vms/vm-end.js",
+      file: "core/worker/vms/vm-end.js",
       right: "return stop(worker, running, 0, true);",
       wrong: "return stop(worker, running, 60000, false);",
     },
@@ -111,7 +111,7 @@ plantedBug("a driver ignores the force with which the source of a live migration
   ...gracefulDiscard,
   patches: [
     {
-      file: "node/worker/local-vms.js",
+      file: "daemon/worker/local-vms.js",
       right: "handle.stop(request)",
       wrong: "handle.stop({ graceMs: 60000, force: false })",
     },
@@ -121,7 +121,9 @@ plantedBug("a driver ignores the force with which the source of a live migration
 });
 
 plantedBug("QEMU answers a write that only one of the two files has", {
-  patches: [{ file: "vm/qemu/replicas/link-nodes.js", right: '"vote-threshold": 2,', wrong: '"vote-threshold": 1,' }],
+  patches: [
+    { file: "drivers/qemu/replicas/link-nodes.js", right: '"vote-threshold": 2,', wrong: '"vote-threshold": 1,' },
+  ],
   law: "InSyncHasFlushed",
   rejectedAt: ["ObserveLink"],
   says: /n2 has a QEMU that answers a write of `db` when it is in 1 of these files: own, replica/,
@@ -139,7 +141,7 @@ plantedBug("QEMU answers a write that only one of the two files has", {
 plantedBug("a resync leaves out its last round", {
   patches: [
     {
-      file: "vm/qemu/replicas/qemu-link.js",
+      file: "drivers/qemu/replicas/qemu-link.js",
       right: "await jobs.lastRound(rest);",
       // The guest writes for a moment. Then the driver goes on as if all was sent.
       wrong: `this.#pause.end("finish-link-work"); await this.#run("cont"); while ((await this.#unsent(file)) === 0); this.#pause.add("link-work"); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, await this.#unsent(file));`,
@@ -157,7 +159,7 @@ plantedBug("a resync leaves out its last round", {
 plantedBug("a driver lets the guest run during the last round of a resync", {
   patches: [
     {
-      file: "vm/qemu/replicas/qemu-link.js",
+      file: "drivers/qemu/replicas/qemu-link.js",
       right: "await jobs.lastRound(rest);",
       wrong: `await jobs.lastRound(rest); await this.#run("cont"); while ((await this.#unsent(file)) === 0); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, 0);`,
     },
@@ -174,7 +176,7 @@ plantedBug("a driver lets the guest run during the last round of a resync", {
 plantedBug("the gate takes a file that has gone back in time for sound", {
   patches: [
     {
-      file: "machine/model/disks/destruction.js",
+      file: "core/state-machine/model/disks/destruction.js",
       right: 'if (verdict === "damaged" || isMismatch(verdict))',
       wrong: 'if (verdict === "damaged")',
     },
@@ -210,14 +212,14 @@ plantedBug("the gate takes a file that has gone back in time for sound", {
 plantedBug("the deletion of a snapshot removes the disk", {
   patches: [
     {
-      file: "vm/snapshots/volume-snapshots.js",
+      file: "drivers/snapshots/volume-snapshots.js",
       right: "isRequested }), snapshotPath(dir, name));",
       wrong: "isRequested }), volumePath(dir));",
     },
     // Each of these two checks would stop that call.
-    { file: "vm/permits/destructive-calls.js", right: "path === permit.path || isInside", wrong: "true" },
+    { file: "drivers/permits/destructive-calls.js", right: "path === permit.path || isInside", wrong: "true" },
     {
-      file: "vm/permits/destructive-calls.js",
+      file: "drivers/permits/destructive-calls.js",
       right: 'kind !== "absent" && identity !== file.identity',
       wrong: "false",
     },
@@ -246,7 +248,7 @@ function accepts(port: number): Promise<boolean> {
 plantedBug("a worker never gives a running guest its new firewall rules", {
   patches: [
     {
-      file: "node/worker/networks/firewall-watch.js",
+      file: "daemon/worker/networks/firewall-watch.js",
       right: 'if (this.#stateIs !== "current")',
       wrong: 'if (this.#stateIs !== "catching-up")',
     },

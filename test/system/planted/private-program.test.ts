@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { patched } from "./private-program.ts";
 
-const patch = { file: "raft/commit.js", right: "a > b", wrong: "a >= b" };
+const patch = { file: "core/raft/commit.js", right: "a > b", wrong: "a >= b" };
 
 test("a patch replaces its text literally", () => {
   expect(patched("if (a > b) stop();", patch)).toBe("if (a >= b) stop();");

@@ -30,7 +30,7 @@ export function patched(text: string, { file, right, wrong }: Patch): string {
  * names and expressions of the sources, which the bundler changes.
  */
 const moduleLoader = `(function (exports, require, module, filename, directory, importModule) {
-  exports.runProgram = async (argv, root) => (await importModule("program/program.js")).runProgram(argv, root);
+  exports.runProgram = async (argv, root) => (await importModule("cli/program/program.js")).runProgram(argv, root);
 })`;
 
 /** The bundles with their code caches, and files that no process reads. */

@@ -19,7 +19,7 @@ async function vmsAt(node: TestNode): Promise<readonly string[]> {
 }
 
 plantedBug("a recovery skips the log after the rows", {
-  patches: [{ file: "member/recovery-state.js", right: "entry.index <= applied.index", wrong: "entry.index > 0" }],
+  patches: [{ file: "core/member/recovery-state.js", right: "entry.index <= applied.index", wrong: "entry.index > 0" }],
   law: "RecoveryKeepsCommitted",
   rejectedAt: ["Recover"],
   says: /the cluster that n2 recovers lacks committed entries that were on its disk/,
@@ -42,7 +42,7 @@ plantedBug("a recovery skips the log after the rows", {
 plantedBug("a recovery keeps the lost members as voters", {
   patches: [
     {
-      file: "node/host/offline.js",
+      file: "daemon/host/offline.js",
       right: "stagedSnapshot: token, hardState, applied }",
       wrong: "stagedSnapshot: token, hardState, applied: { ...applied, configuration: recoverable.configuration } }",
     },
@@ -62,7 +62,11 @@ plantedBug("a recovery keeps the lost members as voters", {
 
 plantedBug("a recovery does not store the keys", {
   patches: [
-    { file: "member/recovery-state.js", right: "if (value !== null)", wrong: 'if (value !== null && table !== "kv")' },
+    {
+      file: "core/member/recovery-state.js",
+      right: "if (value !== null)",
+      wrong: 'if (value !== null && table !== "kv")',
+    },
   ],
   law: "VmsAgree",
   rejectedAt: ["RestoreRows"],
@@ -79,7 +83,7 @@ plantedBug("a recovery does not store the keys", {
 });
 
 plantedBug("a recovery begins no new epoch", {
-  patches: [{ file: "node/host/offline.js", right: "Math.max(epoch + 1,", wrong: "Math.min(epoch," }],
+  patches: [{ file: "daemon/host/offline.js", right: "Math.max(epoch + 1,", wrong: "Math.min(epoch," }],
   law: "CommittedAgrees",
   rejectedAt: ["Recover"],
   says: /n1 begins the group meta at entry \d+, but a recovery must begin a new epoch/,

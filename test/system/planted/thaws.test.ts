@@ -12,7 +12,7 @@ const plantedBug = usePlantedBugs();
 
 /** The kill budget is long, so that a busy machine confirms the freeze in time. */
 const lease = ["--worker-lease", "4s", "--kill-budget", "4s", "--failover-after", "9s"];
-const file = "worker/vms/freezer.js";
+const file = "core/worker/vms/freezer.js";
 const kill = 'workBeside(worker, stopAtOnce(worker, running, "frozen", failed));';
 const thaw = "workBeside(worker, thaw(worker, running, running.freezer, worker.nowMs + 60000));";
 

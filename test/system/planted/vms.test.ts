@@ -14,7 +14,7 @@ const plantedBug = usePlantedBugs();
 plantedBug("a worker starts the VMs of other workers", {
   patches: [
     {
-      file: "machine/state/required-actions.js",
+      file: "core/state-machine/state/required-actions.js",
       right: "state.needingAction.get(node)",
       wrong: "[...state.needingAction.values()].flatMap((names) => [...names])",
     },
@@ -37,7 +37,7 @@ plantedBug("a worker starts the VMs of other workers", {
 plantedBug("a migration changes the owner before the VM has stopped", {
   patches: [
     {
-      file: "machine/decisions/migrations/migration.js",
+      file: "core/state-machine/decisions/migrations/migration.js",
       right: 'vm.desired === "stopped" &&',
       wrong: 'vm.desired === "stopped" ||',
     },
@@ -57,7 +57,9 @@ plantedBug("a migration changes the owner before the VM has stopped", {
 });
 
 plantedBug("a worker starts an interrupted VM again without an entry", {
-  patches: [{ file: "worker/vms/single-start.js", right: ".includes(generation)", wrong: ".includes(generation + 1)" }],
+  patches: [
+    { file: "core/worker/vms/single-start.js", right: ".includes(generation)", wrong: ".includes(generation + 1)" },
+  ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["LaunchVm"],
   says: /n3 starts `web` again in generation 1, without an entry/,
@@ -85,7 +87,7 @@ plantedBug("a worker starts an interrupted VM again without an entry", {
 plantedBug("a worker reports a service as stopped without stopping it", {
   patches: [
     {
-      file: "worker/vms/vm-end.js",
+      file: "core/worker/vms/vm-end.js",
       right: 'yield* endAsRequested(worker, vm, "requested")',
       wrong: "lastExit(worker, vm)",
     },
@@ -106,7 +108,7 @@ plantedBug("a worker reports a service as stopped without stopping it", {
 
 plantedBug("a worker stops a VM that should be paused", {
   patches: [
-    { file: "worker/vms/vm-check.js", right: "return pauseVm(worker, vm)", wrong: "return stopVm(worker, vm)" },
+    { file: "core/worker/vms/vm-check.js", right: "return pauseVm(worker, vm)", wrong: "return stopVm(worker, vm)" },
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["StopVm"],
@@ -123,7 +125,7 @@ plantedBug("a worker stops a VM that should be paused", {
 plantedBug("a worker takes a running VM for a stray process, and kills it", {
   patches: [
     {
-      file: "machine/state/vm-mismatch.js",
+      file: "core/state-machine/state/vm-mismatch.js",
       right: 'vm.observed === "stopped" ||',
       wrong: 'vm.observed !== "starting" ||',
     },
@@ -144,7 +146,7 @@ plantedBug("a worker takes a running VM for a stray process, and kills it", {
 plantedBug("a worker kills a guest after its start, and writes no reason", {
   patches: [
     {
-      file: "worker/vms/vm-start.js",
+      file: "core/worker/vms/vm-start.js",
       right: 'yield* reportVm(worker, vm, "running");',
       wrong:
         'yield* reportVm(worker, vm, "running"); yield* request(worker, { kind: "stop", uuid, graceMs: 0, force: true });',
@@ -166,7 +168,7 @@ plantedBug("a worker kills a guest after its start, and writes no reason", {
 plantedBug("a daemon that restarts resumes every guest that it adopts", {
   patches: [
     {
-      file: "worker/vms/adoption.js",
+      file: "core/worker/vms/adoption.js",
       right: 'mustContinue(vm) && (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))',
       wrong: 'mustContinue(vm) || (yield* request(worker, { kind: "resume", uuid })) === true',
     },
@@ -192,7 +194,7 @@ plantedBug("a daemon that restarts resumes every guest that it adopts", {
 plantedBug("a committed stop has no effect", {
   patches: [
     {
-      file: "machine/decisions/vms/vm.js",
+      file: "core/state-machine/decisions/vms/vm.js",
       right: 'if (vm.desired !== "stopped")',
       wrong: 'if (vm.desired === "paused")',
     },
@@ -213,7 +215,7 @@ plantedBug("a committed stop has no effect", {
 plantedBug("a worker takes the running process for the new one of a restart", {
   patches: [
     {
-      file: "worker/vms/vm-start.js",
+      file: "core/worker/vms/vm-start.js",
       right: "running.generation < (vm.freshFrom ?? 0)",
       wrong: "running.generation > (vm.freshFrom ?? Infinity)",
     },
@@ -235,7 +237,7 @@ plantedBug("a worker takes the running process for the new one of a restart", {
 plantedBug("the scheduler ignores the memory of running VMs", {
   patches: [
     {
-      file: "machine/decisions/placement/placement.js",
+      file: "core/state-machine/decisions/placement/placement.js",
       right: "let memoryMib = worker.memoryMib - usage.memoryMib",
       wrong: "let memoryMib = worker.memoryMib",
     },
@@ -252,7 +254,7 @@ plantedBug("the scheduler ignores the memory of running VMs", {
 
 plantedBug("a node takes a request to pause a VM for one to stop it", {
   patches: [
-    { file: "node/services/vms/vm-service.js", right: 'kind: "vm-pause"', wrong: 'force: true, kind: "vm-stop"' },
+    { file: "daemon/services/vms/vm-service.js", right: 'kind: "vm-pause"', wrong: 'force: true, kind: "vm-stop"' },
   ],
   law: "NoVmChangeWithoutCommit",
   rejectedAt: ["ServeCall"],

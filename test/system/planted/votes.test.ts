@@ -9,7 +9,7 @@ import { earlyElections, waitMs } from "./planted-cluster.ts";
 const plantedBug = usePlantedBugs();
 
 plantedBug("half of the votes win an election", {
-  patches: [{ file: "raft/configuration.js", right: ".length > set.length", wrong: ".length >= set.length" }],
+  patches: [{ file: "core/raft/configuration.js", right: ".length > set.length", wrong: ".length >= set.length" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["Timeout"],
   says: /n2 starts an election in term \d+, but no quorum has granted it a pre-vote/,
@@ -24,7 +24,7 @@ plantedBug("half of the votes win an election", {
 });
 
 plantedBug("voters prefer the candidate with the shorter log", {
-  patches: [{ file: "raft/log.js", right: "lastIndex >= this.lastIndex", wrong: "lastIndex <= this.lastIndex" }],
+  patches: [{ file: "core/raft/log.js", right: "lastIndex >= this.lastIndex", wrong: "lastIndex <= this.lastIndex" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["HandlePreVoteRequest"],
   says: /n2 answers a pre-vote request of n3, but it grants it to a node whose term or log is behind/,
@@ -46,7 +46,7 @@ plantedBug("voters prefer the candidate with the shorter log", {
 });
 
 plantedBug("a healthy leader votes for a node that disrupts it", {
-  patches: [{ file: "raft/pre-vote.js", right: "return true;", wrong: "return false;" }],
+  patches: [{ file: "core/raft/pre-vote.js", right: "return true;", wrong: "return false;" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["HandlePreVoteRequest"],
   says: /n1 answers a pre-vote request of n2, but it leads/,
@@ -63,7 +63,7 @@ plantedBug("a healthy leader votes for a node that disrupts it", {
 plantedBug("a learner campaigns", {
   patches: [
     {
-      file: "raft/state.js",
+      file: "core/raft/state.js",
       right: "if (isVoter(configuration, state.self))",
       wrong: "if (members(configuration).some(({ id }) => id === state.self))",
     },
@@ -79,7 +79,7 @@ plantedBug("a learner campaigns", {
 });
 
 plantedBug("a candidate does not raise its term", {
-  patches: [{ file: "raft/role.js", right: "state.currentTerm += 1", wrong: "state.currentTerm += 0" }],
+  patches: [{ file: "core/raft/role.js", right: "state.currentTerm += 1", wrong: "state.currentTerm += 0" }],
   law: "OneLeaderPerTerm",
   rejectedAt: ["Timeout"],
   says: /n1 starts an election in term \d+, but it states the term \d+, and this step gives \d+/,
@@ -96,7 +96,7 @@ plantedBug("a leader commits what half of the voters have", {
   patches: [
     {
       // Not in `quorumValue`, where a read could show the bug before a commit does.
-      file: "raft/commit.js",
+      file: "core/raft/commit.js",
       right: "quorumValue(configuration, (id) => matchIndexOf(state, id))",
       wrong: "Math.max(...configuration.voters.map(({ id }) => matchIndexOf(state, id)))",
     },
@@ -114,7 +114,7 @@ plantedBug("a leader commits what half of the voters have", {
 plantedBug("a follower commits every entry that it receives", {
   patches: [
     {
-      file: "raft/append-entries.js",
+      file: "core/raft/append-entries.js",
       right: "Math.min(message.leaderCommit, matchIndex)",
       wrong: "Math.max(0, matchIndex)",
     },
@@ -138,7 +138,7 @@ plantedBug("a follower commits every entry that it receives", {
 plantedBug("a follower keeps an entry that conflicts with that of the leader", {
   patches: [
     {
-      file: "raft/append-entries.js",
+      file: "core/raft/append-entries.js",
       right: "log.termAt(entry.index) !== entry.term",
       wrong: "log.termAt(entry.index) > entry.term",
     },
@@ -165,7 +165,7 @@ plantedBug("a follower keeps an entry that conflicts with that of the leader", {
 });
 
 plantedBug("a leader answers a consistent read without a quorum", {
-  patches: [{ file: "raft/read.js", right: "reached < open.round", wrong: "state.round < open.round" }],
+  patches: [{ file: "core/raft/read.js", right: "reached < open.round", wrong: "state.round < open.round" }],
   law: "ReadsAreFresh",
   rejectedAt: ["ServeRead"],
   says: /n1 answers a read, and only n1 can be known to take it for the leader/,

@@ -7,12 +7,12 @@ import { afterAll, expect, test } from "vitest";
 import { readExport } from "../../../src/audit/export-reader.ts";
 import { type ExportContent, exportText } from "../../../src/audit/export-writer.ts";
 import type { ExportEvent, ExportGap } from "../../../src/audit/records.ts";
-import { reportExport } from "../../../src/checks/export-report.ts";
-import { exportTrace } from "../../../src/checks/trace-export.ts";
+import { reportExport } from "../../../src/cli/checks/export-report.ts";
+import { exportTrace } from "../../../src/cli/checks/trace-export.ts";
 import { writeEvidence } from "../../../src/trace/exports/evidence.ts";
 import { ExportFile } from "../../../src/trace/exports/export-file.ts";
-import { verifyTraces } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyTraces } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import type { Json } from "../../system/program.ts";
 import { linesOutsideSchema } from "./export-schema.ts";
 import {

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ProtectionTimeline } from "../../../src/audit/protection-timeline.ts";
 import { bodyProblem } from "../../../src/audit/record-schema.ts";
-import { phrase, textOf } from "../../../src/machine/texts/wording.ts";
+import { phrase, textOf } from "../../../src/core/state-machine/texts/wording.ts";
 
 /** By second: the words of the events of one entry, or the end of a gap. A word may have a kind before it. */
 type Story = Readonly<Record<number, string | number>>;

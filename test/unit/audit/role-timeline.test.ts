@@ -2,13 +2,13 @@
 
 import { expect, test } from "vitest";
 import { RoleTimeline } from "../../../src/audit/role-timeline.ts";
-import { rightsInWords } from "../../../src/machine/texts/rights-text.ts";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import { eventCauseLevel } from "../../../src/machine/model/level.ts";
-import type { Role } from "../../../src/machine/model/access/role.ts";
-import { eventsAfter } from "../../../src/machine/state/events.ts";
-import { listUsers } from "../../../src/machine/state/query.ts";
-import { MachineLog, name } from "../machine/machine-log.ts";
+import { rightsInWords } from "../../../src/core/state-machine/texts/rights-text.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import { eventCauseLevel } from "../../../src/core/state-machine/model/level.ts";
+import type { Role } from "../../../src/core/state-machine/model/access/role.ts";
+import { eventsAfter } from "../../../src/core/state-machine/state/events.ts";
+import { listUsers } from "../../../src/core/state-machine/state/query.ts";
+import { MachineLog, name } from "../core/state-machine/machine-log.ts";
 
 const add = (user: string, role: Role, more = {}): Command => {
   return { kind: "user-add", name: name(user), role, sha256: "0".repeat(64), ttlMs: 1, ...more };

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { buildText } from "../../../src/system/build-info.ts";
+import { buildText } from "../../../src/base/os/build-info.ts";
 import { root as ownRoot } from "../cli/captured.ts";
 import { skipWithout } from "../../optional-programs.ts";
 

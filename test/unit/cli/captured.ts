@@ -1,7 +1,7 @@
 import { vi } from "vitest";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { runProgram } from "../../../src/program/program.ts";
+import { runProgram } from "../../../src/cli/program/program.ts";
 
 export const root = dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url)))));
 

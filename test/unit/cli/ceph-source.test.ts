@@ -1,11 +1,11 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { describe, expect, test } from "vitest";
 
-import { cephSettingProblem, listedCephSettings } from "../../../src/machine/model/disks/ceph-settings.ts";
+import { cephSettingProblem, listedCephSettings } from "../../../src/core/state-machine/model/disks/ceph-settings.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { parseCephIni } from "../../../src/cli/flags/ceph-ini.ts";
 import { parseCephConfig, parseKeyring } from "../../../src/cli/flags/ceph-source.ts";
-import { configText, keyringText } from "../../../src/vm/ceph/ceph-files.ts";
+import { configText, keyringText } from "../../../src/drivers/ceph/ceph-files.ts";
 
 const fsid = "6c1f0a52-93d4-4b7e-8a35-0d2e7f419bc8";
 const key = "AQDvvTZrAAAAABAAq3+Xk0v/9mJ2cN7yLw4hTg==";

@@ -6,13 +6,13 @@ import { status } from "@grpc/grpc-js";
 import { Parser } from "@oclif/core";
 import { describe, expect, test } from "vitest";
 import { benchmarks } from "../../../bench/benchmarks.ts";
-import { formatOf } from "../../../src/node/host/node-storage.ts";
-import { commandReference } from "../../../src/program/command-reference.ts";
-import { findCommand } from "../../../src/program/program.ts";
-import { registry } from "../../../src/program/registry.ts";
-import { firstSteps } from "../../../src/program/root-help.ts";
+import { formatOf } from "../../../src/daemon/host/node-storage.ts";
+import { commandReference } from "../../../src/cli/program/command-reference.ts";
+import { findCommand } from "../../../src/cli/program/program.ts";
+import { registry } from "../../../src/cli/program/registry.ts";
+import { firstSteps } from "../../../src/cli/program/root-help.ts";
 import { UserError, isErrorCode } from "../../../src/base/errors.ts";
-import { newestLevel } from "../../../src/machine/model/level.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
 import { toStatus } from "../../../src/transport/status.ts";
 import {
   blocksIn,
@@ -158,8 +158,10 @@ test("the manual names each folder that both the check and the daemon use", () =
       const imports = [...textOf(path).matchAll(/^import (?!type )[^;]*? from "(\.[^"]+)"/gm)];
       return imports.map(([, target = ""]) => join(dirname(path), target).split("/", 2).join("/"));
     });
-  const ofDaemon = usedBy("src/node");
-  const shared = new Set(usedBy("src/verify", "src/tla", "src/trace").filter((folder) => ofDaemon.includes(folder)));
+  const ofDaemon = usedBy("src/daemon");
+  const shared = new Set(
+    usedBy("src/checker/verify", "src/checker/tla", "src/trace").filter((folder) => ofDaemon.includes(folder)),
+  );
   const [, section = ""] = textOf("docs/reference/traces.md").split(/^### What the check shares.*|^## Fields/m);
   expect(new Set(section.match(/src\/\w+/g))).toEqual(shared);
 });
@@ -173,13 +175,18 @@ test("the figures of the README are those of the page that has their commands", 
 });
 
 test("SECURITY.md names each file that reads binary numbers, unless only nodes or QEMU write its input", () => {
-  const trusted = ["src/base/entry.ts", "src/event-log/segment-format.ts", "src/storage/", "src/usage/time-series.ts"];
-  const ofQemu = ["src/vm/qemu/disks/joined-connections.ts", "src/vm/volumes/nbd-client.ts"];
+  const trusted = [
+    "src/base/entry.ts",
+    "src/monitoring/event-log/segment-format.ts",
+    "src/log-store/",
+    "src/monitoring/usage/time-series.ts",
+  ];
+  const ofQemu = ["src/drivers/qemu/disks/joined-connections.ts", "src/drivers/volumes/nbd-client.ts"];
   const named = [...textOf("SECURITY.md").matchAll(/`(src\/[^`]+)`/g)].map(([, path = ""]) => path);
   const readers = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
     .map((path) => join("src", path))
     .filter((path) => path.endsWith(".ts") && /\.(read(Big)?U?Int|getUint)(\d|[BL]E)/.test(textOf(path)));
-  expect(readers).toContain("src/vm/network/dhcp.ts");
+  expect(readers).toContain("src/drivers/network/dhcp.ts");
   expect(readers.filter((path) => ![...named, ...trusted, ...ofQemu].some((one) => path.startsWith(one)))).toEqual([]);
 });
 

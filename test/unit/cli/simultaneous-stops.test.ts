@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { prepareStop } from "../../../src/client/cluster/safe-stop.ts";
-import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
+import { startDaemon, type Daemon } from "../../../src/daemon/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 
 const root = mkdtempSync(join(tmpdir(), "blixard-stops-"));

@@ -7,7 +7,7 @@ import {
   type CheckpointContent,
   latestCheckpoint,
   writeCheckpoint,
-} from "../../../src/verify/checkpoints/checkpoint.ts";
+} from "../../../src/checker/verify/checkpoints/checkpoint.ts";
 
 test("a checkpoint of another member becomes the latest one, unless it is damaged", async () => {
   const root = mkdtempSync(join(tmpdir(), "blixard-checkpoints-"));

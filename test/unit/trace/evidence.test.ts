@@ -8,8 +8,8 @@ import { type Evidence, writeEvidence } from "../../../src/trace/exports/evidenc
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { openRun } from "../../../src/trace/reading/merge.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
-import { verifyLines } from "../../../src/verify/check.ts";
-import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verifyLines } from "../../../src/checker/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 
 const sample = resolve(import.meta.dirname, "../../samples/accepted/leader-killed");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { newestLevel } from "../../../src/machine/model/level.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import { sampleLines, stamp } from "./sample-lines.ts";
 

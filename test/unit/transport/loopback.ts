@@ -1,12 +1,12 @@
 /** Nodes for tests: a real server on loopback with the transport between peers. */
 
-import { newestLevel } from "../../../src/machine/model/level.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
 import { type AddressInfo, type Socket, connect, createServer as createTcpServer } from "node:net";
 import { onTestFinished, vi } from "vitest";
 import { type Entry, makeEntry } from "../../../src/base/entry.ts";
 import { UserError } from "../../../src/base/errors.ts";
-import type { Member } from "../../../src/raft/configuration.ts";
-import type { NodeId, RaftMessage } from "../../../src/raft/message.ts";
+import type { Member } from "../../../src/core/raft/configuration.ts";
+import type { NodeId, RaftMessage } from "../../../src/core/raft/message.ts";
 import type { ProgramLevels } from "../../../src/transport/messages.generated.ts";
 import { insecure } from "../../../src/transport/access/credentials.ts";
 import type { Limits } from "../../../src/transport/serving/limits.ts";

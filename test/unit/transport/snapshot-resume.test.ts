@@ -4,7 +4,7 @@ import { connect, createServer } from "node:net";
 import type { AddressInfo, Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
-import type { AppliedState, Row } from "../../../src/storage/storage.ts";
+import type { AppliedState, Row } from "../../../src/log-store/storage.ts";
 import type { PeerHandlers, SnapshotPage, SnapshotResume } from "../../../src/transport/peers/transport.ts";
 import { type NodeOfTest, errorOf, startNode, startRelay } from "./loopback.ts";
 

@@ -1,7 +1,7 @@
 import { Metadata } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
-import type { AppliedState, Row } from "../../../src/storage/storage.ts";
+import type { AppliedState, Row } from "../../../src/log-store/storage.ts";
 import { openChannel } from "../../../src/transport/channel.ts";
 import { insecure } from "../../../src/transport/access/credentials.ts";
 import { type SnapshotChunk, peerMethods } from "../../../src/transport/messages.generated.ts";

@@ -1,20 +1,20 @@
 /** The page acts on the phrases of a daemon, and on the texts of a former one. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { newestLevel } from "../../../src/machine/model/level.ts";
-import { textOf } from "../../../src/machine/texts/wording.ts";
-import { volumeAdvice } from "../../../src/node/services/disks/volume-advice.ts";
-import type { GroupMember } from "../../../src/member/group-member.ts";
-import { compacted } from "../../../src/shell/shards/tree-questions.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
+import { textOf } from "../../../src/core/state-machine/texts/wording.ts";
+import { volumeAdvice } from "../../../src/daemon/services/disks/volume-advice.ts";
+import type { GroupMember } from "../../../src/core/member/group-member.ts";
+import { compacted } from "../../../src/core/loops/shards/tree-questions.ts";
 import type { EventsRequest } from "../../../src/transport/messages.generated.ts";
 import { fromDetail, toDetail } from "../../../src/transport/status.ts";
 import { ClusterMirror } from "../../../src/web/server/cluster-mirror.ts";
 import type { DaemonLink } from "../../../src/web/server/daemon-link.ts";
 import { overviewPage } from "../../../src/web/views/overview.ts";
-import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
-import { getVm } from "../../../src/machine/state/query.ts";
-import { emptyState } from "../../../src/machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine/machine-log.ts";
+import { pendingMigrations } from "../../../src/core/state-machine/decisions/migrations/migration.ts";
+import { getVm } from "../../../src/core/state-machine/state/query.ts";
+import { emptyState } from "../../../src/core/state-machine/state/state.ts";
+import { create, MachineLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
 import { stateOf, vmOf } from "./sample-state.ts";
 
 test.each([

@@ -3,15 +3,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/machine/model/commands.ts";
-import { newestLevel } from "../../../src/machine/model/level.ts";
-import { eventsAfter } from "../../../src/machine/state/events.ts";
-import { eventOf } from "../../../src/node/services/monitoring/event-message.ts";
+import type { Command } from "../../../src/core/state-machine/model/commands.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
+import { eventsAfter } from "../../../src/core/state-machine/state/events.ts";
+import { eventOf } from "../../../src/daemon/services/monitoring/event-message.ts";
 import { local } from "../../../src/transport/access/caller.ts";
 import type { ClusterEvent } from "../../../src/transport/messages.generated.ts";
 import { plainText } from "../../../src/web/sentence.ts";
 import { eventSentence } from "../../../src/web/timeline/event-rows.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine/machine-log.ts";
+import { create, MachineLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
 
 const sentenceOf = (fields: Partial<ClusterEvent>): string =>
   plainText(eventSentence({ subject: "it", nodeId: "n2", text: "", ...fields } as ClusterEvent, (node) => node));
@@ -39,7 +39,7 @@ test.each([
 });
 
 test("each word that the state machine gives to an event has a sentence", () => {
-  const directory = join(import.meta.dirname, "../../../src/machine");
+  const directory = join(import.meta.dirname, "../../../src/core/state-machine");
   const files = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
   const source = files.map((file) => readFileSync(join(directory, file), "utf8")).join("");
   const found = source.matchAll(/(?:\bwhat: |recordVmEvent\(state, \w+, |eventOf\(|describeMember\()"([a-z-]+)"[,)]/g);

@@ -1,7 +1,7 @@
 /** The list of VMs with projects, labels and loads, and the list of notification targets. */
 
 import { expect, test } from "vitest";
-import { parseNotifyInterval } from "../../../src/forms/notify-interval.ts";
+import { parseNotifyInterval } from "../../../src/client/settings/notify-interval.ts";
 import { type NotifyTargetView, readNotifyTargetView } from "../../../src/transport/messages.generated.ts";
 import { decode } from "../../../src/transport/wire.ts";
 import { CpuLoads } from "../../../src/web/views/cpu-loads.ts";

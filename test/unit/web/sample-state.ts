@@ -1,7 +1,7 @@
 /** A cluster of three workers, as the server of the page knows it. */
 
-import { findingsBy, troublesFrom } from "../../../src/machine/model/troubles/trouble.ts";
-import { vmTroubleTable } from "../../../src/machine/model/troubles/vm-troubles.ts";
+import { findingsBy, troublesFrom } from "../../../src/core/state-machine/model/troubles/trouble.ts";
+import { vmTroubleTable } from "../../../src/core/state-machine/model/troubles/vm-troubles.ts";
 import {
   type ClusterEvent,
   type NodeStatusResponse,

@@ -3,15 +3,15 @@
 import { Parser } from "@oclif/core";
 import { compareSync } from "bcryptjs";
 import { expect, test } from "vitest";
-import { changeFlags } from "../../../src/forms/change-flags.ts";
-import { settingFlags, settingsOf } from "../../../src/forms/setting-flags.ts";
-import { newestLevel } from "../../../src/machine/model/level.ts";
+import { changeFlags } from "../../../src/client/settings/change-flags.ts";
+import { settingFlags, settingsOf } from "../../../src/client/settings/setting-flags.ts";
+import { newestLevel } from "../../../src/core/state-machine/model/level.ts";
 import { errorOf } from "../../../src/web/server/actions.ts";
 import { Fields } from "../../../src/web/server/fields.ts";
 import { changeOf, createRequest } from "../../../src/web/server/vm-forms.ts";
 import { refusalText } from "../../../src/web/views/refusal-text.ts";
 import { formSections, type Purpose } from "../../../src/web/views/vm-form.ts";
-import { create, MachineLog } from "../machine/machine-log.ts";
+import { create, MachineLog } from "../core/state-machine/machine-log.ts";
 
 const fieldsFor = (purpose: Purpose) => formSections(purpose, {}).flatMap(({ fields }) => fields);
 const flagsFor = (purpose: Purpose) => fieldsFor(purpose).map(({ flag }) => flag);

@@ -1,6 +1,6 @@
 /** A daemon as an answer. */
 
-import { buildText } from "../../../system/build-info.ts";
+import { buildText } from "../../../base/os/build-info.ts";
 import type { GroupStatus, NodeStatusResponse, TraceCheck } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { checkText } from "../check-view.ts";

@@ -2,7 +2,7 @@
 
 import { counted } from "../../../base/counted.ts";
 import { UserError } from "../../../base/errors.ts";
-import type { Evidence, Founded, Merged, OtherMember, ShardSource } from "../../../node/host/offline.ts";
+import type { Evidence, Founded, Merged, OtherMember, ShardSource } from "../../../daemon/host/offline.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import type { Paint } from "../../terminal/paint.ts";
 import { type Cell, renderFields, renderTable } from "../table.ts";

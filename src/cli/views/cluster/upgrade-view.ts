@@ -1,7 +1,7 @@
 /** `cluster upgrade`: shows the version of each member, and what is missing until all run the same. */
 
-import { commitIndices, stopRefusal } from "../../../machine/model/cluster/stop-refusal.ts";
-import { buildText } from "../../../system/build-info.ts";
+import { commitIndices, stopRefusal } from "../../../core/state-machine/model/cluster/stop-refusal.ts";
+import { buildText } from "../../../base/os/build-info.ts";
 import { UserError } from "../../../base/errors.ts";
 import type { MemberStatus } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";

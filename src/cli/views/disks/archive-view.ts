@@ -3,9 +3,9 @@
 import type { Answer } from "../../terminal/answer.ts";
 import { clearStateNote } from "../../../client/backups/schedule-notes.ts";
 import { formatBytes } from "../../../client/values/size.ts";
-import type { VmBackup } from "../../../backup/vm-backup.ts";
-import type { FailedBackup } from "../../../backup/vm-backup-all.ts";
-import type { WrittenBackup } from "../../../backup/backup-file.ts";
+import type { VmBackup } from "../../../client/backup/vm-backup.ts";
+import type { FailedBackup } from "../../../client/backup/vm-backup-all.ts";
+import type { WrittenBackup } from "../../../client/backup/backup-file.ts";
 
 export function keyFileNote(keyId: string): string {
   return `encrypted with the key ${keyId}; nothing can be restored without the key file, so keep a copy of it elsewhere`;

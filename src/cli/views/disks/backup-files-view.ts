@@ -1,8 +1,8 @@
 /** The answers of `backup files`. All names in them come from a guest. */
 
-import type { Lacks, ListedVolume, Packed } from "../../../backup/files/backup-files.ts";
-import type { FileEntry } from "../../../backup/files/file-entries.ts";
-import { mountPointText } from "../../../backup/files/mount-points.ts";
+import type { Lacks, ListedVolume, Packed } from "../../../client/backup/files/backup-files.ts";
+import type { FileEntry } from "../../../client/backup/files/file-entries.ts";
+import { mountPointText } from "../../../client/backup/files/mount-points.ts";
 import { counted } from "../../../base/counted.ts";
 import { isoTime } from "../../../base/iso-time.ts";
 import { printable } from "../../../client/values/printable.ts";

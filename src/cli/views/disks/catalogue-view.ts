@@ -2,7 +2,7 @@
 
 import { formatMebibytes } from "../../../client/values/size.ts";
 import type { Answer } from "../../terminal/answer.ts";
-import type { CatalogueRow } from "../../../importers/image-catalogue.ts";
+import type { CatalogueRow } from "../../../client/importers/image-catalogue.ts";
 import { type Column, renderTable } from "../table.ts";
 
 const columns: readonly Column<CatalogueRow>[] = [

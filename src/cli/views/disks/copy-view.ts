@@ -1,9 +1,9 @@
 /** The answer of `vm clone`, `vm restore` and `vm import`. */
 
-import { textOf } from "../../../machine/texts/wording.ts";
+import { textOf } from "../../../core/state-machine/texts/wording.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { vmChanged } from "../vms/vm-view.ts";
-import { type CopiedVm, copyNotes } from "../../../backup/copy-notes.ts";
+import { type CopiedVm, copyNotes } from "../../../client/backup/copy-notes.ts";
 
 export function copyAnswer(copy: CopiedVm, done: string): Answer {
   const { json, text } = vmChanged(copy.spec.name, done, copy.created);

@@ -1,7 +1,7 @@
 /** Images as answers. */
 
 import { UserError } from "../../../base/errors.ts";
-import type { ImageManifest } from "../../../machine/model/vms/image-record.ts";
+import type { ImageManifest } from "../../../core/state-machine/model/vms/image-record.ts";
 import type { ImageListResponse, ImageResponse, ImageView } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";

@@ -1,6 +1,6 @@
 /** Schedules and their backups as answers. */
 
-import { TimeZone } from "../../../schedule/time-zone.ts";
+import { TimeZone } from "../../../core/retention/time-zone.ts";
 import type {
   BackupView,
   ListBackupsResponse,
@@ -13,12 +13,12 @@ import { formatBytes } from "../../../client/values/size.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import type { Paint } from "../../terminal/paint.ts";
 import { keyFileNote } from "./archive-view.ts";
-import type { PrunedFile, Pruning } from "../../../backup/backup-prune.ts";
-import type { ListedBackup } from "../../../backup/backup-search.ts";
-import type { BrokenChain } from "../../../backup/broken-chains.ts";
-import type { ChainLock } from "../../../backup/chain-locks.ts";
-import { futureWarnings } from "../../../backup/clock-warnings.ts";
-import type { TestedBackup } from "../../../backup/backup-test.ts";
+import type { PrunedFile, Pruning } from "../../../client/backup/backup-prune.ts";
+import type { ListedBackup } from "../../../client/backup/backup-search.ts";
+import type { BrokenChain } from "../../../client/backup/broken-chains.ts";
+import type { ChainLock } from "../../../client/backup/chain-locks.ts";
+import { futureWarnings } from "../../../client/backup/clock-warnings.ts";
+import type { TestedBackup } from "../../../client/backup/backup-test.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { type Cell, renderTable } from "../table.ts";
 import {

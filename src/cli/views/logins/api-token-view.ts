@@ -5,7 +5,7 @@ import type { ApiTokenInfo, CreateApiTokenResponse, ListUsersResponse } from "..
 import type { Answer } from "../../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { type Column, renderTable } from "../table.ts";
-import { rightsInWords } from "../../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../../core/state-machine/texts/rights-text.ts";
 
 interface TokenRow {
   readonly name: string;

@@ -8,7 +8,7 @@ import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "../listing.ts";
 import { type Column, renderTable } from "../table.ts";
 import type { LoggedIn } from "../../../client/logins/login.ts";
-import { rightsInWords } from "../../../machine/texts/rights-text.ts";
+import { rightsInWords } from "../../../core/state-machine/texts/rights-text.ts";
 
 /** The columns of `user list`. */
 export const userListing: Listing<UserInfo> = {

@@ -1,9 +1,9 @@
 /** The firewall rules of a VM in `vm status`: those that it is to have, and what its worker has read back. */
 
 import { formatPublishedPort } from "../../../client/values/published-port.ts";
-import { opensPort } from "../../../machine/model/networks/firewall.ts";
-import type { VmSpec } from "../../../machine/model/records.ts";
-import type { NetworkFirewall } from "../../../node/worker/networks/firewall-status.ts";
+import { opensPort } from "../../../core/state-machine/model/networks/firewall.ts";
+import type { VmSpec } from "../../../core/state-machine/model/records.ts";
+import type { NetworkFirewall } from "../../../daemon/worker/networks/firewall-status.ts";
 import type { Cell } from "../table.ts";
 
 export function publishedText({ publish = [], allow }: VmSpec): string {

@@ -1,7 +1,7 @@
 /** Services as answers: state, wanted state, program. */
 
 import { counted } from "../../../base/counted.ts";
-import type { Program, RestartPolicy } from "../../../machine/model/records.ts";
+import type { Program, RestartPolicy } from "../../../core/state-machine/model/records.ts";
 import type { VmListResponse, VmResponse, VmView } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";

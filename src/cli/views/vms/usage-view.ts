@@ -1,7 +1,7 @@
 /** `vm top` and `worker top`: the graphs of the page, with one line of characters for each curve. */
 
 import type { UsageResponse } from "../../../transport/messages.generated.ts";
-import type { SeriesName } from "../../../usage/series.ts";
+import type { SeriesName } from "../../../monitoring/usage/series.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import type { Paint } from "../../terminal/paint.ts";
 import { printable } from "../../../client/values/printable.ts";

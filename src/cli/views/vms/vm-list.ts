@@ -5,7 +5,7 @@ import type { VmListResponse, VmView } from "../../../transport/messages.generat
 import type { Answer } from "../../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "../listing.ts";
-import { userAddress } from "../../../machine/model/networks/nic.ts";
+import { userAddress } from "../../../core/state-machine/model/networks/nic.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { type Paint, plain } from "../../terminal/paint.ts";
 import { printable } from "../../../client/values/printable.ts";
@@ -13,7 +13,7 @@ import type { Cell } from "../table.ts";
 import { addressesCell, healthCell, observedCell, vmJson, waitingCell } from "./vm-view.ts";
 import { detailsIn, exitText } from "../../../client/vms/vm-details.ts";
 import { troublesOf } from "../../../client/vms/vm-condition.ts";
-import { restingState } from "../../../machine/texts/state-text.ts";
+import { restingState } from "../../../core/state-machine/texts/state-text.ts";
 import { toneOf, troublesCell } from "../trouble-cells.ts";
 
 const usual = ["name", "state", "owner", "cpus", "memory", "image"];

@@ -1,6 +1,6 @@
 /** `vm plan` as an answer: what a create would do, and the reason against each other worker. */
 
-import type { Plan, PlannedWorker } from "../../../machine/decisions/placement/plan.ts";
+import type { Plan, PlannedWorker } from "../../../core/state-machine/decisions/placement/plan.ts";
 import type { VmPlanResponse } from "../../../transport/messages.generated.ts";
 import { adviceFor } from "../../session/advice.ts";
 import type { Answer } from "../../terminal/answer.ts";
@@ -8,7 +8,7 @@ import { freshnessJson } from "../freshness.ts";
 import type { Tone } from "../../terminal/paint.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { renderTable } from "../table.ts";
-import { inStandardWords } from "../../../machine/texts/phrase-match.ts";
+import { inStandardWords } from "../../../core/state-machine/texts/phrase-match.ts";
 
 const tones: Readonly<Record<PlannedWorker["verdict"], Tone>> = {
   chosen: "good",

@@ -5,7 +5,7 @@ import { formatMebibytes } from "../../../client/values/size.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { printable } from "../../../client/values/printable.ts";
 import { waitingIn, withWaiting } from "../../../client/vms/vm-set.ts";
-import { verdictOn } from "../../../machine/model/vms/not-in-force.ts";
+import { verdictOn } from "../../../core/state-machine/model/vms/not-in-force.ts";
 
 /** `others`: the settings that were changed besides those of the response, each with its value for people. */
 export function vmSet(name: string, set: VmSetResponse, others: readonly (readonly [string, string])[]): Answer {

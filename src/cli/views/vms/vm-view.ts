@@ -1,6 +1,6 @@
 /** VMs as answers. The desired and the observed state are separate (row S5). */
 
-import type { GuestMachine } from "../../../machine/model/vms/qemu-record.ts";
+import type { GuestMachine } from "../../../core/state-machine/model/vms/qemu-record.ts";
 import type {
   HealthCheck,
   Placement,
@@ -9,10 +9,10 @@ import type {
   VmExit,
   VmRecord,
   VmSpec,
-} from "../../../machine/model/records.ts";
-import { killText } from "../../../machine/texts/event-wording.ts";
-import { stateWords } from "../../../machine/texts/state-text.ts";
-import type { NetworkFirewall } from "../../../node/worker/networks/firewall-status.ts";
+} from "../../../core/state-machine/model/records.ts";
+import { killText } from "../../../core/state-machine/texts/event-wording.ts";
+import { stateWords } from "../../../core/state-machine/texts/state-text.ts";
+import type { NetworkFirewall } from "../../../daemon/worker/networks/firewall-status.ts";
 import type {
   DiskDamage,
   VmInspectResponse,
@@ -25,24 +25,24 @@ import { formatDuration } from "../../../client/values/duration.ts";
 import { damageText } from "../../../client/disks/damage-text.ts";
 import { freshnessJson, freshnessNotes } from "../freshness.ts";
 import type { Tone } from "../../terminal/paint.ts";
-import { formatHealthCheck } from "../../../forms/health-check.ts";
+import { formatHealthCheck } from "../../../client/settings/health-check.ts";
 import { printable } from "../../../client/values/printable.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { type Cell, renderFields } from "../table.ts";
-import type { ReplicaView } from "../../../node/services/disks/replica-view.ts";
-import type { SettingDetails } from "../../../node/services/vms/setting-details.ts";
+import type { ReplicaView } from "../../../daemon/services/disks/replica-view.ts";
+import type { SettingDetails } from "../../../daemon/services/vms/setting-details.ts";
 import {
   differingSettings,
   type SettingName,
   settingNames,
   settingValue,
-} from "../../../machine/model/vms/vm-settings.ts";
-import { settingText } from "../../../forms/setting-forms.ts";
+} from "../../../core/state-machine/model/vms/vm-settings.ts";
+import { settingText } from "../../../client/settings/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "../../../client/vms/viewed-settings.ts";
 import { counted } from "../../../base/counted.ts";
 import { parsed } from "../../../client/vms/vm-details.ts";
 import { choiceText, eventWords, exitWords, waitingWords } from "../../../client/vms/vm-words.ts";
-import type { ShownEvent } from "../../../machine/state/events.ts";
+import type { ShownEvent } from "../../../core/state-machine/state/events.ts";
 import { troublesOf } from "../../../client/vms/vm-condition.ts";
 import { toneOf, troublesJson, withTroubles } from "../trouble-cells.ts";
 import { firewallFields, publishedText } from "./firewall-view.ts";

@@ -2,8 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { makeOwnDirectory } from "../../../system/own-directory.ts";
-import { thisProgram } from "../../../system/program-command.ts";
+import { makeOwnDirectory } from "../../../base/os/own-directory.ts";
+import { thisProgram } from "../../../base/os/program-command.ts";
 import type { VmView } from "../../../transport/messages.generated.ts";
 import { contextsDirectory } from "../../../client/logins/context.ts";
 

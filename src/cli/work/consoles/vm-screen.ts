@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 
 import { UserError } from "../../../base/errors.ts";
-import { succeeds } from "../../../system/expected-errors.ts";
+import { succeeds } from "../../../base/os/expected-errors.ts";
 import { feedInput } from "../../flags/exec-input.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 

@@ -6,7 +6,7 @@
 import { defaultAddress } from "../../../transport/address.ts";
 import { connectCommand } from "../../../transport/admin-socket.ts";
 import { type Connection, connectClient } from "../../../transport/client.ts";
-import type { NameKind } from "../../../forms/completes.ts";
+import type { NameKind } from "../../../client/settings/completes.ts";
 import { onlyLocalDaemon } from "../../../transport/local-daemons.ts";
 import { listContexts, readContext } from "../../../client/logins/context.ts";
 import type { GivenDaemon } from "../../terminal/completion.ts";

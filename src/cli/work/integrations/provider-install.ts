@@ -17,10 +17,10 @@ import {
 } from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 
-import { readBuildInfo } from "../../../system/build-info.ts";
-import { fallBack, ignore, tryOr } from "../../../system/expected-errors.ts";
-import { readOptionalText } from "../../../system/open-file.ts";
-import { findHomeDirectory, homeDirectory } from "../../../system/user-account.ts";
+import { readBuildInfo } from "../../../base/os/build-info.ts";
+import { fallBack, ignore, tryOr } from "../../../base/os/expected-errors.ts";
+import { readOptionalText } from "../../../base/os/open-file.ts";
+import { findHomeDirectory, homeDirectory } from "../../../base/os/user-account.ts";
 import { contextsDirectory } from "../../../client/logins/context.ts";
 import type { Answer } from "../../terminal/answer.ts";
 

@@ -2,7 +2,7 @@
 
 import { createReadStream } from "node:fs";
 import { UserError, exitStatus, isErrorCode } from "../../../base/errors.ts";
-import { decodeText } from "../../../system/text-file.ts";
+import { decodeText } from "../../../base/os/text-file.ts";
 import type { KvBatchOperation, KvBatchResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Answer } from "../../terminal/answer.ts";

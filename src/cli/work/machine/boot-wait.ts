@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { UserError } from "../../../base/errors.ts";
-import { containsNode, isUnmounted, notesOfMissingNode } from "../../../system/node-note.ts";
+import { containsNode, isUnmounted, notesOfMissingNode } from "../../../base/os/node-note.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { type Clock, realClock } from "../../../client/session/clock.ts";
 import { notify } from "../../terminal/output.ts";

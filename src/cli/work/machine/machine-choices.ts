@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { connect, isIPv6 } from "node:net";
 import { type NetworkInterfaceInfo, hostname, networkInterfaces } from "node:os";
-import { readOptionalText } from "../../../system/open-file.ts";
+import { readOptionalText } from "../../../base/os/open-file.ts";
 import { parseAddress } from "../../../transport/address.ts";
 
 const seedMs = 5_000;

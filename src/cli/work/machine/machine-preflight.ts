@@ -5,10 +5,10 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { UserError } from "../../../base/errors.ts";
-import { plainPort } from "../../../machine/model/networks/nic.ts";
-import type { MachineCheck } from "../../../node/host/machine-check.ts";
-import { succeeds } from "../../../system/expected-errors.ts";
-import { loopbackAddressOf } from "../../../system/loopback-name.ts";
+import { plainPort } from "../../../core/state-machine/model/networks/nic.ts";
+import type { MachineCheck } from "../../../daemon/host/machine-check.ts";
+import { succeeds } from "../../../base/os/expected-errors.ts";
+import { loopbackAddressOf } from "../../../base/os/loopback-name.ts";
 import { parseAddress } from "../../../transport/address.ts";
 
 /** A clock before this date is certainly wrong, because no release with this check is older. */

@@ -1,12 +1,12 @@
 /** `init` and `join`: from a machine without a daemon to a member that runs VMs. Each step is skipped if it is done. */
 
-import { loopbackAddressOf } from "../../../system/loopback-name.ts";
+import { loopbackAddressOf } from "../../../base/os/loopback-name.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import type { StoredNode } from "../../../node/host/machine-check.ts";
-import type { JoinRequest } from "../../../node/host/standing.ts";
-import { fallBack, recover } from "../../../system/expected-errors.ts";
+import type { StoredNode } from "../../../daemon/host/machine-check.ts";
+import type { JoinRequest } from "../../../daemon/host/standing.ts";
+import { fallBack, recover } from "../../../base/os/expected-errors.ts";
 import { type Invitation, invitationIn } from "../../../transport/access/invitation.ts";
 import type { NodeStatusResponse, WorkerView } from "../../../transport/messages.generated.ts";
 import { clockProblem } from "../../../client/logins/clock-difference.ts";

@@ -9,13 +9,13 @@ import { dirname, resolve } from "node:path";
 import { type Node, parseDocument } from "yaml";
 
 import { UserError } from "../../../base/errors.ts";
-import type { SettingSource } from "../../../node/host/config.ts";
-import { isError, logUnexpected } from "../../../system/expected-errors.ts";
-import { readTextFileSync } from "../../../system/text-file.ts";
-import { writeWholeSync } from "../../../system/whole-file.ts";
+import type { SettingSource } from "../../../daemon/host/config.ts";
+import { isError, logUnexpected } from "../../../base/os/expected-errors.ts";
+import { readTextFileSync } from "../../../base/os/text-file.ts";
+import { writeWholeSync } from "../../../base/os/whole-file.ts";
 import { formatAddress, parseAddress } from "../../../transport/address.ts";
 import { systemErrorOf } from "../../../client/session/user-error.ts";
-import { type Entry, SettingsFile } from "../../../forms/settings-file.ts";
+import { type Entry, SettingsFile } from "../../../client/settings/settings-file.ts";
 
 type Flags = Interfaces.FlagInput;
 

@@ -8,7 +8,7 @@ import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { UserError, isErrorCode } from "../../../base/errors.ts";
 import { parseJson } from "../../../base/json.ts";
-import { makeOwnDirectory } from "../../../system/own-directory.ts";
+import { makeOwnDirectory } from "../../../base/os/own-directory.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { connectCommand } from "../../../transport/admin-socket.ts";
 import type { NodeStatusResponse } from "../../../transport/messages.generated.ts";
@@ -16,7 +16,7 @@ import type { Answer } from "../../terminal/answer.ts";
 import { userErrorOf } from "../../../client/session/user-error.ts";
 import { DaemonSession, defaultRequestMs } from "../../../client/session/daemon-session.ts";
 import { commandSession } from "../../session/command-session.ts";
-import { daemonEnvironment } from "../../../system/file-threads.ts";
+import { daemonEnvironment } from "../../../base/os/file-threads.ts";
 
 export interface LaunchOptions {
   /** The program and its arguments, without `--daemon`. */

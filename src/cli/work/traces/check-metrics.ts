@@ -1,7 +1,7 @@
 /** The metrics of `verify --follow`. */
 
-import { type CheckState, reportCheck } from "../../../metrics/check-report.ts";
-import { contentType, Registry } from "../../../metrics/registry.ts";
+import { type CheckState, reportCheck } from "../../../monitoring/metrics/check-report.ts";
+import { contentType, Registry } from "../../../monitoring/metrics/registry.ts";
 import { type PageServer, servePages } from "../../../transport/serving/pages.ts";
 
 /** Serves the state of a check of traces as metrics. */

@@ -5,8 +5,8 @@ import { inParallel } from "../../../base/serial-queue.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 import { detailsIn } from "../../../client/vms/vm-details.ts";
 import { listWorkloads } from "../../../client/vms/workload-list.ts";
-import { freezeDefaultLevel } from "../../../machine/model/level.ts";
-import { fallBack } from "../../../system/expected-errors.ts";
+import { freezeDefaultLevel } from "../../../core/state-machine/model/level.ts";
+import { fallBack } from "../../../base/os/expected-errors.ts";
 import type { VmView } from "../../../transport/messages.generated.ts";
 
 export interface KilledGuests {

@@ -1,8 +1,8 @@
 /** `vm restore` and `backup files` take a file, or the name of a VM. */
 
 import { existsSync } from "node:fs";
-import type { LookupFlags } from "../../../backup/backup-lookup.ts";
-import { isFileInS3 } from "../../../backup/backup-search.ts";
+import type { LookupFlags } from "../../../client/backup/backup-lookup.ts";
+import { isFileInS3 } from "../../../client/backup/backup-search.ts";
 import { UserError } from "../../../base/errors.ts";
 import { isNameForm } from "../../../client/values/name.ts";
 

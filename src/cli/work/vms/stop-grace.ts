@@ -1,6 +1,6 @@
 /** What commands say about a guest that was killed during its shutdown, or will be. */
 
-import type { ImageManifest } from "../../../machine/model/vms/image-record.ts";
+import type { ImageManifest } from "../../../core/state-machine/model/vms/image-record.ts";
 import type { VmView } from "../../../transport/messages.generated.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 import { importedImages } from "../../../client/disks/imported-images.ts";

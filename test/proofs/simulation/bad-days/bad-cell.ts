@@ -1,23 +1,23 @@
 /** Plays one cell of the table of bad days, and checks that the command has not made the day worse. */
 
 import { UserError, withAdvice } from "../../../../src/base/errors.ts";
-import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
-import { placeBeside } from "../../../../src/machine/decisions/placement/placement.ts";
-import { isRefusal } from "../../../../src/machine/model/decision.ts";
-import { roundKey } from "../../../../src/machine/model/cluster/round-record.ts";
-import { containsData } from "../../../../src/machine/model/disks/volume-record.ts";
-import { copyInSync, listCopies } from "../../../../src/machine/state/query.ts";
-import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
-import { volumeAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
+import { isExpired } from "../../../../src/core/state-machine/decisions/failover/lease.ts";
+import { placeBeside } from "../../../../src/core/state-machine/decisions/placement/placement.ts";
+import { isRefusal } from "../../../../src/core/state-machine/model/decision.ts";
+import { roundKey } from "../../../../src/core/state-machine/model/cluster/round-record.ts";
+import { containsData } from "../../../../src/core/state-machine/model/disks/volume-record.ts";
+import { copyInSync, listCopies } from "../../../../src/core/state-machine/state/query.ts";
+import { oneTimeEnvelope } from "../../../../src/daemon/requests/one-time-envelope.ts";
+import { volumeAdvice } from "../../../../src/daemon/services/disks/volume-advice.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import { eachPause, type SimulationParts, type SimulationResult } from "../../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../../src/sim/world/operator.ts";
-import { verdictText } from "../../../../src/verify/report/report.ts";
+import { verdictText } from "../../../../src/checker/verify/report/report.ts";
 import { verifyResult } from "../valid-result.ts";
 import { context, type Row, rows } from "./bad-commands.ts";
 import { BadDay, type Fault, faults, type Part, parts, roles, uuid } from "./bad-day.ts";
 import { daemonOf, pass } from "./virtual-daemon.ts";
-import { textOf } from "../../../../src/machine/texts/wording.ts";
+import { textOf } from "../../../../src/core/state-machine/texts/wording.ts";
 
 export interface Cell {
   readonly command: string;

@@ -1,11 +1,13 @@
-/** The rows of the table of bad days: the commands that change members, shards, workers, copies or the place of a VM. */
+/**
+ * The rows of the table of bad days: the commands that change members, shards, workers, copies or the place of a VM.
+ */
 
-import { drainObstacles } from "../../../../src/machine/decisions/migrations/drain.ts";
-import { runningRound } from "../../../../src/machine/model/cluster/round-record.ts";
-import { listCopies, listVms, replicaOf, wantedVoters } from "../../../../src/machine/state/query.ts";
-import { addMember } from "../../../../src/node/membership/add-member.ts";
-import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
-import { isMember, isVoter, members } from "../../../../src/raft/configuration.ts";
+import { drainObstacles } from "../../../../src/core/state-machine/decisions/migrations/drain.ts";
+import { runningRound } from "../../../../src/core/state-machine/model/cluster/round-record.ts";
+import { listCopies, listVms, replicaOf, wantedVoters } from "../../../../src/core/state-machine/state/query.ts";
+import { addMember } from "../../../../src/daemon/membership/add-member.ts";
+import { oneTimeEnvelope } from "../../../../src/daemon/requests/one-time-envelope.ts";
+import { isMember, isVoter, members } from "../../../../src/core/raft/configuration.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import { leaderOf } from "../../../../src/sim/world/operator.ts";
 import {

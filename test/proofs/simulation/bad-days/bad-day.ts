@@ -1,13 +1,13 @@
 /** A cluster with one VM on a bad day: one node has failed. The columns of the table. */
 
-import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
-import type { Command } from "../../../../src/machine/model/commands.ts";
-import type { Name, VmRecord } from "../../../../src/machine/model/records.ts";
-import { replicaOf } from "../../../../src/machine/state/query.ts";
-import type { MachineState } from "../../../../src/machine/state/state.ts";
-import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
-import { type Configuration, isMember } from "../../../../src/raft/configuration.ts";
-import { configurationInForce } from "../../../../src/raft/state.ts";
+import { isExpired } from "../../../../src/core/state-machine/decisions/failover/lease.ts";
+import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
+import type { Name, VmRecord } from "../../../../src/core/state-machine/model/records.ts";
+import { replicaOf } from "../../../../src/core/state-machine/state/query.ts";
+import type { MachineState } from "../../../../src/core/state-machine/state/state.ts";
+import { oneTimeEnvelope } from "../../../../src/daemon/requests/one-time-envelope.ts";
+import { type Configuration, isMember } from "../../../../src/core/raft/configuration.ts";
+import { configurationInForce } from "../../../../src/core/raft/state.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../../src/sim/world/operator.ts";

@@ -1,8 +1,10 @@
-/** No command makes a bad day worse (rows M6, D2, D4). This plays a sample; `npm run simulate:bad-days` plays all cells. */
+/**
+ * No command makes a bad day worse (rows M6, D2, D4). This plays a sample; `npm run simulate:bad-days` plays all cells.
+ */
 
 import { expect, test } from "vitest";
-import { findCommand } from "../../../../src/program/program.ts";
-import { registry } from "../../../../src/program/registry.ts";
+import { findCommand } from "../../../../src/cli/program/program.ts";
+import { registry } from "../../../../src/cli/program/registry.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { cells, playCell, titleOf } from "./bad-cell.ts";
 import { rows } from "./bad-commands.ts";

@@ -1,8 +1,8 @@
 /** The rows of the table of bad days that change the members of shards (rows M6, D2, D4). */
 
 import { expect, test } from "vitest";
-import type { Command } from "../../../../src/machine/model/commands.ts";
-import { listShards } from "../../../../src/machine/state/shards.ts";
+import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
+import { listShards } from "../../../../src/core/state-machine/state/shards.ts";
 import { ShardCluster } from "../../../../src/sim/shards/shard-cluster.ts";
 import type { ShardNode } from "../../../../src/sim/shards/shard-node.ts";
 import { leaderOfGroup } from "../../../../src/sim/shards/shard-world.ts";

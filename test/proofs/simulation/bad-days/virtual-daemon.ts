@@ -4,18 +4,18 @@
  */
 
 import { UserError } from "../../../../src/base/errors.ts";
-import { MemberChanges } from "../../../../src/node/membership/member-changes.ts";
-import { VoterKeeping } from "../../../../src/node/membership/voter-keeping.ts";
-import { Requests } from "../../../../src/node/requests/requests.ts";
-import { clusterService } from "../../../../src/node/services/cluster/cluster-service.ts";
-import { maintenanceHandlers } from "../../../../src/node/services/workers/maintenance-service.ts";
-import { replicasOf } from "../../../../src/node/services/cluster/node-status.ts";
-import { groupStatus } from "../../../../src/node/services/views.ts";
-import { vmService } from "../../../../src/node/services/vms/vm-service.ts";
-import { workerService } from "../../../../src/node/services/workers/worker-service.ts";
-import { members } from "../../../../src/raft/configuration.ts";
-import { configurationInForce } from "../../../../src/raft/state.ts";
-import type { Attempt } from "../../../../src/shell/attempts.ts";
+import { MemberChanges } from "../../../../src/daemon/membership/member-changes.ts";
+import { VoterKeeping } from "../../../../src/daemon/membership/voter-keeping.ts";
+import { Requests } from "../../../../src/daemon/requests/requests.ts";
+import { clusterService } from "../../../../src/daemon/services/cluster/cluster-service.ts";
+import { maintenanceHandlers } from "../../../../src/daemon/services/workers/maintenance-service.ts";
+import { replicasOf } from "../../../../src/daemon/services/cluster/node-status.ts";
+import { groupStatus } from "../../../../src/daemon/services/views.ts";
+import { vmService } from "../../../../src/daemon/services/vms/vm-service.ts";
+import { workerService } from "../../../../src/daemon/services/workers/worker-service.ts";
+import { members } from "../../../../src/core/raft/configuration.ts";
+import { configurationInForce } from "../../../../src/core/raft/state.ts";
+import type { Attempt } from "../../../../src/core/loops/attempts.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import type { World } from "../../../../src/sim/world/world.ts";
 import { startRounds } from "./virtual-maintenance.ts";

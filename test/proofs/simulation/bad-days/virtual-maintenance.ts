@@ -1,7 +1,7 @@
 /** Rounds of maintenance on a simulated node. Its reboot is a power cut, so it must not cost the cluster its leader. */
 
-import { surveyMembers, type SurveyParts } from "../../../../src/node/services/cluster/member-survey.ts";
-import { RoundLoop } from "../../../../src/shell/round-loop.ts";
+import { surveyMembers, type SurveyParts } from "../../../../src/daemon/services/cluster/member-survey.ts";
+import { RoundLoop } from "../../../../src/core/loops/round-loop.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import { shellPorts } from "../../../../src/sim/node/shell-ports.ts";
 import { leaderOf } from "../../../../src/sim/world/operator.ts";

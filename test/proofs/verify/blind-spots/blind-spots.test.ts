@@ -5,7 +5,7 @@
 
 import { expect, test } from "vitest";
 import { readSchema } from "../../../../src/trace/schema-file.ts";
-import { ownSpecDirectory } from "../../../../src/verify/load-specification.ts";
+import { ownSpecDirectory } from "../../../../src/checker/verify/load-specification.ts";
 import { reasonFor } from "../harmless.ts";
 import { honestRuns } from "./honest-runs.ts";
 import { missingFields, type Schema } from "./schema-fields.ts";

@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { samplePath } from "../../../samples/sample-path.ts";
-import { type Files, filesOf } from "../../../unit/verify/run-files.ts";
+import { type Files, filesOf } from "../../../unit/checker/verify/run-files.ts";
 
 /** Of `test/samples/accepted`: the runs with what no story has. */
 const samples = ["every-node-restarted", "joint-change", "second-copy", "shards"];

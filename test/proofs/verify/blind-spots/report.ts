@@ -6,7 +6,7 @@
  */
 
 import { parseArgs } from "node:util";
-import { ownSpecDirectory } from "../../../../src/verify/load-specification.ts";
+import { ownSpecDirectory } from "../../../../src/checker/verify/load-specification.ts";
 import { reasonFor } from "../harmless.ts";
 import { honestRuns } from "./honest-runs.ts";
 import { search } from "./search.ts";

@@ -1,7 +1,7 @@
 /** Lists the events and the fields that the schema allows, and those that runs have. */
 
 import { readSchema } from "../../../../src/trace/schema-file.ts";
-import type { Files } from "../../../unit/verify/run-files.ts";
+import type { Files } from "../../../unit/checker/verify/run-files.ts";
 import { nameOf, locationsOf } from "./small-edits.ts";
 
 export interface Schema {

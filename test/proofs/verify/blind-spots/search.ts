@@ -4,9 +4,9 @@ import { Chance } from "../../../../src/sim/world/chance.ts";
 import type { TraceLine } from "../../../../src/trace/event.ts";
 import { lineProblem } from "../../../../src/trace/schema.ts";
 import { shardEvents } from "../../../../src/trace/lines/traced-shard.ts";
-import { verifyLines } from "../../../../src/verify/check.ts";
-import { Replay, type ReplayVerdict } from "../../../unit/verify/replay.ts";
-import { type Files, numbered } from "../../../unit/verify/run-files.ts";
+import { verifyLines } from "../../../../src/checker/verify/check.ts";
+import { Replay, type ReplayVerdict } from "../../../unit/checker/verify/replay.ts";
+import { type Files, numbered } from "../../../unit/checker/verify/run-files.ts";
 import { type Edit, editedFiles, nameOf, type Location, locationsOf, SmallEdits, valueAt } from "./small-edits.ts";
 
 export interface SearchOptions {

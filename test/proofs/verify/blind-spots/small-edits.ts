@@ -5,8 +5,8 @@
  */
 
 import { lineProblem } from "../../../../src/trace/schema.ts";
-import { type Line, otherValues } from "../../../unit/verify/line-change.ts";
-import type { Files } from "../../../unit/verify/run-files.ts";
+import { type Line, otherValues } from "../../../unit/checker/verify/line-change.ts";
+import type { Files } from "../../../unit/checker/verify/run-files.ts";
 
 type Key = string | number;
 

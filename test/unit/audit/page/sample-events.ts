@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ExportSummary } from "../../../../src/checks/audit-page/export-summary.ts";
-import type { LifeLimits } from "../../../../src/checks/audit-page/vm-lives.ts";
+import { ExportSummary } from "../../../../src/cli/checks/audit-page/export-summary.ts";
+import type { LifeLimits } from "../../../../src/cli/checks/audit-page/vm-lives.ts";
 import type { ExportEvent } from "../../../../src/audit/records.ts";
 import type { TraceLine } from "../../../../src/trace/event.ts";
 import { sampleHead, signedMs } from "../sample-export.ts";

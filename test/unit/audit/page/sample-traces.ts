@@ -4,9 +4,9 @@ import { join } from "node:path";
 import type { TraceLine } from "../../../../src/trace/event.ts";
 import { openRun } from "../../../../src/trace/reading/merge.ts";
 import { findRuns } from "../../../../src/trace/reading/trace-files.ts";
-import { verifyLines } from "../../../../src/verify/check.ts";
-import { writeCheckpoint } from "../../../../src/verify/checkpoints/checkpoint.ts";
-import { Continuation } from "../../../../src/verify/checkpoints/continuation.ts";
+import { verifyLines } from "../../../../src/checker/verify/check.ts";
+import { writeCheckpoint } from "../../../../src/checker/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../../src/checker/verify/checkpoints/continuation.ts";
 import { samplePath } from "../../../samples/sample-path.ts";
 
 /** Returns the merged lines of a sample run. */

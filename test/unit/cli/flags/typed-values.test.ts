@@ -2,11 +2,11 @@
 
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { parseTarget } from "../../../../src/forms/backup-flags.ts";
+import { parseTarget } from "../../../../src/client/settings/backup-flags.ts";
 import { parseDayTimes, parseKeep } from "../../../../src/client/backups/schedule-values.ts";
 import { formatPublishedPort, parsePublishedPort } from "../../../../src/client/values/published-port.ts";
 import { diskBounds, parseMebibytes, sizeNote } from "../../../../src/client/values/size.ts";
-import { zoneProblem } from "../../../../src/schedule/time-zone.ts";
+import { zoneProblem } from "../../../../src/core/retention/time-zone.ts";
 import { seed } from "../../../seeds.ts";
 
 const size = (text: string): number => parseMebibytes(text, diskBounds);

@@ -3,8 +3,8 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { bashWords } from "../../../../src/cli/terminal/bash-words.ts";
 import { complete, type CompletionParts, completionScripts } from "../../../../src/cli/terminal/completion.ts";
-import { completes } from "../../../../src/forms/completes.ts";
-import { registry } from "../../../../src/program/registry.ts";
+import { completes } from "../../../../src/client/settings/completes.ts";
+import { registry } from "../../../../src/cli/program/registry.ts";
 
 const asked: string[] = [];
 const parts: CompletionParts = {
@@ -70,7 +70,7 @@ describe("suggestions for the word at the cursor", () => {
 });
 
 test("every argument that names a VM, service, task, image, node, key or context is completed", async () => {
-  const { kindCompleted } = await import("../../../../src/forms/completes.ts");
+  const { kindCompleted } = await import("../../../../src/client/settings/completes.ts");
   const plain: string[] = [];
   for (const [id, load] of Object.entries(registry)) {
     const { args } = (await load()).default;
@@ -79,7 +79,8 @@ test("every argument that names a VM, service, task, image, node, key or context
         plain.push(`${id} ${name}`);
     }
   }
-  // New names, users, projects, targets, contexts, addresses and the disks of a VM are not completed, nor are lists of nodes with commas.
+  // New names, users, projects, targets, contexts, addresses and the disks of a VM are not completed, nor are lists of
+  // nodes with commas.
   expect(plain.sort()).toEqual([
     "cluster:token name",
     "login node",

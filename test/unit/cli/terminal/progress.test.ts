@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { parseImage } from "../../../../src/client/values/image-reference.ts";
-import { settingFlags } from "../../../../src/forms/setting-flags.ts";
+import { settingFlags } from "../../../../src/client/settings/setting-flags.ts";
 import { Progress } from "../../../../src/cli/terminal/progress.ts";
 import { shareDone } from "../../../../src/client/session/progress.ts";
 

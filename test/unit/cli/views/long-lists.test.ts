@@ -1,7 +1,7 @@
 /** Commands that read all VMs or all disks, when these do not fit into one message. */
 
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { volumePage } from "../../../../src/node/services/disks/volume-service.ts";
+import { volumePage } from "../../../../src/daemon/services/disks/volume-service.ts";
 import { insecure } from "../../../../src/transport/access/credentials.ts";
 import type { VmListRequest, VolumeListRequest } from "../../../../src/transport/messages.generated.ts";
 import { type RunningServer, createServer } from "../../../../src/transport/server.ts";

@@ -1,7 +1,7 @@
 /** The conditions under which `node stop --safely` refuses. */
 
 import { expect, test } from "vitest";
-import { stopRefusal } from "../../../../src/machine/model/cluster/stop-refusal.ts";
+import { stopRefusal } from "../../../../src/core/state-machine/model/cluster/stop-refusal.ts";
 import { checkGoals } from "../../../../src/client/cluster/cluster-wait.ts";
 import type { ReachedNode } from "../../../../src/client/cluster/node-survey.ts";
 import {

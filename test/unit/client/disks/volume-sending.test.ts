@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { withoutAddresses } from "../../../../src/client/disks/volume-sending.ts";
-import type { VmSpec } from "../../../../src/machine/model/records.ts";
+import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
 
 test("a VM without its addresses is on the same bridges", () => {
   const base = { name: "db", driver: "qemu", cpus: 1, memoryMib: 100, diskMib: 100, image: "default" };

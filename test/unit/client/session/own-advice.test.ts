@@ -3,14 +3,14 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { failureText } from "../../../../src/backup/program-output.ts";
+import { failureText } from "../../../../src/client/backup/program-output.ts";
 import { UserError } from "../../../../src/base/errors.ts";
 import { either, flag, sentences, withFlags, withHints } from "../../../../src/base/flagged-text.ts";
 import { failureOf } from "../../../../src/cli/session/failure.ts";
 import { namesOfFields, ownText, withOwnAdvice } from "../../../../src/client/session/own-advice.ts";
-import { phrase, phrasedError } from "../../../../src/machine/texts/wording.ts";
-import { ForeignNames } from "../../../../src/node/services/projects/foreign-names.ts";
-import { providerErrorOf } from "../../../../src/provider/provider.ts";
+import { phrase, phrasedError } from "../../../../src/core/state-machine/texts/wording.ts";
+import { ForeignNames } from "../../../../src/daemon/services/projects/foreign-names.ts";
+import { providerErrorOf } from "../../../../src/cli/provider/provider.ts";
 import { adviceAbout, connectClient } from "../../../../src/transport/client.ts";
 import { errorOf as errorOfPage } from "../../../../src/web/server/actions.ts";
 import { freeAddress } from "../../../system/free-port.ts";
@@ -101,9 +101,9 @@ test("a message of a former daemon keeps its facts and whole commands, and loses
 /** Only the command line shows the errors of these files. */
 const ofCommandLine = new RegExp(
   [
-    "^(apply|audit|checks|cli|commands|program|sim|tla|trace|verify)/",
-    "^node/host/(config|end-vms|identify|lease-times|offline)",
-    "^(machine/model/cluster/stop-refusal|transport/serving/pages|vm/qemu/pc-obstacles|web/server/web)\\.ts",
+    "^(audit|checker|cli(?!/provider)|client/apply|sim|trace)/",
+    "^daemon/host/(config|end-vms|identify|lease-times|offline)",
+    "^(core/state-machine/model/cluster/stop-refusal|transport/serving/pages|drivers/qemu/pc-obstacles|web/server/web)\\.ts",
   ].join("|"),
 );
 const literal = /("(?:[^"\\\n]|\\.)*"|`(?:[^`\\\n]|\\.)*`)/.source;

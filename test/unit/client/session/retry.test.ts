@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type RequestKind, withRetries } from "../../../../src/client/session/retry.ts";
 import { type ErrorCode, UserError } from "../../../../src/base/errors.ts";
-import { timeoutOf } from "../../../../src/node/services/service-parts.ts";
+import { timeoutOf } from "../../../../src/daemon/services/service-parts.ts";
 import { FakeClock } from "../fake-clock.ts";
 
 /** Fails with these codes in order, then succeeds. With `forever`, it repeats the last code. */

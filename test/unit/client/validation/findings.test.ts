@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
-import { traceFinding } from "../../../../src/checks/validation-traces.ts";
+import { traceFinding } from "../../../../src/cli/checks/validation-traces.ts";
 import { validationAnswer } from "../../../../src/cli/views/cluster/validation-view.ts";
 import { type ClockReading, clockResults } from "../../../../src/client/validation/clock-check.ts";
 import { fenceFinding } from "../../../../src/client/validation/fence-check.ts";
@@ -20,7 +20,7 @@ import {
   skipped,
   warning,
 } from "../../../../src/client/validation/results.ts";
-import type { Verdict } from "../../../../src/verify/verdict.ts";
+import type { Verdict } from "../../../../src/checker/verify/verdict.ts";
 
 test.each([
   ["TIMEOUT", "warning"],

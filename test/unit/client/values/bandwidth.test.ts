@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { parseTransferBandwidth } from "../../../../src/client/values/bandwidth.ts";
-import { checkedSettings } from "../../../../src/node/host/settings.ts";
+import { checkedSettings } from "../../../../src/daemon/host/settings.ts";
 
 const mib = 2 ** 20;
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { parsePeriod } from "../../../../src/client/values/period.ts";
-import { seededRandom } from "../../../../src/raft/random.ts";
+import { seededRandom } from "../../../../src/core/raft/random.ts";
 
 const nowMs = Date.parse("2026-10-05T12:00:00Z");
 

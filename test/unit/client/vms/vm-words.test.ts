@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { vmInspected, vmStatus } from "../../../../src/cli/views/vms/vm-view.ts";
-import { exitReasons } from "../../../../src/machine/model/records.ts";
-import { eventWordings } from "../../../../src/machine/texts/event-wording.ts";
+import { exitReasons } from "../../../../src/core/state-machine/model/records.ts";
+import { eventWordings } from "../../../../src/core/state-machine/texts/event-wording.ts";
 import { readVmInspectResponse, readVmResponse } from "../../../../src/transport/messages.generated.ts";
 import { decode } from "../../../../src/transport/wire.ts";
 import { eventRows } from "../../../../src/web/timeline/event-rows.ts";

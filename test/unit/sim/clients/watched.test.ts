@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { WatchCache } from "../../../../src/machine/state/watch-cache.ts";
+import { WatchCache } from "../../../../src/core/state-machine/state/watch-cache.ts";
 import { firstDifference } from "../../../../src/sim/clients/watched.ts";
 
 function history(floor: number, ...entries: readonly (readonly [number, string | null])[]): WatchCache {

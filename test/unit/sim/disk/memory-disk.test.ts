@@ -4,7 +4,7 @@ import { MemoryDisk } from "../../../../src/sim/disk/memory-disk.ts";
 import type { FoundOnDisk, WriteFate } from "../../../../src/sim/disk/node-disk.ts";
 import type { PlantedBug } from "../../../../src/sim/planted/planted-bug.ts";
 import { simulateWithSql } from "../../../../src/sim/sql-disks.ts";
-import type { GroupWrite } from "../../../../src/storage/storage.ts";
+import type { GroupWrite } from "../../../../src/log-store/storage.ts";
 
 const entry = (index: number) => makeEntry(index, 1, 0, "command", new TextEncoder().encode(`entry ${index}`));
 const write = (index: number): GroupWrite => ({

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, beforeEach, expect, test } from "vitest";
-import { PeriodFiles } from "../../../../src/checks/period-files.ts";
+import { PeriodFiles } from "../../../../src/cli/checks/period-files.ts";
 import { type StoredTrace, traceCopies } from "../../../../src/trace/archive/stored-file.ts";
 import { TraceStore } from "../../../../src/trace/archive/trace-store.ts";
 import { StoredFileSurvey } from "../../../../src/trace/archive/stored-file-survey.ts";

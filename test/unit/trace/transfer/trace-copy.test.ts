@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { seededRandom } from "../../../../src/raft/random.ts";
+import { seededRandom } from "../../../../src/core/raft/random.ts";
 import { PieceReader } from "../../../../src/trace/transfer/piece-reader.ts";
 import { lastRemoved, recordRemoval } from "../../../../src/trace/writing/removed-files.ts";
 import { TraceCopy } from "../../../../src/trace/transfer/trace-copy.ts";

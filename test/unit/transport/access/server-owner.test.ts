@@ -9,7 +9,7 @@ import { connectCommand } from "../../../../src/transport/admin-socket.ts";
 import { insecure, openSocket } from "../../../../src/transport/access/credentials.ts";
 import { checkServerOwner } from "../../../../src/transport/access/server-owner.ts";
 import { blixard } from "../../cli/captured.ts";
-import { startedDaemon } from "../../node/started-daemon.ts";
+import { startedDaemon } from "../../daemon/started-daemon.ts";
 import { handlersOf, startServer } from "../loopback.ts";
 
 const other = 65534;

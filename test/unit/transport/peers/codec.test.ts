@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { fc, test as property } from "@fast-check/vitest";
 import { makeEntry } from "../../../../src/base/entry.ts";
-import type { RaftMessage } from "../../../../src/raft/message.ts";
+import type { RaftMessage } from "../../../../src/core/raft/message.ts";
 import { EntryPacker, fromFrame, toFrame } from "../../../../src/transport/peers/codec.ts";
 import { type RaftFrame, readRaftFrame, writeRaftFrame } from "../../../../src/transport/messages.generated.ts";
 import { type Init, decode, encode } from "../../../../src/transport/wire.ts";

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { settingNames, vmSettings } from "../../../../src/machine/model/vms/vm-settings.ts";
+import { settingNames, vmSettings } from "../../../../src/core/state-machine/model/vms/vm-settings.ts";
 import { type Schema, readSchema } from "../../../../src/transport/generate-schema.ts";
 import { protoPath } from "../../../../src/transport/wire.ts";
 import { openApiOf } from "../../../../src/web/api/openapi.ts";

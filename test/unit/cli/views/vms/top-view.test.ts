@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Sample, top } from "../../../../../src/cli/views/vms/top-view.ts";
 import type { MachineUse, WorkerView } from "../../../../../src/transport/messages.generated.ts";
-import { parseStat } from "../../../../../src/node/services/monitoring/machine-use.ts";
+import { parseStat } from "../../../../../src/daemon/services/monitoring/machine-use.ts";
 
 const gib = 1024 ** 3;
 const idle: MachineUse = {

@@ -1,7 +1,7 @@
 /** What commands conclude from the reports about a shard, in states that real daemons reach rarely or slowly. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { stopRefusal } from "../../../../../src/machine/model/cluster/stop-refusal.ts";
+import { stopRefusal } from "../../../../../src/core/state-machine/model/cluster/stop-refusal.ts";
 import { writeChanges, writeEvents } from "../../../../../src/cli/views/follow-view.ts";
 import { shardHealth } from "../../../../../src/client/cluster/shard-health.ts";
 import { keyWarnings } from "../../../../../src/client/kv/size-warnings.ts";
@@ -11,7 +11,7 @@ import { redundancyWarnings } from "../../../../../src/client/cluster/redundancy
 import { exitRefusal } from "../../../../../src/client/cluster/shard-exit.ts";
 import { upgradeStatus } from "../../../../../src/cli/views/cluster/upgrade-view.ts";
 import { UserError } from "../../../../../src/base/errors.ts";
-import { textOf } from "../../../../../src/machine/texts/wording.ts";
+import { textOf } from "../../../../../src/core/state-machine/texts/wording.ts";
 import {
   type GroupStatus,
   readNodeStatusResponse,

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { readOperations } from "../../../../../src/cli/work/kv/kv-batch.ts";
-import { batchLimit } from "../../../../../src/machine/decisions/kv/tree.ts";
+import { batchLimit } from "../../../../../src/core/state-machine/decisions/kv/tree.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-batch-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));

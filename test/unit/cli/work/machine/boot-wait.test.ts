@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";
 import { exitOfService } from "../../../../../src/cli/terminal/service-manager.ts";
 import { awaitMachine, rethrowStartFailure } from "../../../../../src/cli/work/machine/boot-wait.ts";
-import { userNotes, writeNote } from "../../../../../src/system/node-note.ts";
+import { userNotes, writeNote } from "../../../../../src/base/os/node-note.ts";
 
 /** An address for documentation, which the test only tries to bind. */
 const absent = "203.0.113.77:7100";

@@ -5,7 +5,7 @@ import { Parser } from "@oclif/core";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 
 import { addressIn, withNodeFile } from "../../../../../src/cli/work/machine/node-file.ts";
-import NodeStart from "../../../../../src/commands/node/start.ts";
+import NodeStart from "../../../../../src/cli/commands/node/start.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-node-file-"));
 const path = join(scratch, "node.yaml");

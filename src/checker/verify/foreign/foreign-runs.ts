@@ -1,0 +1,148 @@
+/**
+ * Entry point for the traces of another system: `verify --spec FILE.tla`. The specification comes from the user, so its
+ * evaluation may not end. It runs in a thread that can be stopped.
+ */
+
+import { type ErrorCode, type ErrorDetails, UserError } from "../../../base/errors.ts";
+import type { VerifyProgress, VerifyResult } from "../check.ts";
+import { type ModelSource, readModel } from "../model-source.ts";
+import { startThread } from "../start-thread.ts";
+import { type RunVerdict, summed } from "../sum.ts";
+import type { Verdict } from "../verdict.ts";
+import { emptyTrace, type ForeignCheckOptions } from "./foreign-check.ts";
+import { type ForeignRun, foreignRuns } from "./run-files.ts";
+import { readsOwnTrace } from "./own-trace.ts";
+
+export interface ForeignOptions extends ForeignCheckOptions {
+  /** The `.tla` file. */
+  readonly spec: string;
+  readonly config?: string | undefined;
+  readonly paths: readonly string[];
+  readonly interpret?: boolean;
+  readonly keepGoing?: boolean;
+  readonly required?: readonly string[];
+}
+
+export interface ForeignListeners {
+  /** Stops the check. One that follows files first checks the lines that they have. */
+  readonly signal?: AbortSignal;
+  /** `waitingFor` is present when a check that follows files has no line to check. */
+  readonly onProgress?: (progress: VerifyProgress, waitingFor: readonly string[] | undefined) => void;
+  /** Receives the output of the specification. */
+  readonly print?: (text: string) => void;
+}
+
+export interface ForeignTask {
+  readonly source: ModelSource;
+  readonly runs: readonly ForeignRun[];
+  readonly isForTlc: boolean;
+  readonly options: ForeignOptions;
+  /** Its only element becomes 1 when files shall no longer be followed. */
+  readonly stop: Int32Array;
+}
+
+export type ForeignAnswer =
+  | { readonly kind: "progress"; readonly lines: number; readonly waitingFor?: readonly string[] }
+  | { readonly kind: "print"; readonly text: string }
+  | { readonly kind: "verdict"; readonly run: string; readonly verdict: Verdict }
+  | { readonly kind: "end" }
+  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorDetails }
+  | { readonly kind: "error"; readonly error: Error };
+
+/** The time that a stopped check gets for the last lines of followed files. */
+const lastLinesMs = 10_000;
+
+/** Throws only if no verdict is possible: a file is missing, or the specification or a name in a line is wrong. */
+export async function verifyForeignRuns(
+  options: ForeignOptions,
+  listeners: ForeignListeners = {},
+): Promise<VerifyResult> {
+  const startedMs = performance.now();
+  const source = readModel(options.spec, options.config);
+  const isForTlc = await readsOwnTrace(source, options.paths);
+  const found = runsOf(options, isForTlc);
+  const stop = new Int32Array(new SharedArrayBuffer(4));
+  const { runs, isComplete } = await checkInThread({ source, runs: found, isForTlc, options, stop }, listeners);
+  const verdict = summed(runs, (performance.now() - startedMs) / 1000);
+  const rest = found.slice(runs.length).map(({ root }) => root);
+  if (!isComplete) return { verdict, runs, unjudged: rest };
+  const isSplit = found.length > 1 && options.mergeBy === undefined && !isForTlc;
+  const next = "Each file was checked as a run of its own. If they belong to one run, give --merge-by.";
+  const advised = isSplit && verdict.kind === "rejected" && verdict.code === "TRACE_REFUSED";
+  return { verdict: advised ? { ...verdict, next } : verdict, runs, unchecked: rest };
+}
+
+function runsOf({ spec, paths, mergeBy, follow = false }: ForeignOptions, isForTlc: boolean): readonly ForeignRun[] {
+  if (isForTlc && (follow || mergeBy !== undefined))
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${spec} reads its trace by itself, so --follow and --merge-by cannot work`,
+      {
+        next: "Leave out the flag, or name the specification that this one extends.",
+      },
+    );
+  if (isForTlc && paths.length === 0) return [{ root: spec, files: [] }];
+  if (paths.length === 0)
+    throw new UserError("INVALID_ARGUMENT", `verify needs traces to check against ${spec}`, {
+      next: "Name files of JSON lines, or directories with them.",
+    });
+  const runs = foreignRuns(paths, mergeBy !== undefined || follow);
+  // Without a file, such a specification would read its default trace.
+  const empty = isForTlc ? runs.find(({ files }) => files.length === 0) : undefined;
+  if (empty !== undefined) throw emptyTrace(empty.root);
+  const rotated = isForTlc ? runs.find(({ isUnordered }) => isUnordered === true) : undefined;
+  if (rotated !== undefined)
+    throw new UserError("INVALID_ARGUMENT", `${rotated.root} was rotated, and ${spec} reads only one file`, {
+      next: `Join ${rotated.files.join(", ")} into one file, the oldest first.`,
+    });
+  if (!follow || runs.length === 1) return runs;
+  throw new UserError("INVALID_ARGUMENT", `--follow checks one run, and the paths have ${runs.length}`, {
+    next: "Name one file, or with --merge-by the files or the directory of one run.",
+  });
+}
+
+async function checkInThread(
+  task: ForeignTask,
+  { signal, onProgress, print }: ForeignListeners,
+): Promise<{ readonly runs: readonly RunVerdict[]; readonly isComplete: boolean }> {
+  const startedMs = performance.now();
+  const runs: RunVerdict[] = [];
+  const thread = startThread("foreign/foreign-thread", task);
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    const isComplete = await new Promise<boolean>((resolve, reject) => {
+      const stop = (): void => {
+        Atomics.store(task.stop, 0, 1);
+        Atomics.notify(task.stop, 0);
+        timer = setTimeout(() => resolve(false), task.options.follow === true ? lastLinesMs : 0).unref();
+      };
+      const receive = (answer: ForeignAnswer): void => {
+        switch (answer.kind) {
+          case "progress":
+            return onProgress?.(
+              { lines: answer.lines, seconds: (performance.now() - startedMs) / 1000 },
+              answer.waitingFor,
+            );
+          case "print":
+            return print?.(answer.text);
+          case "verdict":
+            return void runs.push({ run: answer.run, verdict: answer.verdict });
+          case "end":
+            return resolve(true);
+          case "user-error":
+            return reject(new UserError(answer.code, answer.message, answer.place));
+          case "error":
+            return reject(answer.error);
+        }
+      };
+      signal?.addEventListener("abort", stop, { once: true });
+      if (signal?.aborted === true) stop();
+      thread.on("message", receive).on("error", reject);
+      thread.on("exit", (code) => reject(new Error(`the thread that checks ended with ${code}`)));
+    });
+    return { runs: [...runs], isComplete };
+  } finally {
+    clearTimeout(timer);
+    await thread.terminate();
+  }
+}

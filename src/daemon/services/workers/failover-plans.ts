@@ -1,0 +1,36 @@
+/** The dry run of a failover, as an answer. */
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { planFailover, sliceCost, type Work } from "../../../core/state-machine/decisions/failover/failover-plan.ts";
+import type { NodeId } from "../../../core/state-machine/model/records.ts";
+import { isAlive, workerName } from "../../../core/state-machine/state/query.ts";
+import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import { type Configuration, hasQuorum } from "../../../core/raft/configuration.ts";
+import type { FailoverPlan } from "../../../transport/messages.generated.ts";
+import { movePlanView } from "./move-plans.ts";
+
+/** Between the slices, the daemon answers heartbeats and other calls (row U4). */
+export async function inSlices<Result>(work: Work<Result>): Promise<Result> {
+  for (let cost = 0; ;) {
+    const step = work.next();
+    if (step.done === true) return step.value;
+    cost += step.value;
+    if (cost < sliceCost) continue;
+    cost = 0;
+    await nextTurn();
+  }
+}
+
+export async function failoverPlanView(
+  machine: MachineState,
+  configuration: Configuration,
+  node: NodeId,
+): Promise<FailoverPlan> {
+  const outcomes = await inSlices(planFailover(machine, node));
+  return {
+    worker: workerName(machine, node),
+    moves: movePlanView(machine, outcomes),
+    losesQuorum: !hasQuorum(configuration, (id) => id !== node && isAlive(machine, id)),
+    secondCopies: [...machine.replicaHolders.values()].filter((holder) => holder === node).length,
+  };
+}

@@ -1,0 +1,56 @@
+/** Connects the gate (`drivers/volumes/disk-gate.ts`) to the log, the trace and the other workers. */
+
+import { briefMs } from "../../../base/time-limits.ts";
+import type { OwnFileFinding } from "../../../core/state-machine/model/disks/destruction.ts";
+import { hasVolume } from "../../../core/state-machine/model/disks/volume-record.ts";
+import { argumentTraceLevel, levelOf } from "../../../core/state-machine/model/level.ts";
+import { ownFileInLog, standingOf } from "../../../core/state-machine/state/disk-standing.ts";
+import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
+import { destroyedFileLine, destructionLine } from "../../../core/loops/destruction-line.ts";
+import type { TracedDiskStep } from "../../../trace/event.ts";
+import type { DiskRecords } from "../../../drivers/driver.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+import type { DiskChecks } from "./disk-checks.ts";
+
+type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "askOwner" | "requests">;
+
+export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks): DiskRecords {
+  const { self, machine, trace, group } = options;
+  const write = (line: TracedDiskStep | undefined): void => {
+    if (line === undefined) return;
+    trace.append(group, line);
+    trace.flush();
+  };
+  return {
+    async examineCopy({ isUrgent, confirmed }) {
+      if (!isUrgent) await options.requests.linearize(briefMs);
+      return disks.examineCopy(uuid, confirmed);
+    },
+    async keep() {
+      const vm = getVmByUuid(machine(), uuid);
+      if (vm !== undefined) await disks.keep(vm, "damaged");
+    },
+    standing: () => standingOf(machine(), uuid, self),
+    layout() {
+      const spec = getVmByUuid(machine(), uuid)?.spec;
+      return spec !== undefined && hasVolume(spec) ? spec : undefined;
+    },
+    askOwner: () => askOwner(options, uuid),
+    trace: (step, ground, stamps) => write(destructionLine(machine(), uuid, self, step, ground, stamps)),
+    traceCall: (step, file) => write(destroyedFileLine(machine(), uuid, self, step, file)),
+  };
+}
+
+async function askOwner(options: Options, uuid: string): Promise<OwnFileFinding | undefined> {
+  const vm = getVmByUuid(options.machine(), uuid);
+  if (vm === undefined) return undefined;
+  const known = ownFileInLog(options.machine(), vm);
+  if (known !== undefined) return { ownFile: known };
+  const { hasData, ownFile, ownStamp, isChecking } = await options.askOwner(vm);
+  const hasMoved = getVmByUuid(options.machine(), uuid)?.owner !== vm.owner;
+  if (hasData === undefined || isChecking === true || hasMoved) return undefined;
+  if (ownFile !== undefined) return { ownFile, stamp: ownStamp };
+  if (!hasData) return { ownFile: "damaged" };
+  // A worker that has not applied the copy's row yet says only whether the file exists.
+  return levelOf(options.machine()) < argumentTraceLevel ? { ownFile: "sound" } : undefined;
+}

@@ -1,9 +1,0 @@
-/** What the worker of a VM says about its jobs. */
-
-import type { MoveObstacle } from "../../machine/decisions/migrations/planned-move.ts";
-import type { JobStatus } from "../../shell/executor.ts";
-
-export interface JobsHere {
-  readonly jobs?: readonly JobStatus[];
-  readonly obstacle?: MoveObstacle;
-}

@@ -1,9 +1,0 @@
-/**
- * Sets SHELL and HOME if they are missing. oclif throws if it cannot find either, already while its modules are loaded.
- * So this module is imported first.
- */
-
-import { findHomeDirectory, noHome } from "../system/user-account.ts";
-
-process.env["SHELL"] ??= "/bin/sh";
-if (findHomeDirectory() === undefined) process.env["HOME"] = noHome;

@@ -1,0 +1,41 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test, vi } from "vitest";
+
+import type { ImageRecord } from "../../../../src/core/state-machine/model/vms/image-record.ts";
+import { emptyState } from "../../../../src/core/state-machine/state/state.ts";
+import { LocalImages, type LocalImageOptions } from "../../../../src/daemon/worker/local-images.ts";
+import { ImageStore } from "../../../../src/drivers/images/image-store.ts";
+
+const scratch = mkdtempSync(join(tmpdir(), "blixard-local-images-"));
+afterAll(() => rmSync(scratch, { recursive: true }));
+
+const image = {
+  name: "debian",
+  digest: "1".repeat(64),
+  manifest: { disk: { sha256: "2".repeat(64), bytes: 4_000 }, boot: { firmware: "bios", machine: "pc-q35-7.2" } },
+  holders: ["n2"],
+  createdIndex: 1,
+} as unknown as ImageRecord;
+
+test("the disk of an image is fetched only for a VM without a disk", async () => {
+  const dialNode = vi.fn<LocalImageOptions["dialNode"]>(() => null);
+  const execute = vi.fn<() => Promise<never>>(() => Promise.reject(new Error("not the leader")));
+  const options = {
+    self: "n1",
+    machine: emptyState,
+    store: new ImageStore(scratch),
+    dialNode,
+    requests: { execute },
+    log: { warn: vi.fn<() => void>() },
+  };
+  const images = new LocalImages(options as unknown as LocalImageOptions);
+  const ensuring = { signal: new AbortController().signal, thorough: false, onProgress: () => undefined };
+  await images.ensure(image, { ...ensuring, needsDisk: false });
+  expect(dialNode).not.toHaveBeenCalled();
+  // This node does not become a holder of an image that it does not have.
+  expect(execute).not.toHaveBeenCalled();
+  await expect(images.ensure(image, ensuring)).rejects.toThrow(/the disk of the image debian .* is absent/);
+  expect(dialNode).toHaveBeenCalled();
+});
