@@ -23,9 +23,7 @@ import type { Freeze } from "./guests/freeze-result.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../core/state-machine/model/disks/volume-record.ts";
 import type { Permit } from "./permits/destructive-calls.ts";
-import type { Stamp } from "../core/state-machine/model/disks/stamp-record.ts";
 import type {
-  CopyFinding,
   Destruction,
   FileKind,
   FoundStamps,
@@ -48,12 +46,6 @@ export interface DiskPermit extends Permit {
   readonly dir: RunDir;
 }
 
-export interface ExaminedCopy {
-  readonly finding: CopyFinding;
-  /** For the trace of the owner. Null if there is no intact file with a recorded stamp. */
-  readonly found: { readonly stamp?: Stamp | undefined; readonly isKept: boolean } | null;
-}
-
 /** What the gate (`volumes/disk-gate.ts`) and the layout note need from the cluster, for the files of one VM. */
 export interface DiskRecords {
   standing(): Standing;
@@ -61,8 +53,6 @@ export interface DiskRecords {
   layout(): Volume | undefined;
   /** Asks the owner of the VM about its own file. Returns undefined if there is no answer. */
   askOwner(): Promise<OwnFileFinding | undefined>;
-  /** Makes the file a snapshot if it may have data that the source of a fill lacks. */
-  examineCopy(how: { readonly isUrgent: boolean; readonly confirmed?: Stamp | undefined }): Promise<ExaminedCopy>;
   /** Makes the file a snapshot. */
   keep(): Promise<void>;
   /** Returns when the line is written. */

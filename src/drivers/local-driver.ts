@@ -47,7 +47,7 @@ import { volumeOf } from "./volumes/volume-choice.ts";
 import type { VolumeStore } from "./volumes/volume-store.ts";
 import { withOrdinaryOomScore } from "../base/os/oom-score.ts";
 import { grant } from "./confinement/confined-directory.ts";
-import { admit } from "./volumes/disk-gate.ts";
+import { permitDestruction } from "./volumes/disk-gate.ts";
 
 /**
  * Creates a driver that runs each VM as a process in its own session. `mechanism` contains the differences between
@@ -212,7 +212,7 @@ class LocalDriver implements VmDriver {
     this.#vms.get(uuid)?.close();
     this.#vms.delete(uuid);
     await this.#mechanism.release?.(dir);
-    await deleteRunDirectory(await admit(dir, { kind: "delete" }));
+    await deleteRunDirectory(await permitDestruction(dir, { kind: "delete" }));
   }
 
   /**

@@ -35,7 +35,7 @@ import { presentBoot } from "../../src/drivers/present-boot.ts";
 import { endLink } from "../../src/drivers/qemu/replicas/link-end.ts";
 import { processState } from "../../src/drivers/vm-process.ts";
 import { writeJson } from "../../src/drivers/run-directory.ts";
-import { withRecords } from "../conformance/vm/disk-records.ts";
+import { permitFor, withRecords } from "../conformance/vm/disk-records.ts";
 
 const mib = 2 ** 20;
 const bytes = 32 * mib;
@@ -105,7 +105,8 @@ async function pair(other?: "owner" | "copy") {
     let sent = 0;
     const apply = async (sentBytes: number) => {
       await beforeApply();
-      await server.applyPatch(endpoint.link, base, (sent = sentBytes));
+      await using received = await server.endRound(endpoint.link);
+      await received.apply(await permitFor({ path: keeper }, "fill"), base, (sent = sentBytes));
       if (!isLast) return target;
       name = randomUUID();
       return { ...target, link: name, ...(await server.openPatched({ ...endpoint, link: name })) };
@@ -166,7 +167,7 @@ async function pair(other?: "owner" | "copy") {
       });
       let sent = 0;
       await link.attach({ ...endpoint, ...target, ...paced, since: 7 }, ({ total }) => (sent = total / mib));
-      await server.complete(name, target.base);
+      await server.complete(await permitFor({ path: keeper }, "fill"), name, target.base);
       expect(readFileSync(copy).equals(readFileSync(volume)), "the copy equals the volume").toBe(true);
       return target.base === "" ? "all" : sent;
     },

@@ -50,7 +50,7 @@ export interface FoundCopy {
   readonly isKept: boolean;
 }
 
-interface StampFinding {
+export interface StampFinding {
   readonly finding: CopyFinding;
   /** Null if there is no intact file with a recorded stamp. */
   readonly found: FoundCopy | null;

@@ -23,7 +23,7 @@ import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../
 import { snapshotFolderName, stampFile, unusedPath, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
 import { changeFile, forDraft, removeTree, removeTemporary } from "../permits/destructive-calls.ts";
-import { admit } from "../volumes/disk-gate.ts";
+import { permitDestruction } from "../volumes/disk-gate.ts";
 import { layoutFile } from "../volumes/layout-file.ts";
 
 const markerFile = "relocating";
@@ -79,13 +79,13 @@ export async function endRelocation(dir: RunDir): Promise<void> {
     if (target === present) await removeTemporary(join(dir.path, name));
     else if (target !== null) {
       await dir.pools?.confirm(dirname(target));
-      await deleteLinked(await admit(dir, { kind: "leave-pool", link: name }), dir, name);
+      await deleteLinked(await permitDestruction(dir, { kind: "leave-pool", link: name }), dir, name);
     }
   }
   const names = present === null ? [] : await readdir(dir.path);
   const own = names.filter((name) => name.startsWith(volumeFile) || name === snapshotFolderName);
   if (own.length > 0) {
-    const permit = await admit(dir, { kind: "leave-pool" });
+    const permit = await permitDestruction(dir, { kind: "leave-pool" });
     for (const name of own) await removeTree(permit, join(dir.path, name));
   }
   await syncDirectory(dir.path);

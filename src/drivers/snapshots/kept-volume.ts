@@ -17,7 +17,7 @@ import { whileWhole, completePatch } from "../replicas/volume-patch.ts";
 import { copyForVolume, describeSnapshot, listSnapshots, deleteSnapshot } from "./volume-snapshots.ts";
 import { freeAt, sparedBytes } from "../volumes/volume-transfer.ts";
 import { canBeKept, nameAsSnapshot, otherNamesOfVolume, snapshotFolder } from "../volumes/volume-names.ts";
-import { admit } from "../volumes/disk-gate.ts";
+import { permitDestruction } from "../volumes/disk-gate.ts";
 import { readContent } from "../volumes/layout-file.ts";
 import { withinBytes } from "./view-reading.ts";
 
@@ -58,7 +58,7 @@ export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: numbe
   const names = await otherNamesOfVolume(dir);
   if (file === undefined || !names.every((name) => name.startsWith(prefix))) return null;
   if ((await freeAt(volumeDirectory(dir))) + file.blocks * 512 < usedBytes + sparedBytes) return null;
-  const permit = await admit(dir, { kind: "give-up" });
+  const permit = await permitDestruction(dir, { kind: "give-up" });
   // The copy goes last, so that another call completes the work of an interrupted one.
   for (const name of names) await deleteSnapshot(dir, name, false);
   await removeVolume(permit);
@@ -73,5 +73,5 @@ export async function separateVolume(dir: RunDir, mostBytes = Infinity): Promise
   if ((await otherNamesOfVolume(dir)).length === 0) return;
   const source = withinBytes(await openOfflineView(volumePath(dir), () => false), mostBytes);
   const copy = await copyForVolume(dir, source, { onBytes: () => undefined }).finally(() => source.release());
-  await installVolume(await admit(dir, { kind: "replace" }), copy);
+  await installVolume(await permitDestruction(dir, { kind: "replace" }), copy);
 }

@@ -50,7 +50,7 @@ import {
   removeFile,
   renameToFreeName,
 } from "../permits/destructive-calls.ts";
-import { admit } from "../volumes/disk-gate.ts";
+import { permitDestruction } from "../volumes/disk-gate.ts";
 import { readContent } from "../volumes/layout-file.ts";
 
 /** Begins the names of the snapshots that have the content from before a replacement. */
@@ -217,7 +217,7 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
       await nameAsSnapshot(dir, former);
       await syncDirectory(snapshotFolder(dir));
     }
-    await installVolume(await admit(dir, { kind: "replace" }), copy);
+    await installVolume(await permitDestruction(dir, { kind: "replace" }), copy);
   } catch (error) {
     await undoReplacement(dir);
     throw error;
@@ -250,7 +250,10 @@ export async function removeSnapshot(dir: RunDir, name: string, createdMs?: numb
 
 /** Without a request, the gate lets only a second name of the volume go. */
 export async function deleteSnapshot(dir: RunDir, name: string, isRequested: boolean): Promise<void> {
-  await removeFile(await admit(dir, { kind: "delete-snapshot", name, isRequested }), snapshotPath(dir, name));
+  await removeFile(
+    await permitDestruction(dir, { kind: "delete-snapshot", name, isRequested }),
+    snapshotPath(dir, name),
+  );
   await removeTemporary(descriptionPath(dir, name));
   await syncDirectory(snapshotFolder(dir));
 }

@@ -4,8 +4,9 @@
  *     examine the files ─► decide (`destruction.ts`) ─► write the trace line ─► give the permit
  *                             └─► keep the file as a snapshot, or refuse
  *
- * A caller says only what it wants to do. The gate finds all facts itself, and follows links as a write would. The
- * calls that destroy need its permit (`destructive-calls.ts`), so no caller can forget the check or the line. Only the
+ * A caller says what it wants to do. The gate examines the files itself, and follows links as a write would. For a
+ * fill, the caller also brings its finding about the stamp, which counts only while the file is unchanged. The calls
+ * that destroy need its permit (`destructive-calls.ts`), so no caller can forget the check or the line. Only the
  * writes of a running guest, and drafts that never were a copy, bypass the gate. The line precedes the step, so a crash
  * may leave a line without its step, but no step without a line.
  */
@@ -30,7 +31,7 @@ import {
 import { isBefore, type Stamp } from "../../core/state-machine/model/disks/stamp-record.ts";
 import { relocationsOf, type Volume } from "../../core/state-machine/model/disks/volume-layout.ts";
 import { obstacleTexts } from "../../core/state-machine/texts/layout-wording.ts";
-import type { DiskPermit, DiskRecords, ExaminedCopy, RunDir } from "../driver.ts";
+import type { DiskPermit, DiskRecords, RunDir } from "../driver.ts";
 import type { Call } from "../permits/destructive-calls.ts";
 import { type ExaminedFile, examineFile, mayHaveData } from "../permits/examined-file.ts";
 import { forgetClosings } from "../replicas/file-users.ts";
@@ -39,10 +40,15 @@ import { checkRequestedLayout } from "./layout-file.ts";
 import { confirmPool, linkTarget, snapshotFolderName, volumeDirectory, volumeFile } from "./volume-directory.ts";
 import { otherNamesOfVolume, snapshotNames, snapshotPath } from "./volume-names.ts";
 
+/** What the worker has found out about a copy, and the file as it was before that. */
+export interface CopyExamination {
+  readonly finding: CopyFinding;
+  readonly file: ExaminedFile;
+}
+
 /** What a caller wants to do. `Destruction` explains each kind. */
 export type DiskStep =
-  /** `isUrgent`: a guest is paused until the step has ended, so the gate does not wait for the leader. */
-  | { readonly kind: "fill"; readonly isUrgent?: boolean }
+  | { readonly kind: "fill"; readonly examination: CopyExamination | undefined }
   | { readonly kind: "replace" | "delete" | "withdraw" | "give-up" | "store-tpm" }
   | { readonly kind: "delete-snapshot"; readonly name: string; readonly isRequested: boolean }
   /** `link` leads to the side that is deleted. Without it, that side is the run directory. */
@@ -58,7 +64,7 @@ interface Examination extends Omit<DestructionFacts, "standing"> {
 }
 
 /** Throws if the step must not take place. The caller holds no lock of a file that is filled or replaced. */
-export async function admit(dir: RunDir, wanted: DiskStep): Promise<DiskPermit> {
+export async function permitDestruction(dir: RunDir, wanted: DiskStep): Promise<DiskPermit> {
   const records = dir.records?.();
   for (let hasKept = false; ; hasKept = true) {
     const { step, path, file, stamps, ...found } = await examine(dir, records, wanted);
@@ -66,7 +72,8 @@ export async function admit(dir: RunDir, wanted: DiskStep): Promise<DiskPermit> 
     const ruling = decideDestruction(step, { ...found, standing: records?.standing() ?? "unrecorded" });
     if (ruling.kind === "refuse") throw refusal(dir, ruling.obstacle);
     if (ruling.kind === "keep") {
-      if (hasKept) throw refusal(dir, "not-kept");
+      // The examination before a fill has tried that already.
+      if (hasKept || step.kind === "fill") throw refusal(dir, "not-kept");
       await records?.keep();
       continue;
     }
@@ -91,16 +98,10 @@ function callTracer(records: DiskRecords, step: Destruction["kind"]): (file: Fil
   };
 }
 
-/**
- * Examines a copy as `admit` will, before a resync sends anything. What the resync may reuse depends on the result.
- * `confirmed` is the latest stamp that the copy has confirmed to the owner.
- */
-export async function announceFill(dir: RunDir, confirmed?: Stamp): Promise<ExaminedCopy["found"]> {
-  const file = await examineFile(join(volumeDirectory(dir), volumeFile));
-  if (file.kind === "unknown") throw refusal(dir, "not-understood");
-  const records = dir.records?.();
-  if (records === undefined) throw refusal(dir, "untraced");
-  return (await records.examineCopy({ isUrgent: true, confirmed })).found;
+/** Returns whether the finding is about the file as it is now. */
+export function isCurrent({ finding, file }: CopyExamination, now: ExaminedFile): boolean {
+  // Each attempt to complete a damaged patch writes the file.
+  return finding === "remnant" ? file.identity === now.identity : file.version === now.version;
 }
 
 /** Returns whether the directory has a volume or a snapshot. Throws if its pool is unavailable. */
@@ -130,8 +131,12 @@ function callsOf(step: Destruction["kind"], ground: Ground): readonly Call[] {
 
 async function examine(dir: RunDir, records: DiskRecords | undefined, step: DiskStep): Promise<Examination> {
   switch (step.kind) {
-    case "fill":
-      return examineCopy(dir, records, step.isUrgent === true);
+    case "fill": {
+      const { examination } = step;
+      const found = await examineVolume(dir);
+      const finding = examination && isCurrent(examination, found.file) ? examination.finding : undefined;
+      return { step: { kind: "fill", finding }, ...found };
+    }
     case "replace":
     case "give-up":
     case "store-tpm":
@@ -165,21 +170,6 @@ async function examineVolume(dir: RunDir): Promise<Omit<Examination, "step"> & {
   const file = await examineFile(path);
   const isKept = (await otherNamesOfVolume(dir)).length > 0;
   return { path, file, hasData: mayHaveData(file), isKept, isUnknown: file.kind === "unknown" };
-}
-
-/** A finding counts only if the file has stayed the same meanwhile. The first attempt may itself complete a patch. */
-async function examineCopy(dir: RunDir, records: DiskRecords | undefined, isUrgent: boolean): Promise<Examination> {
-  let found = await examineVolume(dir);
-  let finding: CopyFinding | undefined;
-  for (let attempt = 0; attempt < 2 && finding === undefined && found.hasData && !found.isUnknown; attempt += 1) {
-    const before = found.file;
-    const examined = await records?.examineCopy({ isUrgent });
-    found = await examineVolume(dir);
-    // Each attempt to complete a damaged patch writes the file.
-    const field = examined?.finding === "remnant" ? "identity" : "version";
-    if (found.file[field] === before[field]) finding = examined?.finding;
-  }
-  return { step: { kind: "fill", finding }, ...found };
 }
 
 /** For a copy, it first asks the owner of the VM. */

@@ -61,7 +61,7 @@ import {
   punchRanges,
   removeTree,
 } from "../permits/destructive-calls.ts";
-import { admit } from "./disk-gate.ts";
+import { permitDestruction } from "./disk-gate.ts";
 import { freeUnusedRanges } from "./volume-arrangement.ts";
 import { withFile } from "../../base/os/open-file.ts";
 
@@ -106,7 +106,7 @@ export class FileVolume implements VolumeStore {
 
   /** Only the state of a TPM is written in this way. */
   async write(position: number, data: Uint8Array): Promise<void> {
-    const permit = await admit(this.#dir, { kind: "store-tpm" });
+    const permit = await permitDestruction(this.#dir, { kind: "store-tpm" });
     await changeFile(permit, volumePath(this.#dir), "r+", async (file) => {
       await fileDevice(file).write(data, position);
       await file.datasync();
@@ -125,7 +125,7 @@ export class FileVolume implements VolumeStore {
   async remove(): Promise<void> {
     const dir = this.#dir;
     if (!(await runDirectoryExists(dir))) return;
-    const permit = await admit(dir, { kind: "delete" });
+    const permit = await permitDestruction(dir, { kind: "delete" });
     // The marker and the bitmaps identify the volume by its inode number, which a later file may reuse.
     await removeEqualMarker(dir);
     await dropRestingBitmaps(dir);
@@ -229,7 +229,7 @@ export class FileVolume implements VolumeStore {
       const copy = await copyForVolume(dir, view, copying);
       await completeCopy(copy, async () =>
         snapshot === null
-          ? installVolume(await admit(dir, { kind: "replace" }), copy)
+          ? installVolume(await permitDestruction(dir, { kind: "replace" }), copy)
           : installSnapshot(dir, copy, snapshot),
       );
     });

@@ -35,7 +35,7 @@ import { deleteRunDirectory, volumePath } from "../run-directory.ts";
 import { noteSize } from "./volume-integrity.ts";
 import { deleteLinked, makeVolumeDirectory, poolOf, volumeDirectory } from "./volume-directory.ts";
 import { forDraft, openToChange, removeTree, renameToFreeName } from "../permits/destructive-calls.ts";
-import { admit } from "./disk-gate.ts";
+import { permitDestruction } from "./disk-gate.ts";
 
 const ending = ".incoming";
 const otherWorker = "name another worker with --node";
@@ -162,7 +162,7 @@ export class IncomingVolume {
   /** Deletes the complete volume, because its VM was not created. */
   async withdraw(): Promise<void> {
     this.#completion = null;
-    await deleteRunDirectory(await admit(this.#dir, { kind: "withdraw" }));
+    await deleteRunDirectory(await permitDestruction(this.#dir, { kind: "withdraw" }));
   }
 
   /** Deletes what has arrived, unless it is complete. */

@@ -7,7 +7,7 @@ import { gapsOf, type Range, relocationsOf, type Volume } from "../../core/state
 import type { PcSettings } from "../../core/state-machine/model/vms/pc-settings.ts";
 import type { RunDir } from "../driver.ts";
 import { changeFile, punchRanges } from "../permits/destructive-calls.ts";
-import { admit, refusal } from "./disk-gate.ts";
+import { permitDestruction, refusal } from "./disk-gate.ts";
 import { volumePath } from "../run-directory.ts";
 import { type BlockDevice, fileDevice } from "./block-device.ts";
 import { allowSize, checkRequestedLayout, latestLayout } from "./layout-file.ts";
@@ -18,7 +18,7 @@ const mebibyte = 2 ** 20;
 
 /** Creates the file unless it exists, relocates and enlarges its disks, and syncs it. No process may use it. */
 export async function arrangeVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
-  const permit = await admit(dir, { kind: "relocate", layout: volume });
+  const permit = await permitDestruction(dir, { kind: "relocate", layout: volume });
   const { note, bytes } = await checkRequestedLayout(dir, volume);
   await changeFile(permit, volumePath(dir), constants.O_RDWR | constants.O_CREAT, async (file) => {
     await fitVolume(notingDevice(dir, fileDevice(file), volume, Math.min(bytes, note.mostBytes)), volume);
@@ -68,7 +68,7 @@ export async function freeUnusedRanges(
   const { bytes } = await checkRequestedLayout(dir, volume);
   const gaps = await choose(gapsOf(volume, bytes / mebibyte));
   if (gaps.length === 0) return true;
-  const permit = await admit(dir, { kind: "free", layout: volume });
+  const permit = await permitDestruction(dir, { kind: "free", layout: volume });
   await beforeChange();
   return punchRanges(permit, volumePath(dir), gaps);
 }

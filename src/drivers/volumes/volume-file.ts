@@ -13,14 +13,13 @@ import { syncDirectory } from "../../base/os/own-directory.ts";
 import type { PcSettings } from "../../core/state-machine/model/vms/pc-settings.ts";
 import type { VmSpec } from "../../core/state-machine/model/records.ts";
 import type { Volume } from "../../core/state-machine/model/disks/volume-layout.ts";
-import type { RunDir } from "../driver.ts";
+import type { DiskPermit, RunDir } from "../driver.ts";
 import { isRunFile, readIdentity, volumeFile, volumePath } from "../run-directory.ts";
 import { rangesWithData } from "./volume-fitting.ts";
 import { noteSize, installVolume, requireIntactVolume } from "./volume-integrity.ts";
 import { confirmPool, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 import { removeTemporary, changeFile, forTemporary } from "../permits/destructive-calls.ts";
 import { noteGuest } from "../replicas/file-users.ts";
-import { admit } from "./disk-gate.ts";
 import { arrangeVolume, freeUnusedRanges } from "./volume-arrangement.ts";
 
 /** A copy that is not complete. No VM starts from it. */
@@ -87,9 +86,9 @@ export async function syncArrivingVolume(dir: RunDir): Promise<number> {
 }
 
 /** Installs the received volume, and replaces any older copy. The process of the VM keeps the file open. */
-export async function installArrivedVolume(dir: RunDir): Promise<void> {
-  await installVolume(await admit(dir, { kind: "fill", isUrgent: true }), arrivingPath(dir));
-  await noteGuest(dir, true);
+export async function installArrivedVolume(permit: DiskPermit): Promise<void> {
+  await installVolume(permit, arrivingPath(permit.dir));
+  await noteGuest(permit.dir, true);
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {

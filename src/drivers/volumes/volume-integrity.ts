@@ -30,7 +30,7 @@ import {
   renameOver,
   requireUnchanged,
 } from "../permits/destructive-calls.ts";
-import { admit } from "./disk-gate.ts";
+import { permitDestruction } from "./disk-gate.ts";
 import { keepingLayout, removeLayoutNote } from "./layout-file.ts";
 
 const recordFile = "disk.json";
@@ -149,7 +149,9 @@ export async function acceptVolume(dir: RunDir): Promise<void> {
   const path = volumePath(dir);
   const create = (): Promise<number> => createUnlessPresent(path);
   const isHalfPatched = await hasMarkedPatch(path);
-  const bytes = await (isHalfPatched ? replacingVolume(await admit(dir, { kind: "replace" }), create) : create());
+  const bytes = await (isHalfPatched
+    ? replacingVolume(await permitDestruction(dir, { kind: "replace" }), create)
+    : create());
   await writeJson(dir, recordFile, { bytes }, "durable");
 }
 

@@ -1,8 +1,9 @@
 /** What a cluster would say about the files of a VM, for tests that have none. */
 
 import type { RunDirectories } from "../../../src/daemon/host/run-directories.ts";
+import { permitFill } from "../../../src/daemon/worker/disks/fill-permit.ts";
 import type { DiskRecords, RunDir } from "../../../src/drivers/driver.ts";
-import { admit } from "../../../src/drivers/volumes/disk-gate.ts";
+import { permitDestruction } from "../../../src/drivers/volumes/disk-gate.ts";
 
 /** By default the VM is deleted, so the gate lets its files go. */
 export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunDir {
@@ -10,7 +11,6 @@ export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunD
     standing: () => "discarded",
     layout: () => undefined,
     askOwner: async () => undefined,
-    examineCopy: async () => ({ finding: "older", found: null }),
     keep: async () => {},
     trace: () => {},
     traceCall: () => {},
@@ -26,5 +26,7 @@ export function allWithRecords(runs: RunDirectories): RunDirectories {
 
 /** Returns a permit of the gate for files that the cluster has released. */
 export async function permitFor(dir: RunDir, kind: "fill" | "delete") {
-  return admit(withRecords(dir), { kind });
+  return kind === "fill"
+    ? permitFill(withRecords(dir), async () => "older")
+    : permitDestruction(withRecords(dir), { kind });
 }

@@ -47,7 +47,9 @@ import { isMismatch } from "../../../core/state-machine/model/disks/stamp-note.t
 import { mismatchDamage } from "../../../core/state-machine/texts/stamp-wording.ts";
 import { unlessStalled, volumeDirectory } from "../../../drivers/volumes/volume-directory.ts";
 import { isFileError } from "../../../drivers/volumes/volume-transfer.ts";
-import type { ExaminedCopy } from "../../../drivers/driver.ts";
+import type { DiskPermit } from "../../../drivers/driver.ts";
+import type { FoundCopy, StampFinding } from "../../../core/loops/copy-stamps.ts";
+import { permitFill, requireUnderstood } from "./fill-permit.ts";
 import { passedOverAt } from "../../../core/state-machine/decisions/disks/data-loss.ts";
 import { closeAfterCrash, readNoteIn } from "../../../drivers/replicas/stamp-file.ts";
 import { containsData } from "../../../core/state-machine/model/disks/volume-record.ts";
@@ -147,10 +149,25 @@ export class DiskChecks {
   }
 
   /**
-   * Examines a file that a resync or a move would overwrite, for the gate. Makes it a snapshot if it may have data that
-   * the source lacks. `confirmed` is the latest stamp that it has confirmed to the owner.
+   * Examines a copy before a resync sends anything. What the resync may reuse depends on the result. `confirmed` is the
+   * latest stamp that the copy has confirmed to the owner.
    */
-  async examineCopy(uuid: string, confirmed?: Stamp): Promise<ExaminedCopy> {
+  async announceFill(uuid: string, confirmed?: Stamp): Promise<FoundCopy | null> {
+    await requireUnderstood(this.#options.runs.of(uuid));
+    return (await this.#examineCopy(uuid, confirmed)).found;
+  }
+
+  /** Returns the permit to overwrite the file here. `isUrgent`: a guest is paused, so the leader is not asked. */
+  permitFill(uuid: string, { isUrgent }: { readonly isUrgent: boolean }): Promise<DiskPermit> {
+    const { runs, requests } = this.#options;
+    return permitFill(runs.of(uuid), async () => {
+      if (!isUrgent) await requests.linearize(briefMs);
+      return (await this.#examineCopy(uuid)).finding;
+    });
+  }
+
+  /** Makes the file a snapshot if it may have data that the source of a resync or a migration lacks. */
+  async #examineCopy(uuid: string, confirmed?: Stamp): Promise<StampFinding> {
     const isPassedOver = await this.#keepPassedOver(uuid);
     const isStranger = await this.#keepStranger(uuid);
     const { finding, found } = await promiseOf(this.stamps.copies.beforeFill(uuid, confirmed));

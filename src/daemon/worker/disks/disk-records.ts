@@ -1,6 +1,5 @@
 /** Connects the gate (`drivers/volumes/disk-gate.ts`) to the log, the trace and the other workers. */
 
-import { briefMs } from "../../../base/time-limits.ts";
 import type { OwnFileFinding } from "../../../core/state-machine/model/disks/destruction.ts";
 import { hasVolume } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { argumentTraceLevel, levelOf } from "../../../core/state-machine/model/level.ts";
@@ -12,7 +11,7 @@ import type { DiskRecords } from "../../../drivers/driver.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { DiskChecks } from "./disk-checks.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "askOwner" | "requests">;
+type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "askOwner">;
 
 export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks): DiskRecords {
   const { self, machine, trace, group } = options;
@@ -22,10 +21,6 @@ export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks)
     trace.flush();
   };
   return {
-    async examineCopy({ isUrgent, confirmed }) {
-      if (!isUrgent) await options.requests.linearize(briefMs);
-      return disks.examineCopy(uuid, confirmed);
-    },
     async keep() {
       const vm = getVmByUuid(machine(), uuid);
       if (vm !== undefined) await disks.keep(vm, "damaged");

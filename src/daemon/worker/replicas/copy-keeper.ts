@@ -37,7 +37,7 @@ import {
   type SectionRequest,
   unwritable,
 } from "../../../drivers/volumes/volume-transfer.ts";
-import { announceFill } from "../../../drivers/volumes/disk-gate.ts";
+import { installVolume } from "../../../drivers/volumes/volume-integrity.ts";
 import { joinedVm, mayFill, mayReopen } from "../../../core/worker/vms/replica.ts";
 import { streamAndClose } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
@@ -79,7 +79,7 @@ export class CopyKeeper {
 
   async #serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
     const { runs, copyEndpoint } = this.#options;
-    const { step, uuid, since, bytes, base } = request;
+    const { step, uuid, since, bytes } = request;
     if (step === "catch-up") return this.#catchUp(since, signal);
     const vm = getVmByUuid(this.#options.machine(), uuid);
     if (vm === undefined) throw this.#refusal();
@@ -116,19 +116,18 @@ export class CopyKeeper {
       if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyEndpoint })) };
       if (step === "grow")
         return { link, ...(await server.prepareNext({ link, bytes, ...copyEndpoint }, request.link, true)) };
-      if (step === "complete") return server.complete(request.link, base).then(() => this.#stampFilled(request));
+      if (step === "complete") return this.#complete(request, server);
       if (!fillingSteps.has(step))
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       this.#requireSettled(uuid);
       if (step === "fill" || step === "open") {
-        const found = await announceFill(runs.of(uuid), parseGiven(request.stamp)?.confirmed);
+        const found = await this.#vms.disks.announceFill(uuid, parseGiven(request.stamp)?.confirmed);
         const answer =
           step === "open" ? await this.#open(request, link, fetch, over) : await this.#fill(request, fetch);
         return { ...answer, stamp: found === null ? "" : JSON.stringify(found) };
       }
-      await server.applyPatch(request.link, base, request.changedBytes);
-      await this.#stampFilled(request);
+      await this.#applyRound(request, server);
       return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyEndpoint })) };
     });
     return whileAdvancing(done, async () => pieces + (await server.progress()), stalled);
@@ -159,6 +158,21 @@ export class CopyKeeper {
     return {};
   }
 
+  async #applyRound(request: LinkCopyRequest, server: CopyServer): Promise<void> {
+    const { uuid, link, base, changedBytes } = request;
+    await using patch = await server.endRound(link);
+    await patch.apply(await this.#vms.disks.permitFill(uuid, { isUrgent: true }), base, changedBytes);
+    await this.#stampFilled(request);
+  }
+
+  /** Replaces the former copy by the new file that QEMU has filled. */
+  async #complete(request: LinkCopyRequest, server: CopyServer): Answer {
+    const { uuid, link, base } = request;
+    await server.check(link);
+    await server.complete(await this.#vms.disks.permitFill(uuid, { isUrgent: true }), link, base);
+    return this.#stampFilled(request);
+  }
+
   /** Fetches the volume of a stopped VM. */
   async #fill(request: LinkCopyRequest, fetch: ReceiveOptions["ask"]): Answer {
     const { runs } = this.#options;
@@ -166,7 +180,11 @@ export class CopyKeeper {
     const server = new CopyServer(runs.of(uuid));
     const order = { bytes, usedBytes, changedBytes: 0, compare: fetch };
     await this.#withSpace(request, async () => {
-      if (!request.mayPatch || !(await server.fillByPatch(order))) await server.fill(fetch);
+      await using patch = request.mayPatch ? await server.receivePatch(order) : null;
+      const permit = () => this.#vms.disks.permitFill(uuid, { isUrgent: false });
+      if (patch !== null) return await patch.apply(await permit(), "", 0);
+      const file = await server.receiveFile(fetch);
+      await installVolume(await permit(), file);
     });
     return this.#stampFilled(request);
   }

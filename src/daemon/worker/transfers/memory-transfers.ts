@@ -111,7 +111,7 @@ export class MemoryTransfers {
       await memory.receive(pieces());
       if (pausedSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
       if (bitmaps.length > 0) await handle?.bitmapTracker?.arrive(bitmaps);
-      await arrival?.complete(signal);
+      await arrival?.complete(this.#vms.disks, question.uuid, signal);
       return { pausedMs: monotonicClock() - pausedSinceMs, bytes };
     } catch (error) {
       const failure = await arrival?.abandon();

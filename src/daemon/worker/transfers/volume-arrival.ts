@@ -11,6 +11,7 @@ import {
   removeArrivingVolume,
   syncArrivingVolume,
 } from "../../../drivers/volumes/volume-file.ts";
+import type { DiskChecks } from "../disks/disk-checks.ts";
 
 /** Data is synced this often, so that little is left to sync while the guest is suspended. */
 const syncEveryMs = 1_000;
@@ -43,14 +44,14 @@ export class VolumeArrival {
   }
 
   /** Syncs and installs the received volume. The source has sent all of it, and its guest is suspended. */
-  async complete(signal: AbortSignal): Promise<void> {
+  async complete(disks: DiskChecks, uuid: string, signal: AbortSignal): Promise<void> {
     this.#stopped.abort();
     await this.#syncing;
     if (this.#failure !== null) throw this.#failure;
     await syncArrivingVolume(this.#dir);
     // After a cancelled migration, this file must not replace an older copy that the cluster has recorded.
     signal.throwIfAborted();
-    await installArrivedVolume(this.#dir);
+    await installArrivedVolume(await disks.permitFill(uuid, { isUrgent: true }));
   }
 
   /** Returns why the volume could not come, if that is known here. */

@@ -22,7 +22,6 @@ import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 import { isVolumeAtRest } from "../../../core/state-machine/model/disks/volume-record.ts";
-import { admit } from "../../../drivers/volumes/disk-gate.ts";
 
 const dialMs = 5_000;
 /** The target reports no end, so the source shows its progress for this time after the last piece. */
@@ -92,7 +91,7 @@ export class VolumeTransfers {
       await this.#vms.endCopyServer(uuid);
       const path = await runs.newVolume(runs.of(uuid));
       const install = async (file: string): Promise<void> =>
-        installVolume(await admit(runs.of(uuid), { kind: "fill" }), file);
+        installVolume(await this.#vms.disks.permitFill(uuid, { isUrgent: false }), file);
       const { sent, total } = await receiveVolume({ path, install, ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });

@@ -23,7 +23,7 @@ import { promisify } from "node:util";
 import { UserError } from "../../../base/errors.ts";
 import { fallBack, ignore } from "../../../base/os/expected-errors.ts";
 import { kill } from "../../confinement/confined-user.ts";
-import type { CopyTarget, RunDir } from "../../driver.ts";
+import type { CopyTarget, DiskPermit, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
 import { startWitness } from "../../replicas/file-users.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
@@ -48,7 +48,6 @@ import {
   removeTemporary,
   removeTree,
 } from "../../permits/destructive-calls.ts";
-import { admit } from "../../volumes/disk-gate.ts";
 import { allowSizeOfOwner } from "../../volumes/layout-file.ts";
 
 const other = "drain this worker, so that another one gets the copy";
@@ -72,6 +71,12 @@ export interface CopyOrder extends ServerOrder {
 export interface PatchOrder extends Pick<CopyOrder, "bytes" | "usedBytes" | "compare"> {
   /** The number of dirty bytes in the owner's bitmaps. */
   readonly changedBytes: number;
+}
+
+/** A complete patch. Its files are closed when it is disposed. */
+export interface ReceivedPatch extends AsyncDisposable {
+  /** QEMU has sent `sentBytes` to the patch. Afterwards the copy is durable, with this base. */
+  apply(permit: DiskPermit, base: string, sentBytes: number): Promise<void>;
 }
 
 /** The patches that this daemon receives, by the path of the run directory. */
@@ -134,20 +139,24 @@ export class CopyServer {
     return { ...(await this.#servers[0].start(order, draft.imagePath)), base: order.base };
   }
 
-  /** Applies the patch of this link, to which QEMU has sent `sentBytes`. The copy is then durable, with this base. */
-  async applyPatch(link: string, base: string, sentBytes: number): Promise<void> {
+  /** Ends the server that has received the patch of this link. */
+  async endRound(link: string): Promise<ReceivedPatch> {
     const received = drafts.get(this.#dir.path);
     if (received?.link !== link) throw new UserError("NOT_FOUND", "its resync was interrupted");
-    try {
-      await this.#endServers();
-      const permit = await admit(this.#dir, { kind: "fill", isUrgent: link !== stoppedLink });
-      await allowSizeOfOwner(this.#dir, received.draft.bytes);
-      await received.draft.commit(permit, sentBytes);
-    } finally {
-      await this.#closeDraft();
-    }
-    await noteSize(this.#dir);
-    await writeFile(this.#base, base, { mode: 0o600 });
+    await using stack = new AsyncDisposableStack();
+    stack.defer(() => this.#closeDraft());
+    await this.#endServers();
+    const draft = stack.move();
+    return {
+      apply: async (permit, base, sentBytes) => {
+        await allowSizeOfOwner(this.#dir, received.draft.bytes);
+        await received.draft.commit(permit, sentBytes);
+        await draft.disposeAsync();
+        await noteSize(this.#dir);
+        await writeFile(this.#base, base, { mode: 0o600 });
+      },
+      [Symbol.asyncDispose]: () => draft.disposeAsync(),
+    };
   }
 
   /** Serves the replica after its last patch. Keeps the old bases, because the owner may never use the new one. */
@@ -293,26 +302,24 @@ export class CopyServer {
     return ((await sizeOf(this.#part)) ?? 0) + patchProgress(volumePath(this.#dir));
   }
 
-  /** Like `fill`, by a patch. Returns false, and leaves the copy as it is, if it needs a new file. */
-  async fillByPatch(order: PatchOrder): Promise<boolean> {
+  /** Fetches the changes of a stopped VM's volume. Returns null, and leaves the copy as it is, if it needs a new file. */
+  async receivePatch(order: PatchOrder): Promise<ReceivedPatch | null> {
     await this.#endProcess();
-    // An interrupted `fill` is resumed.
-    if ((await sizeOf(`${this.#part}.part`)) !== undefined) return false;
+    // An interrupted `receiveFile` is resumed.
+    if ((await sizeOf(`${this.#part}.part`)) !== undefined) return null;
     await this.#removeParts();
-    if ((await inspectVolume(this.#dir)) !== null || (await this.#beginPatch(order, stoppedLink)) === null)
-      return false;
-    await this.applyPatch(stoppedLink, "", 0);
-    return true;
+    if ((await inspectVolume(this.#dir)) !== null || (await this.#beginPatch(order, stoppedLink)) === null) return null;
+    return this.endRound(stoppedLink);
   }
 
-  /** Fetches the volume of a stopped VM. The former copy stays whole until then, and another call resumes. */
-  async fill(ask: ReceiveOptions["ask"]): Promise<void> {
+  /** Fetches the volume of a stopped VM, and returns the path of the new file. After a failure, another call resumes. */
+  async receiveFile(ask: ReceiveOptions["ask"]): Promise<string> {
     await this.#endProcess();
     for (const path of [this.#part, this.#base]) await removeTemporary(path);
     await makeRunDirectory(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
     await receiveVolume({ path: this.#part, older: volumePath(this.#dir), ask, other });
-    await installVolume(await admit(this.#dir, { kind: "fill" }), this.#part);
+    return this.#part;
   }
 
   /** Returns the hashes of chunks of the copy that this link writes. */
@@ -354,12 +361,10 @@ export class CopyServer {
 
   /**
    * Makes the new replica durable, and replaces the old one with it. The server keeps the file open. `base` is the
-   * result of `start`.
+   * result of `start`. The caller runs `check` before it asks for the permit: that first sync may take long, and a
+   * concurrent one may get the kernel's only error report.
    */
-  async complete(link: string, base: string): Promise<void> {
-    // Check twice: the first sync may take long, and a concurrent one may get the kernel's only error report.
-    await this.check(link);
-    const permit = await admit(this.#dir, { kind: "fill", isUrgent: true });
+  async complete(permit: DiskPermit, link: string, base: string): Promise<void> {
     await this.check(link);
     await installVolume(permit, this.#part);
     await writeFile(this.#base, base || link, { mode: 0o600 });

@@ -10,7 +10,7 @@ import { stampVerdict } from "../../../../src/core/state-machine/model/disks/sta
 import type { RunDir } from "../../../../src/drivers/driver.ts";
 import { maySetTimes, noteGuest, noteGuestEnd, startWitness } from "../../../../src/drivers/replicas/file-users.ts";
 import { closeAfterCrash, readStamped, writeStampNote } from "../../../../src/drivers/replicas/stamp-file.ts";
-import { admit } from "../../../../src/drivers/volumes/disk-gate.ts";
+import { permitDestruction } from "../../../../src/drivers/volumes/disk-gate.ts";
 import { withRecords } from "../../../conformance/vm/disk-records.ts";
 import { scratchDirectory } from "../sparse-files.ts";
 
@@ -89,7 +89,7 @@ test.each<[string, (file: Awaited<ReturnType<typeof usedFile>>) => Promise<unkno
   ["another guest", ({ dir }) => noteGuest(dir, false)],
   ["a server", ({ dir }) => serve(dir, "server-1")],
   ["a later stamp, as from release 0.6.0", ({ note }) => note(1)],
-  ["a write of the worker", ({ dir }) => admit(dir, { kind: "store-tpm" })],
+  ["a write of the worker", ({ dir }) => permitDestruction(dir, { kind: "store-tpm" })],
 ])("a closing time does not count after %s", async (_title, use) => {
   const file = await usedFile();
   await noteGuest(file.dir, true);

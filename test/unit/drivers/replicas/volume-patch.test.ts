@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { isLastRound } from "../../../../src/daemon/worker/replicas/resync-rounds.ts";
@@ -52,6 +52,12 @@ const chunksOf = (path: string): number[] => {
   });
 };
 
+/** Fetches a new file, and puts it in the place of the copy. */
+async function fillFile(server: CopyServer, ask: Parameters<CopyServer["receiveFile"]>[0]): Promise<void> {
+  const file = await server.receiveFile(ask);
+  await installVolume(await permitFor({ path: dirname(dirname(file)) }, "fill"), file);
+}
+
 function pair(former: number[], next: number[]) {
   const root = mkdtempSync(join(tmpdir(), "blixard-patch-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
@@ -64,7 +70,11 @@ function pair(former: number[], next: number[]) {
   const bytes = next.length * mib;
   const compare = (section: SectionRequest) => readSection(volume, section);
   const server = new CopyServer(dir);
-  const fill = () => server.fillByPatch({ bytes, usedBytes: bytes, changedBytes: 0, compare });
+  const fill = async () => {
+    await using patch = await server.receivePatch({ bytes, usedBytes: bytes, changedBytes: 0, compare });
+    await patch?.apply(await permitFor(dir, "fill"), "", 0);
+    return patch !== null;
+  };
   /** The chunks of one comparison reach the patch in any order, so each chunk gets a comparison of its own. */
   const compareInOrder = async (draft: PatchDraft) => {
     const part = join(root, "part.raw");
@@ -166,7 +176,7 @@ test.for(Object.entries(damages))(
     ].map((it) => it.catch((error: unknown) => error)))
       expect(await use).toMatchObject({ code: "DISK_FAILED" });
     expect(await fill()).toBe(false);
-    await server.fill(compare);
+    await fillFile(server, compare);
     expect([await inspectVolume(dir), chunksOf(copy)]).toEqual([null, [2, 1, 3]]);
   },
 );
@@ -191,10 +201,10 @@ test("the new file of an interrupted fill is resumed, not replaced by a patch", 
   async function* breaking(section: SectionRequest) {
     for await (const piece of compare(section)) if (piece.kind !== "end") yield piece;
   }
-  await expect(server.fill(breaking)).rejects.toThrow("the sender stopped");
+  await expect(fillFile(server, breaking)).rejects.toThrow("the sender stopped");
   expect(await fill()).toBe(false);
   const sent: string[] = [];
-  await server.fill(async function* (section) {
+  await fillFile(server, async function* (section) {
     for await (const piece of compare(section)) yield (sent.push(piece.kind), piece);
   });
   expect([sent.includes("chunk"), chunksOf(copy)]).toEqual([false, [2, 3]]);
@@ -213,7 +223,7 @@ test("a copy that is also a snapshot is neither patched nor served to a guest", 
   const order = { link: "link", bytes, host: "127.0.0.1", ports: { first: 7300, last: 7999 } };
   await expect(server.reopen(order)).rejects.toThrow("its file is kept as snapshot scrub");
   expect(await fill()).toBe(false);
-  await server.fill(compare);
+  await fillFile(server, compare);
   expect([chunksOf(snapshot), chunksOf(copy)]).toEqual([
     [1, 1, 1],
     [2, 1, 3],

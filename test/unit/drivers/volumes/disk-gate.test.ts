@@ -28,9 +28,12 @@ import {
 } from "../../../../src/drivers/permits/destructive-calls.ts";
 import { endRelocation } from "../../../../src/drivers/pools/volume-relocation.ts";
 import { keepVolume } from "../../../../src/drivers/snapshots/kept-volume.ts";
-import { admit, announceFill } from "../../../../src/drivers/volumes/disk-gate.ts";
+import { permitFill, requireUnderstood } from "../../../../src/daemon/worker/disks/fill-permit.ts";
+import { permitDestruction } from "../../../../src/drivers/volumes/disk-gate.ts";
 import { installVolume } from "../../../../src/drivers/volumes/volume-integrity.ts";
 import { withRecords } from "../../../conformance/vm/disk-records.ts";
+
+const older = async () => "older" as const;
 
 function copyWith(standing: Standing, more: Partial<DiskRecords> = {}) {
   const root = mkdtempSync(join(tmpdir(), "blixard-gate-"));
@@ -56,8 +59,8 @@ test.each<[Standing, OwnFile | undefined, string | RegExp]>([
   ),
 ])("the deletion of files that are %s, if the owner's is %s: %s", async (standing, ownFile, outcome) => {
   const { dir, lines } = copyWith(standing, { askOwner: async () => ownFile && { ownFile } });
-  if (typeof outcome === "string") await admit(dir, { kind: "delete" });
-  else await expect(admit(dir, { kind: "delete" })).rejects.toThrow(outcome);
+  if (typeof outcome === "string") await permitDestruction(dir, { kind: "delete" });
+  else await expect(permitDestruction(dir, { kind: "delete" })).rejects.toThrow(outcome);
   expect(lines).toEqual(typeof outcome === "string" ? [outcome] : []);
 });
 
@@ -68,7 +71,7 @@ test("the line of a deletion has the stamp that the owner has found", async () =
     askOwner: async () => ({ ownFile: "sound", stamp }),
     trace: (...line) => void traced.push(line),
   });
-  await admit(dir, { kind: "delete" });
+  await permitDestruction(dir, { kind: "delete" });
   expect(traced).toEqual([["delete", "discarded", { stays: stamp }]]);
 });
 
@@ -79,8 +82,11 @@ test("a call traces the kind of its file, once, and before it changes the file",
   });
   await keepVolume(dir, "disk", { diskMib: 1 });
   const snapshot = join(dir.path, "snapshots/disk.raw");
-  await removeFile(await admit(dir, { kind: "delete-snapshot", name: "disk", isRequested: true }), snapshot);
-  const permit = await admit(dir, { kind: "fill" });
+  await removeFile(
+    await permitDestruction(dir, { kind: "delete-snapshot", name: "disk", isRequested: true }),
+    snapshot,
+  );
+  const permit = await permitFill(dir, older);
   await changeFile(permit, path, "r+", (file) => file.write("DATA"));
   await removeFile(permit, path);
   expect(calls).toEqual(["delete-snapshot snapshot data", "fill volume data"]);
@@ -89,7 +95,7 @@ test("a call traces the kind of its file, once, and before it changes the file",
 test("the deletion of a VM spares a file with the stamp of another one", async () => {
   const { dir, path, lines } = copyWith("discarded");
   writeFileSync(`${path}.stamp.json`, JSON.stringify({ uuid: randomUUID(), stamp: { run: 1, tick: 0 } }));
-  await expect(admit(dir, { kind: "delete" })).rejects.toThrow("the stamp of another VM");
+  await expect(permitDestruction(dir, { kind: "delete" })).rejects.toThrow("the stamp of another VM");
   expect(lines).toEqual([]);
 });
 
@@ -97,57 +103,60 @@ test("a snapshot alone is data, and a directory without data needs no line", asy
   const { dir, path, lines } = copyWith("unrecorded");
   await keepVolume(dir, "kept", { diskMib: 1 });
   rmSync(path);
-  await expect(admit(dir, { kind: "delete" })).rejects.toThrow("no command has released it");
+  await expect(permitDestruction(dir, { kind: "delete" })).rejects.toThrow("no command has released it");
   rmSync(join(dir.path, "snapshots"), { recursive: true });
-  await admit(dir, { kind: "delete" });
+  await permitDestruction(dir, { kind: "delete" });
   expect(lines).toEqual([]);
 });
 
 test.each(["own", "in-sync", "only"] as const)("no fill overwrites a file that is %s", async (standing) => {
-  await expect(admit(copyWith(standing).dir, { kind: "fill" })).rejects.toThrow("is left as it is");
+  await expect(permitFill(copyWith(standing).dir, older)).rejects.toThrow("is left as it is");
 });
 
-test("a fill examines the file right before it overwrites it", async () => {
-  const older = copyWith("older");
-  const newer = copyWith("older", {
-    examineCopy: async () => ({ finding: "distinct", found: null }),
-    keep: async () => void (await keepVolume(newer.dir, "newer", { diskMib: 1 })),
-  });
-  for (const { dir } of [older, newer]) await admit(dir, { kind: "fill" });
-  expect([older.lines, newer.lines]).toEqual([["fill superseded"], ["fill kept"]]);
+test("a fill overwrites an older file, and one with data of its own only if that is kept", async () => {
+  const [old, newer] = [copyWith("older"), copyWith("older")];
+  await permitFill(old.dir, older);
+  await permitFill(newer.dir, async () => (await keepVolume(newer.dir, "newer", { diskMib: 1 }), "distinct"));
+  expect([old.lines, newer.lines]).toEqual([["fill superseded"], ["fill kept"]]);
 });
 
 test("a fill is refused if a file with data of its own cannot be kept", async () => {
-  const { dir, lines } = copyWith("older", { examineCopy: async () => ({ finding: "distinct", found: null }) });
-  await expect(admit(dir, { kind: "fill" })).rejects.toThrow("could not be kept");
+  const { dir, lines } = copyWith("older");
+  await expect(permitFill(dir, async () => "distinct")).rejects.toThrow("could not be kept");
   expect(lines).toEqual([]);
 });
 
-test("a fill is refused if the file changes while it is examined", async () => {
-  const { dir, path } = copyWith("older", {
-    examineCopy: async () => (appendFileSync(path, "more"), { finding: "older", found: null }),
-  });
-  await expect(admit(dir, { kind: "fill" })).rejects.toThrow("has not been found to be older");
+test("a fill is refused if the file changes while it is examined, or is not examined", async () => {
+  const { dir, path } = copyWith("older");
+  const changing = async () => (appendFileSync(path, "more"), older());
+  await expect(permitFill(dir, changing)).rejects.toThrow("has not been found to be older");
+  await expect(permitDestruction(dir, { kind: "fill", examination: undefined })).rejects.toThrow("has not been found");
+});
+
+test("a file that its first examination has changed is examined again", async () => {
+  const { dir, path, lines } = copyWith("older");
+  let examinations = 0;
+  await permitFill(dir, async () => (examinations++ === 0 && appendFileSync(path, "a patch"), older()));
+  expect([examinations, lines]).toEqual([2, ["fill superseded"]]);
 });
 
 test("no step destroys data unless its line is written", async () => {
   const { dir } = copyWith("own");
-  await expect(admit({ path: dir.path }, { kind: "fill" })).rejects.toThrow("is left as it is");
-  await expect(admit({ path: dir.path }, { kind: "store-tpm" })).rejects.toThrow("only a daemon can record");
+  await expect(permitFill({ path: dir.path }, older)).rejects.toThrow("is left as it is");
+  await expect(permitDestruction({ path: dir.path }, { kind: "store-tpm" })).rejects.toThrow(
+    "only a daemon can record",
+  );
   const trace = (): never => {
     throw new Error("the trace is full");
   };
-  await expect(admit(copyWith("older", { trace }).dir, { kind: "fill" })).rejects.toThrow("the trace is full");
+  await expect(permitFill(copyWith("older", { trace }).dir, older)).rejects.toThrow("the trace is full");
 });
 
 test("the file behind a symbolic link has data, and is kept where it is", async () => {
-  const { root, dir, path, lines } = copyWith("older", {
-    examineCopy: async () => ({ finding: "distinct", found: null }),
-    keep: async () => void (await keepVolume(dir, "kept", { diskMib: 1 })),
-  });
+  const { root, dir, path, lines } = copyWith("older");
   renameSync(path, join(root, "large.raw"));
   symlinkSync("../large.raw", path);
-  const permit = await admit(dir, { kind: "fill" });
+  const permit = await permitFill(dir, async () => (await keepVolume(dir, "kept", { diskMib: 1 }), "distinct"));
   await expect(changeFile(permit, path, "r+", (file) => file.write("new"))).rejects.toThrow(InvariantViolation);
   writeFileSync(`${path}.part`, "new");
   await installVolume(permit, `${path}.part`);
@@ -162,7 +171,7 @@ test.each<[string, (path: string, folder: string) => void]>([
   const { dir, path } = copyWith("own");
   mkdirSync(join(dir.path, "snapshots"));
   name(path, join(dir.path, "snapshots"));
-  await expect(admit(dir, { kind: "replace" })).rejects.toThrow("could not be kept");
+  await expect(permitDestruction(dir, { kind: "replace" })).rejects.toThrow("could not be kept");
 });
 
 test.each<[string, (path: string) => void]>([
@@ -172,33 +181,35 @@ test.each<[string, (path: string) => void]>([
   const { dir, path } = copyWith("older");
   rmSync(path);
   make(path);
-  for (const kind of ["fill", "replace", "store-tpm"] as const)
-    await expect(admit(dir, { kind })).rejects.toThrow("no regular file");
-  await expect(announceFill(dir)).rejects.toThrow("no regular file");
+  for (const kind of ["replace", "store-tpm"] as const)
+    await expect(permitDestruction(dir, { kind })).rejects.toThrow("no regular file");
+  await expect(permitFill(dir, older)).rejects.toThrow("no regular file");
+  await expect(permitDestruction(dir, { kind: "fill", examination: undefined })).rejects.toThrow("no regular file");
+  await expect(requireUnderstood(dir)).rejects.toThrow("no regular file");
   await expect(keepVolume(dir, "kept", { diskMib: 1 })).rejects.toThrow("cannot be kept");
 });
 
 test("a file that is also a snapshot is not written in place", async () => {
   const { dir } = copyWith("own");
   await keepVolume(dir, "kept", { diskMib: 1 });
-  await expect(admit(dir, { kind: "store-tpm" })).rejects.toThrow("is also a snapshot");
-  await expect(admit(dir, { kind: "free", layout: { diskMib: 1 } })).rejects.toThrow("is also a snapshot");
+  await expect(permitDestruction(dir, { kind: "store-tpm" })).rejects.toThrow("is also a snapshot");
+  await expect(permitDestruction(dir, { kind: "free", layout: { diskMib: 1 } })).rejects.toThrow("is also a snapshot");
 });
 
 test("a permit is for one path and one step", async () => {
   const one = copyWith("own");
   const other = copyWith("discarded");
-  const permit = await admit(one.dir, { kind: "store-tpm" });
+  const permit = await permitDestruction(one.dir, { kind: "store-tpm" });
   await expect(changeFile(permit, other.path, "r+", async () => {})).rejects.toThrow("one path");
   await expect(removeFile(permit, one.path)).rejects.toThrow("one step");
-  const deletion = await admit(other.dir, { kind: "delete" });
+  const deletion = await permitDestruction(other.dir, { kind: "delete" });
   await expect(removeFile(deletion, one.path)).rejects.toThrow("one path");
   await expect(renameOver(deletion, one.path, other.path)).rejects.toThrow("one step");
 });
 
 test("a permit is only for the file that the gate has examined", async () => {
   const { dir, path } = copyWith("older");
-  const permit = await admit(dir, { kind: "fill" });
+  const permit = await permitFill(dir, older);
   writeFileSync(`${path}.part`, "older");
   appendFileSync(path, " and more");
   await expect(installVolume(permit, `${path}.part`)).rejects.toThrow("has changed since it was examined");
@@ -212,9 +223,9 @@ test("a permit is only for the file that the gate has examined", async () => {
 
 test("a replacement makes the file a snapshot first, and is refused if that fails", async () => {
   const { dir, lines } = copyWith("own", { keep: async () => void (await keepVolume(dir, "former", { diskMib: 1 })) });
-  await admit(dir, { kind: "replace" });
+  await permitDestruction(dir, { kind: "replace" });
   expect([lines, readFileSync(join(dir.path, "snapshots/former.raw"), "utf8")]).toEqual([["replace kept"], "data"]);
-  await expect(admit(copyWith("own").dir, { kind: "replace" })).rejects.toThrow("is left as it is");
+  await expect(permitDestruction(copyWith("own").dir, { kind: "replace" })).rejects.toThrow("is left as it is");
 });
 
 test.each([
