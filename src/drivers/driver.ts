@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 
 import type { GuestMachine } from "../core/state-machine/model/vms/qemu-record.ts";
 import type {
+  Incoming,
   DriverName,
   FreezePermit,
   PublishedPort,
@@ -145,9 +146,6 @@ export interface SendOptions {
   readonly linkedSince?: number | undefined;
 }
 
-/** Whether a VM is the target of a live migration. `in-place`: it uses the existing volume, and receives none. */
-export type Waits = boolean | "in-place";
-
 /** Transfers the memory of a VM for a live migration, and before it the volume, if the VM has one. */
 export interface VmMemory {
   /**
@@ -155,7 +153,9 @@ export interface VmMemory {
    * when all of it was sent. What the guest writes later is sent as well; after `send` the volumes are equal.
    */
   mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void>;
-  /** Lets a VM that was started with `waits` take its volume from this connection, until it has received the memory. */
+  /**
+   * Lets a VM that was started with `incoming` take its volume from this connection, until it has received the memory.
+   */
   acceptVolume(): Promise<Duplex>;
   /**
    * Sends the whole memory. The guest continues to run during most of the transfer; at the end of the stream it is
@@ -167,10 +167,10 @@ export interface VmMemory {
    * after a restart of the daemon.
    */
   sent(): Promise<{ readonly pausedMs: number } | null>;
-  /** True while a VM that was started with `waits` has not received its whole memory. */
+  /** True while a VM that was started with `incoming` has not received its whole memory. */
   isAwaited(): Promise<boolean>;
   /**
-   * Receives the whole memory into a VM that was started with `waits`. The guest then remains paused until `resume`.
+   * Receives the whole memory into a VM that was started with `incoming`. The guest then remains paused until `resume`.
    */
   receive(pieces: AsyncIterable<Uint8Array>): Promise<void>;
 }
@@ -471,28 +471,30 @@ export type Adoption =
   /** The stored identity refers to a live process that is not this VM. It never gets a signal. */
   | { readonly kind: "foreign"; readonly reason: string };
 
+export interface Launch {
+  readonly spec: VmSpec;
+  readonly uuid: string;
+  readonly generation: number;
+  readonly dir: RunDir;
+  /** The lease is enforced from the first moment. If it has ended, no program runs, and the error is LEASE_EXPIRED. */
+  readonly leaseUntilMs?: number | undefined;
+  /** The guest does not run until this has arrived. */
+  readonly incoming?: Incoming;
+  /** The guest does not run until it is linked with this replica, or until `link.detach`. */
+  readonly linkedSince?: number | undefined;
+  /** With a lease, the handle has a `freezer` if the machine supports that. */
+  readonly withFreezer?: boolean | undefined;
+}
+
 export interface VmDriver {
   readonly name: DriverName;
   probe(): Promise<Probe>;
   /**
    * Starts a VM. Resolves when the process exists and its identity is on disk. A second call returns the same process.
-   *
-   * With `leaseUntilMs`, the lease is enforced from the first moment; if it has ended, this rejects with
-   * LEASE_EXPIRED, and no program has run. With `waits`, the guest does not run until the VM has received its memory.
-   * With `linkedSince`, it does not run until it is linked, or until `link.detach`. A volume in Ceph must be prepared
-   * by `VolumeStore.fit`, and its guest does not run until it is admitted and resumed.
-   * With `withFreezer` and a lease, the handle has a `freezer` if the machine supports that.
+   * A volume in Ceph must be prepared by `VolumeStore.fit`, and its guest does not run until it is admitted and
+   * resumed.
    */
-  start(
-    spec: VmSpec,
-    uuid: string,
-    generation: number,
-    dir: RunDir,
-    leaseUntilMs?: number,
-    waits?: Waits,
-    linkedSince?: number,
-    withFreezer?: boolean,
-  ): Promise<VmHandle>;
+  start(launch: Launch): Promise<VmHandle>;
   /** Extends the lease of a VM whose `start` is in progress, if there is one. A start may take longer than a lease. */
   renewStart(uuid: string, untilMs: number): Promise<void>;
   /** Creates the volume of a VM, with the content of its image, and syncs it. An existing volume is not changed. */

@@ -13,25 +13,30 @@ import { readFenced } from "./watchdog.ts";
 
 /**
  * Determines how the VM ended, and stores the result, so that later calls return the same, also after a restart of the
- * daemon. `heard` is the last request of this handle to the VM, in case it could not be stored. `noticedMs` is when the
- * handle noticed the end.
+ * daemon. `unsavedStopRequest` is the last request of this handle to the VM, in case it could not be stored.
+ * `noticedMs` is when the handle noticed the end.
  */
 export async function establishExit(
   mechanism: Mechanism,
   dir: RunDir,
-  waited: Evidence["waited"],
-  heard: Evidence["asked"],
+  waitStatus: Evidence["waitStatus"],
+  unsavedStopRequest: Evidence["stopRequest"],
   noticedMs?: number,
 ): Promise<VmExit> {
   const recorded = await readExit(dir);
   if (recorded !== null) return recorded;
   await mechanism.sweep?.(dir);
-  const asked = heard ?? (await readAsked(dir));
-  const guarded = waited === null ? await guardedEnd(dir) : null;
+  const stopRequest = unsavedStopRequest ?? (await readAsked(dir));
+  const guarded = waitStatus === null ? await guardedEnd(dir) : null;
   removeFreezer(dir);
   const fenced = await isFenced(dir, guarded, noticedMs);
-  const known = waited ?? guarded?.waited ?? null;
-  const exit = exitFrom({ asked, exitRecord: await mechanism.exitRecord(dir, asked, known), waited: known, fenced });
+  const exitStatus = waitStatus ?? guarded?.waitStatus ?? null;
+  const exit = exitFrom({
+    stopRequest,
+    exitRecord: await mechanism.exitRecord(dir, stopRequest, exitStatus),
+    waitStatus: exitStatus,
+    fenced,
+  });
   // This fails if the directory was removed or the disk is full. The result does not depend on it.
   await writeJson(dir, "exit.json", exit).catch(ignore("absent", "disk-full"));
   return exit;

@@ -153,7 +153,7 @@ async function firstLine(child: ChildProcess): Promise<string> {
 const statusMs = 5_000;
 
 export interface GuardedEnd {
-  readonly waited: Evidence["waited"];
+  readonly waitStatus: Evidence["waitStatus"];
   /** Whether the guard was killed, which ends the VM as well. A guard that is only late says nothing about the end. */
   readonly orphaned: boolean;
   /** When the VM ended. A guard of release 0.6.0 does not record that. */
@@ -171,17 +171,17 @@ export async function guardedEnd(dir: RunDir): Promise<GuardedEnd | null> {
     const [first = "", status = "", endedMs = ""] = (await readText(dir, "guard")).split("\n");
     if (first === "") return null;
     if (endedMs !== "") {
-      const waited = status === "" ? { code: null, signal: "SIGKILL" } : asWaited(Number(status));
-      return { waited, orphaned: false, endedMs: Number(endedMs), isKilledLate: status === "" };
+      const waitStatus = status === "" ? { code: null, signal: "SIGKILL" } : asWaitStatus(Number(status));
+      return { waitStatus, orphaned: false, endedMs: Number(endedMs), isKilledLate: status === "" };
     }
-    if (status !== "") return { waited: asWaited(Number(status)), orphaned: false };
-    if (isGone || isLate) return { waited: null, orphaned: isGone };
+    if (status !== "") return { waitStatus: asWaitStatus(Number(status)), orphaned: false };
+    if (isGone || isLate) return { waitStatus: null, orphaned: isGone };
     await delay(5);
   }
 }
 
 /** Converts the exit status of a shell, which is 128 plus the signal number after a signal. */
-function asWaited(status: number): Evidence["waited"] {
+function asWaitStatus(status: number): Evidence["waitStatus"] {
   const signal = Object.entries(constants.signals).find(([, number]) => number === status - 128)?.[0];
   return signal === undefined ? { code: status, signal: null } : { code: null, signal };
 }

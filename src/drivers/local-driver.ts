@@ -16,7 +16,7 @@ import {
   requireVolume,
   requireWholeCopy,
 } from "./volumes/volume-file.ts";
-import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity, Waits } from "./driver.ts";
+import type { Adoption, Launch, Probe, RunDir, VmDriver, VmHandle, VmIdentity } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
 import { prepareFreezer } from "./freezer.ts";
 import { keeperTools, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
@@ -81,20 +81,11 @@ class LocalDriver implements VmDriver {
     return this.#mechanism.probe();
   }
 
-  start(
-    spec: VmSpec,
-    uuid: string,
-    generation: number,
-    dir: RunDir,
-    leaseUntilMs?: number,
-    waits?: Waits,
-    linkedSince?: number,
-    withFreezer = false,
-  ): Promise<VmHandle> {
+  start(order: Launch): Promise<VmHandle> {
+    const { spec, uuid, dir } = order;
     const going = this.#starting.get(uuid);
     if (going !== undefined) return going.handle;
     const watchdog = new Watchdog(dir);
-    const order = { spec, uuid, generation, dir, leaseUntilMs, waits, linkedSince, withFreezer };
     const handle = this.#start(order, watchdog)
       .catch((error: unknown) => {
         throw explain(error, spec.name);
@@ -109,7 +100,7 @@ class LocalDriver implements VmDriver {
   }
 
   async #start(order: Launch, watchdog: Watchdog): Promise<VmHandle> {
-    const { spec, uuid, generation, dir, leaseUntilMs, waits = false, linkedSince } = order;
+    const { spec, uuid, generation, dir, leaseUntilMs, incoming = "none", linkedSince } = order;
     checkSpec(spec, uuid);
     assert(spec.driver === this.name, "a VM is started by the driver that its specification names");
     assert(uuidOf(dir) === uuid, "a VM is started in its own run directory");
@@ -118,22 +109,23 @@ class LocalDriver implements VmDriver {
 
     const volume = this.#volumeOf(spec, dir);
     const hasFile = spec.diskMib > 0 && !volume.isInCeph;
-    assert(!volume.isInCeph || waits !== true, "a live migration sends no shared volume");
-    if (hasFile && waits === false) await requireVolume(dir, spec);
-    if (hasFile && waits === "in-place") await requireWholeCopy(dir, spec);
-    if (volume.isInCeph && waits === "in-place") await requireGrown(volume, spec);
+    assert(!volume.isInCeph || incoming !== "memory-and-disk", "a live migration sends no shared volume");
+    if (hasFile && incoming === "none") await requireVolume(dir, spec);
+    if (hasFile && incoming === "memory") await requireWholeCopy(dir, spec);
+    if (volume.isInCeph && incoming === "memory") await requireGrown(volume, spec);
     this.#assertEnded(uuid);
     await clearRunDirectory(dir);
     if (hasFile) await makeVolumeDirectory(dir, uuid);
-    const prepared = await this.#mechanism.prepare(spec, uuid, dir, waits);
+    const prepared = await this.#mechanism.prepare(spec, uuid, dir, incoming);
     const command =
       linkedSince === undefined
         ? prepared
-        : await this.#mechanism.awaitingLink?.(prepared, dir, linkedSince, waits !== false);
+        : await this.#mechanism.awaitingLink?.(prepared, dir, linkedSince, incoming !== "none");
     assert(command !== undefined, "a VM with a replica has a driver that can link it");
-    if (waits === true) await makeArrivingVolume(dir, spec.diskMib);
-    if (hasFile && waits === false) await volume.fit(spec);
-    if (hasFile && waits === true) await grant(dir, join(volumeDirectory(dir), arrivingVolume), "write");
+    if (incoming === "memory-and-disk") await makeArrivingVolume(dir, spec.diskMib);
+    if (hasFile && incoming === "none") await volume.fit(spec);
+    if (hasFile && incoming === "memory-and-disk")
+      await grant(dir, join(volumeDirectory(dir), arrivingVolume), "write");
     else if (spec.diskMib > 0) await volume.grantAccess();
     const boot = presentBoot();
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
@@ -154,7 +146,7 @@ class LocalDriver implements VmDriver {
     } catch (error) {
       await watchdog.end();
       await this.#mechanism.release?.(dir).catch(ignore("POOL_UNAVAILABLE"));
-      if (waits === true) await removeArrivingVolume(dir).catch(ignore("POOL_UNAVAILABLE"));
+      if (incoming === "memory-and-disk") await removeArrivingVolume(dir).catch(ignore("POOL_UNAVAILABLE"));
       throw error;
     }
   }
@@ -269,17 +261,6 @@ class LocalDriver implements VmDriver {
 async function requireGrown(volume: VolumeStore, { diskMib }: VmSpec): Promise<void> {
   if ((await volume.size()) < diskMib * 1024 * 1024)
     throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");
-}
-
-interface Launch {
-  readonly spec: VmSpec;
-  readonly uuid: string;
-  readonly generation: number;
-  readonly dir: RunDir;
-  readonly leaseUntilMs: number | undefined;
-  readonly waits: Waits | undefined;
-  readonly linkedSince: number | undefined;
-  readonly withFreezer: boolean;
 }
 
 /** Starts the process of the VM: under a guard if it has a lease, otherwise as a child of the daemon. */

@@ -3,7 +3,7 @@
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../core/state-machine/model/vms/qemu-record.ts";
-import type { DriverName, VmSpec } from "../core/state-machine/model/records.ts";
+import type { Incoming, DriverName, VmSpec } from "../core/state-machine/model/records.ts";
 import type { DeviceCount } from "../monitoring/usage/meter.ts";
 import type {
   GuestDisks,
@@ -17,7 +17,6 @@ import type {
   VmMemory,
   VmStatus,
   WaitingDisks,
-  Waits,
 } from "./driver.ts";
 import type { Agent } from "./guests/guest-agent.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
@@ -121,10 +120,10 @@ export interface Mechanism {
   readonly opensCephVolumes?: boolean;
   probe(): Promise<Probe>;
   /**
-   * Checks the specification, prepares the files that the VM needs in `dir`, and returns the command. With `waits`, the
-   * VM waits for its memory.
+   * Checks the specification, prepares the files that the VM needs in `dir`, and returns the command. With `incoming`,
+   * the VM waits for its memory.
    */
-  prepare(spec: VmSpec, uuid: string, dir: RunDir, waits?: Waits): Promise<VmCommand>;
+  prepare(spec: VmSpec, uuid: string, dir: RunDir, incoming?: Incoming): Promise<VmCommand>;
   /** Changes the command so that the guest waits for the link with its replica. See `VmLink.isAwaited`. */
   awaitingLink?(command: VmCommand, dir: RunDir, since: number, isArriving: boolean): Promise<VmCommand>;
   /** Copies the disk of the image, if the VM has none yet. */
@@ -132,10 +131,10 @@ export interface Mechanism {
   /** Connects to a running VM. `hint` is called when the connection breaks, because the VM may have ended. */
   control(identity: VmIdentity, dir: RunDir, hint: () => void): VmControl;
   /**
-   * Returns the information that the VM left about its end. `asked` is the driver's last request, and `waited` the
-   * result of `wait`.
+   * Returns the information that the VM left about its end. `stopRequest` is the driver's last request, and
+   * `waitStatus` the result of `wait`.
    */
-  exitRecord(dir: RunDir, asked: "stop" | "kill" | null, waited: Evidence["waited"]): Promise<ExitRecord>;
+  exitRecord(dir: RunDir, stopRequest: "stop" | "kill" | null, waitStatus: Evidence["waitStatus"]): Promise<ExitRecord>;
   /** Releases the resources that `prepare` took outside of `dir`. May be called more than once. Default: nothing. */
   release?(dir: RunDir): Promise<void>;
   /**

@@ -46,8 +46,8 @@ export function runnerDriver({ runnersDirectory, hasScopes }: RunnerDriverOption
     },
     control: (identity, dir) => runnerControl(identity, dir),
     // A VM that ended after a request to stop has obeyed it, unless its exit code shows an error.
-    exitRecord: async (_dir, asked, waited) =>
-      asked === "stop" && (waited === null || waited.code === 0)
+    exitRecord: async (_dir, stopRequest, waitStatus) =>
+      stopRequest === "stop" && (waitStatus === null || waitStatus.code === 0)
         ? { shutdown: "guest-shutdown", signal: null }
         : { shutdown: null, signal: null },
     readyLine: async (dir) =>

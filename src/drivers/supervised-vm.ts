@@ -62,8 +62,8 @@ const askMs = 1_000;
 /** If nothing reports that the guest is ready, it counts as ready when its process has run for this long. */
 const calmStartMs = 1_000;
 
-type Waited = Evidence["waited"];
-type Asked = Evidence["asked"];
+type WaitStatus = Evidence["waitStatus"];
+type StopRequest = Evidence["stopRequest"];
 
 export class SupervisedVm implements VmHandle {
   readonly identity: VmIdentity;
@@ -81,7 +81,7 @@ export class SupervisedVm implements VmHandle {
   readonly #watch: NodeJS.Timeout;
   #settle: (exit: VmExit) => void = () => undefined;
   #exit: VmExit | null = null;
-  #asked: Asked = null;
+  #stopRequest: StopRequest = null;
   #isReporting = false;
   #ready = false;
   readonly #clock: GuestClock;
@@ -454,9 +454,9 @@ export class SupervisedVm implements VmHandle {
    * Records a request before it is sent, so that the reason for the VM's end is known even if this daemon dies in
    * between.
    */
-  async #note(asked: Asked): Promise<void> {
-    this.#asked = asked;
-    await writeJson(this.#dir, "asked.json", { asked }).catch(ignore("disk-full")); // a full disk must not prevent the stop
+  async #note(stopRequest: StopRequest): Promise<void> {
+    this.#stopRequest = stopRequest;
+    await writeJson(this.#dir, "asked.json", { asked: stopRequest }).catch(ignore("disk-full")); // a full disk must not prevent the stop
   }
 
   #checkProcess(): void {
@@ -480,11 +480,11 @@ export class SupervisedVm implements VmHandle {
     if (this.#ready) trimConsole(this.#dir, consoleLimitBytes).catch(ignore("absent", "disk-full")); // tried again the next time
   }
 
-  async #reportExit(waited: Waited): Promise<void> {
+  async #reportExit(waitStatus: WaitStatus): Promise<void> {
     if (this.#isReporting) return;
     this.#isReporting = true;
     const noticedMs = sinceBootMs();
-    const exit = await establishExit(this.#mechanism, this.#dir, waited, this.#asked, noticedMs);
+    const exit = await establishExit(this.#mechanism, this.#dir, waitStatus, this.#stopRequest, noticedMs);
     // If this fails, it is tried again when the VM starts again or is removed.
     await unlessStalled(this.#dir, async () => {
       await this.#mechanism.release?.(this.#dir).catch(ignore("POOL_UNAVAILABLE"));

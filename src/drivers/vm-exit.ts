@@ -17,10 +17,10 @@ export interface ExitRecord {
 
 export interface Evidence {
   /** The last request of this driver, which is recorded before it is sent. */
-  readonly asked: "stop" | "kill" | null;
+  readonly stopRequest: "stop" | "kill" | null;
   readonly exitRecord: ExitRecord;
   /** Result of `wait`; null if the VM was not a child of this daemon, that is, after an adoption. */
-  readonly waited: { readonly code: number | null; readonly signal: string | null } | null;
+  readonly waitStatus: { readonly code: number | null; readonly signal: string | null } | null;
   /** Whether a SIGKILL is the end of the lease: a keeper has noted it, the deadline had passed, or the guard died. */
   readonly fenced: boolean;
 }
@@ -33,31 +33,31 @@ export function exitFrom(evidence: Evidence): VmExit {
   const { shutdown, code: exitCode = null, signal: byItself } = evidence.exitRecord;
   // The parent of the program recorded its exit. The end of the parent itself is irrelevant.
   if (shutdown === "exited") return { how: how(evidence, exitCode, byItself), code: exitCode, signal: byItself };
-  const code = evidence.waited?.code ?? null;
-  const signal = evidence.waited?.signal ?? evidence.exitRecord.signal;
+  const code = evidence.waitStatus?.code ?? null;
+  const signal = evidence.waitStatus?.signal ?? evidence.exitRecord.signal;
   return { how: how(evidence, code, signal), code, signal };
 }
 
 function how(evidence: Evidence, code: number | null, signal: string | null): VmExit["how"] {
-  const { asked } = evidence;
+  const { stopRequest } = evidence;
   switch (evidence.exitRecord.shutdown) {
     case "guest-panic":
       return "crash";
     case "guest-shutdown":
     case "guest-reset":
       // A guest that obeys a request to stop shuts down by itself, so only the request distinguishes the two cases.
-      return asked === null ? evidence.exitRecord.shutdown : "host-stop";
+      return stopRequest === null ? evidence.exitRecord.shutdown : "host-stop";
     case "exited":
-      return asked === null ? "exited" : asked === "stop" ? "host-stop" : "host-kill";
+      return stopRequest === null ? "exited" : stopRequest === "stop" ? "host-stop" : "host-kill";
     case "host-quit":
       return "host-kill";
     case "host-signal":
-      return asked === "kill" ? "host-kill" : "signal";
+      return stopRequest === "kill" ? "host-kill" : "signal";
     case null:
-      if (evidence.fenced && (signal === "SIGKILL" || evidence.waited === null)) return "lease-expired";
-      if (asked === "kill") return "host-kill";
+      if (evidence.fenced && (signal === "SIGKILL" || evidence.waitStatus === null)) return "lease-expired";
+      if (stopRequest === "kill") return "host-kill";
       // The request was a SIGTERM that arrived before the guest had installed its handler.
-      if (asked === "stop" && signal === "SIGTERM") return "host-stop";
+      if (stopRequest === "stop" && signal === "SIGTERM") return "host-stop";
       if (signal !== null) return faults.has(signal) ? "crash" : "signal";
       if (code !== null && code !== 0) return "crash";
       return "unknown";

@@ -95,7 +95,7 @@ class Guest {
     const boot = { firmware: "bios", machine: "pc-q35-7.2" } as const;
     const volume = { driver: "qemu", diskMib: 1 } as VmSpec;
     const machine = { name: "db", uuid: this.#uuid, accel: "tcg", cpus: 1, memoryMib: 16, seed: false } as const;
-    return qemuArguments({ ...machine, boot, volume, nics: [], waits: isTarget && "in-place" }).map((word) => {
+    return qemuArguments({ ...machine, boot, volume, nics: [], incoming: isTarget ? "memory" : "none" }).map((word) => {
       if (errno === undefined || !word.includes('"disk.raw"')) return word;
       const top = JSON.parse(word);
       return JSON.stringify({ ...top, file: failing(top.file, { event: "write_aio", errno, state: 1 }) });

@@ -157,7 +157,12 @@ test("a VM without a record is reported as an orphan and not changed", async () 
     diskMib: 0,
     image: parseName("default"),
   };
-  const ghost = await processDriver().start(spec, uuid, 1, runDirectory(join(owner.dataDir, "vms"), uuid));
+  const ghost = await processDriver().start({
+    spec,
+    uuid,
+    generation: 1,
+    dir: runDirectory(join(owner.dataDir, "vms"), uuid),
+  });
   ghost.close();
   await owner.start();
   await eventually(() => owner.log.includes("orphan") && owner.log.includes(uuid), 90_000, "the orphan is reported");

@@ -30,7 +30,7 @@ import { PieceTable } from "./piece-table.ts";
 import { type FileHead, headOf, positionIn } from "./schedule-folder.ts";
 
 const inflate = promisify(inflateRaw);
-/** With room for more than a piece, it passes to the other thread only once. */
+/** A buffer larger than one piece lets zlib finish in one trip to the thread pool. */
 const unpacking = { maxOutputLength: pieceBytes, chunkSize: pieceBytes + 1 };
 const endLimitBytes = 256;
 /** Maximum number of archives that build on one another. */

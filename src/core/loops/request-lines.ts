@@ -212,9 +212,9 @@ function hasArguments(machine: MachineState): boolean {
 function argumentsOf(request: ChangingRequest): TracedArguments & { readonly image?: string } {
   switch (request.kind) {
     case "launch": {
-      const { volume, linkedSince, waits } = request;
+      const { volume, linkedSince, incoming } = request;
       // A process that waits gets its link only after the hand-over, and `ObserveLink` shows that.
-      const isLinked = linkedSince !== undefined && waits === false;
+      const isLinked = linkedSince !== undefined && incoming === "none";
       return { ...(volume && { image: volume.image }), ...(isLinked && { linkedSince }) };
     }
     case "stop":
@@ -259,7 +259,7 @@ function isChanging(request: MachineRequest): request is ChangingRequest {
 function nameOf(request: Exclude<ChangingRequest, OwnLineRequest>): TracedDriverRequest {
   switch (request.kind) {
     case "launch":
-      return request.waits === false ? "launch" : "launch-waiting";
+      return request.incoming === "none" ? "launch" : "launch-waiting";
     case "fetch-memory":
       return request.diskMib === 0 ? "fetch-memory" : "fetch-memory-and-disk";
     case "copy-volume":

@@ -53,14 +53,14 @@ export class LocalQemu {
   }
 
   /** Returns the extras that a process may have. The target of a live migration (`waits`) gets those of the source. */
-  extrasFor(spec: VmSpec, waits: boolean): readonly MachineExtra[] {
-    return waits ? (getVm(this.#options.machine(), spec.name)?.migration?.extras ?? []) : machineExtras;
+  extrasFor(spec: VmSpec, isIncoming: boolean): readonly MachineExtra[] {
+    return isIncoming ? (getVm(this.#options.machine(), spec.name)?.migration?.extras ?? []) : machineExtras;
   }
 
   /** Returns the processor model for a process. The target of a live migration (`waits`) gets that of the source. */
-  async modelFor(spec: VmSpec, waits: boolean): Promise<string> {
+  async modelFor(spec: VmSpec, isIncoming: boolean): Promise<string> {
     const { machine, self } = this.#options;
-    if (waits) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;
+    if (isIncoming) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;
     if (getsHostModel(machine(), spec)) return hostModel;
     // If QEMU cannot be queried, start the guest with the host model, even though it then cannot migrate live.
     const own = await this.#options.describe().catch((error: unknown) => void this.#warn(error));

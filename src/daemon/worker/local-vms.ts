@@ -492,7 +492,7 @@ export class LocalVms {
   }
 
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<ResultOf<"launch">> {
-    const { uuid, spec, generation, leaseUntilMs, waits, linkedSince, withFreezer } = request;
+    const { uuid, spec, leaseUntilMs } = request;
     assert(!this.#isLaunched(uuid), "a VM is launched only while it has no process here");
     const { networks } = this.#options;
     const dir = this.#directoryFor(request);
@@ -502,16 +502,7 @@ export class LocalVms {
     try {
       if (usesVolume(request)) await new CopyServer(dir).end();
       if (isInNetwork) await networks.prepare(spec, uuid);
-      const handle = await launch.driver.start(
-        spec,
-        uuid,
-        generation,
-        dir,
-        launch.untilMs,
-        waits,
-        linkedSince,
-        withFreezer,
-      );
+      const handle = await launch.driver.start({ ...request, dir, leaseUntilMs: launch.untilMs });
       if (isInNetwork) networks.connect(spec, uuid);
       return { launchedMs: this.#add(handle), hasFreezer: handle.freezer !== undefined };
     } finally {

@@ -40,13 +40,13 @@ export function ownPath(dir: RunDir, name: string): string {
 export async function confineDirectory(dir: RunDir, user: number): Promise<void> {
   const own = join(dir.path, ownName);
   await removeOwn(own);
-  await admit(dir.path, user);
+  await grantDirectory(dir.path, user);
   await mkdir(own, { mode: 0o700 });
   await chown(own, user, user);
 }
 
 /** Lets only this user reach the granted files of a directory. */
-export async function admit(directory: string, user: number): Promise<void> {
+export async function grantDirectory(directory: string, user: number): Promise<void> {
   await removeAcls([directory]);
   await chown(directory, -1, user);
   await chmod(directory, modes.enter);

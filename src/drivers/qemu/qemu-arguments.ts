@@ -9,7 +9,7 @@ import { UserError } from "../../base/errors.ts";
 import { nvramOffsets, tpmBytes, variablesBytes } from "../../base/nvram-format.ts";
 import type { DiskBoot } from "../../core/state-machine/model/vms/image-record.ts";
 import type { PcSettings } from "../../core/state-machine/model/vms/pc-settings.ts";
-import type { PublishedPort, VmDisk } from "../../core/state-machine/model/records.ts";
+import type { Incoming, PublishedPort, VmDisk } from "../../core/state-machine/model/records.ts";
 import { macOf, userAddress } from "../../core/state-machine/model/networks/nic.ts";
 import {
   attachedDisks,
@@ -21,7 +21,6 @@ import {
 } from "../../core/state-machine/model/disks/volume-layout.ts";
 import { firstDescriptor } from "../confinement/confined-command.ts";
 import { ownName } from "../confinement/confined-directory.ts";
-import type { Waits } from "../driver.ts";
 import { arrivingVolume } from "../volumes/volume-file.ts";
 import { volumeFile } from "../run-directory.ts";
 import { hostModel, hypervOptions, processorOption } from "./processor-model.ts";
@@ -54,7 +53,7 @@ interface MachineBase {
   /** QEMU bypasses the page cache for the volume (`direct-io.ts`). */
   readonly isDirect?: boolean;
   /** The guest does not run until the VM has received its memory. */
-  readonly waits?: Waits;
+  readonly incoming?: Incoming;
   /** Default: one interface on the user network. */
   readonly nics?: readonly QemuNic[];
   /** The kernel of the worker passes the packets of tap devices to the guest. */
@@ -112,7 +111,7 @@ export const sandbox = "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resou
  * Returns the arguments, without the program. Throws INVALID_ARGUMENT for values that a command line cannot contain.
  */
 export function qemuArguments(machine: QemuMachine): readonly string[] {
-  const { name, uuid, accel, cpus, memoryMib, boot, volume, model = hostModel, waits = false, pc = {} } = machine;
+  const { name, uuid, accel, cpus, memoryMib, boot, volume, model = hostModel, incoming = "none", pc = {} } = machine;
   if (!isVmName(name)) throw refuse("name", name);
   if (!isUuid(uuid)) throw refuse("uuid", uuid);
   if (!/^\w[\w.-]*$/.test(model)) throw refuse("processor model", model);
@@ -127,7 +126,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-name", option({ guest: name }),
     "-uuid", uuid,
     ...(boot === undefined ? kernelArguments(accel, machine) : diskBootArguments(accel, boot, pc, own(screenSocket))),
-    "-cpu", [processorOption(model, accel, waits !== false), ...(hasHyperv ? [hypervOptions] : [])].join(","),
+    "-cpu", [processorOption(model, accel, incoming !== "none"), ...(hasHyperv ? [hypervOptions] : [])].join(","),
     "-m", `${whole("memoryMib", memoryMib)}M`,
     "-smp", String(whole("cpus", cpus)),
     "-nodefaults", "-no-user-config", "-nographic",
@@ -147,8 +146,8 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
-    ...(waits !== false ? ["-incoming", `unix:${own(memorySocket)}`] : []),
-    ...(waits !== false || machine.cephNode !== undefined ? ["-S"] : []),
+    ...(incoming !== "none" ? ["-incoming", `unix:${own(memorySocket)}`] : []),
+    ...(incoming !== "none" || machine.cephNode !== undefined ? ["-S"] : []),
     // Only QEMU may write the final TPM state to a volume in Ceph, so QEMU must stay after the guest's shutdown.
     ...(machine.cephNode !== undefined && pc.tpm === true ? ["-no-shutdown"] : []),
     "-sandbox", sandbox,
@@ -312,8 +311,8 @@ export const rangePrefix = "range-";
  *     device ── range-100 ──┘
  */
 function volumeArguments(bus: Bus, volume: Volume, machine: MachineBase): readonly string[] {
-  const { waits, isDirect, cephNode, volumeFile: file = volumeFile } = machine;
-  const filename = waits === true ? join(dirname(file), arrivingVolume) : file;
+  const { incoming, isDirect, cephNode, volumeFile: file = volumeFile } = machine;
+  const filename = incoming === "memory-and-disk" ? join(dirname(file), arrivingVolume) : file;
   const own =
     cephNode === undefined
       ? volumeBlockdev(volumeNode, filename, isDirect)

@@ -13,7 +13,7 @@ import {
 } from "../confinement/confined-command.ts";
 import {
   type Access,
-  admit,
+  grantDirectory,
   confineDirectory,
   confinedUser,
   shareFile,
@@ -50,7 +50,7 @@ export async function confineRun(dir: RunDir, run: QemuRun): Promise<Rights | nu
   if (obstacle !== null) return writeUnconfined(dir, obstacle).then(() => null);
   const user = newUser();
   await confineDirectory(dir, user);
-  if (run.spec.diskMib > 0) await admit(volumeDirectory(dir), user);
+  if (run.spec.diskMib > 0) await grantDirectory(volumeDirectory(dir), user);
   await mkdir(run.images, { recursive: true, mode: 0o700 });
   await writeFile(consolePath(dir), "", { mode: 0o600 });
   await shareFile(consolePath(dir), "write");

@@ -145,7 +145,7 @@ export class QemuControl implements VmControl {
     this.#diskErrors = new DiskErrors(dir, qmp, pause);
     this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
     this.#released = qmp
-      .cleanUp((patient) => releaseFormerView(dir, patient).then(() => this.#disks.finishFormer()))
+      .cleanUp((patient) => releaseFormerView(dir, patient).then(() => this.#disks.finishInterruptedResize()))
       .then(() => this.link.successor.endFormer())
       .catch(logUnexpected); // refused: the next backup or move tries again
     this.#describe();

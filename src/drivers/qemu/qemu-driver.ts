@@ -12,7 +12,7 @@ import { fallBack, ignore, isError, logUnexpected } from "../../base/os/expected
 import { hangMs } from "../../base/time-limits.ts";
 import type { DiskBoot } from "../../core/state-machine/model/vms/image-record.ts";
 import type { MachineExtra, WorkerQemu } from "../../core/state-machine/model/vms/qemu-record.ts";
-import type { VmSpec } from "../../core/state-machine/model/records.ts";
+import type { Incoming, VmSpec } from "../../core/state-machine/model/records.ts";
 import { ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import {
   domainOf,
@@ -29,7 +29,7 @@ import {
 import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
 import { type AnchoredBitmaps, takeRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
 import { panicLine, readyLine } from "../guests/console-log.ts";
-import type { Probe, RunDir, VmDriver, Waits } from "../driver.ts";
+import type { Probe, RunDir, VmDriver } from "../driver.ts";
 import { GuestAgent } from "../guests/guest-agent.ts";
 import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts } from "./guests/guest-image.ts";
 import { installAdvice } from "./install-advice.ts";
@@ -78,10 +78,10 @@ export interface QemuDriverOptions {
    * machine.
    */
   readonly images?: (spec: VmSpec) => GuestImage | null;
-  /** Returns the processor model of a guest, or of one that `waits` for its memory. Default: `host`. */
-  readonly models?: (spec: VmSpec, waits: boolean) => Promise<string>;
-  /** Returns the extras that a guest may get, or must get if it `waits` for its memory. Default: none. */
-  readonly extras?: (spec: VmSpec, waits: boolean) => readonly MachineExtra[];
+  /** Returns the processor model of a guest, or of one that `incoming` for its memory. Default: `host`. */
+  readonly models?: (spec: VmSpec, isIncoming: boolean) => Promise<string>;
+  /** Returns the extras that a guest may get, or must get if it `incoming` for its memory. Default: none. */
+  readonly extras?: (spec: VmSpec, isIncoming: boolean) => readonly MachineExtra[];
   readonly cds?: CdPaths;
   /** Gets what may keep a guest from booting, although its VM starts. */
   readonly warn?: (vm: string, problem: string) => void;
@@ -113,12 +113,12 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     consoleSocket: "serial.sock",
     opensCephVolumes: true,
     probe: () => probe(options),
-    async prepare(spec, uuid, dir, waits = false) {
+    async prepare(spec, uuid, dir, incoming = "none") {
       const taken = await takeRestingBitmaps(dir);
       const { isInCeph } = volumeOf(dir);
-      if (taken !== null && waits === false && !isInCeph) bitmaps.set(dir.path, taken);
+      if (taken !== null && incoming === "none" && !isInCeph) bitmaps.set(dir.path, taken);
       const isConfining = options.confines === true;
-      const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, waits);
+      const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, incoming);
       if (isInCeph) await awaitAdmission(dir, connectionsIn(command.argv));
       return isConfining ? inScope(command, spec, uuid) : command;
     },
@@ -203,13 +203,13 @@ async function prepare(
   spec: VmSpec,
   uuid: string,
   dir: RunDir,
-  waits: Waits,
+  incoming: Incoming,
 ): Promise<VmCommand> {
   const image = await resolveImage(options, spec);
   requireMemory(spec, image);
   if (image.ready !== undefined) await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
   const store = volumeOf(dir);
-  if (image.disk !== undefined && !waits && !store.isInCeph) await ownDisk(spec, image.disk, dir);
+  if (image.disk !== undefined && incoming === "none" && !store.isInCeph) await ownDisk(spec, image.disk, dir);
   const accel = options.accel ?? (await detectAccelerator());
   const images = options.cacheDirectory;
   const rights = options.isConfining
@@ -222,12 +222,12 @@ async function prepare(
   const { name, cpus, memoryMib } = spec;
   const volume = spec.diskMib > 0 ? spec : undefined;
   const { group, nics } = await prepareNetwork(options, spec, uuid, dir);
-  const model = await options.models?.(spec, waits !== false);
-  const extras = options.extras?.(spec, waits !== false) ?? [];
+  const model = await options.models?.(spec, incoming !== "none");
+  const extras = options.extras?.(spec, incoming !== "none") ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
-  const isDirect = !store.isInCeph && (await prepareDirectIo(program(options), spec, dir, waits));
+  const isDirect = !store.isInCeph && (await prepareDirectIo(program(options), spec, dir, incoming));
   // A guest that arrives with its volume opens another file.
-  if (spec.diskMib > 0 && !store.isInCeph && waits !== true) await noteGuest(dir, waits === false);
+  if (spec.diskMib > 0 && !store.isInCeph && incoming !== "memory-and-disk") await noteGuest(dir, incoming === "none");
   const volumeFile = volumeName(dir);
   const machine = {
     name,
@@ -240,7 +240,7 @@ async function prepare(
     volumeFile,
     cephNode: store.isInCeph ? store.blockNode() : undefined,
     isDirect,
-    waits,
+    incoming,
     nics,
     hasVhost,
     isConfined,
@@ -271,7 +271,7 @@ async function prepare(
     ];
     const shared = sharingFolders({ ...command, argv }, folders);
     if (spec.tpm !== true || spec.nvram === undefined) return confined(shared);
-    return confined(await withTpm(shared, dir, spec.nvram.offsetMib, waits !== false));
+    return confined(await withTpm(shared, dir, spec.nvram.offsetMib, incoming !== "none"));
   }
   const kernel = await imagePath(dir, images, image.kernel);
   const initrd = await imagePath(dir, images, image.initrd);

@@ -278,14 +278,14 @@ export class Host {
 
   /** Starts a process for a VM, unless one is already running. */
   launch(request: Extract<Request, { kind: "launch" }>): ResultOf<"launch"> {
-    const { uuid, spec, generation, waits, leaseUntilMs, linkedSince } = request;
+    const { uuid, spec, generation, incoming, leaseUntilMs, linkedSince } = request;
     this.links.endServerBefore(request);
     if (!this.#images.has(uuid))
       recordProblem(this.#world, `VM ${spec.name} is launched on ${this.#node.member.name} without its image`);
-    if (waits) this.startReceiver(uuid, spec.name, generation);
+    if (incoming !== "none") this.startReceiver(uuid, spec.name, generation);
     else if (request.volume !== undefined) this.#add(uuid, spec.name, generation, this.#newMemory()).awaitsBoot = true;
     else this.start(uuid, spec.name, generation, spec.diskMib > 0);
-    if (linkedSince !== undefined) this.links[waits ? "awaitJoin" : "awaitLink"](uuid, linkedSince);
+    if (linkedSince !== undefined) this.links[incoming !== "none" ? "awaitJoin" : "awaitLink"](uuid, linkedSince);
     if (leaseUntilMs !== undefined) this.renew(uuid, leaseUntilMs);
     const process = this.processes.get(uuid);
     if (process === undefined) return { launchedMs: 0 };

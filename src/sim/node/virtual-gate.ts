@@ -23,7 +23,7 @@ import { call } from "./virtual-stamps.ts";
 const machineOf = (node: SimulatedNode): MachineState => present(node.groupMember, "a daemon runs").machine;
 
 /** Throws if the step must not take place. `stays` is the stamp of the file on which it rests. */
-export function admit(node: SimulatedNode, uuid: string, step: Destruction, stays?: Stamp): void {
+export function permitVirtualDestruction(node: SimulatedNode, uuid: string, step: Destruction, stays?: Stamp): void {
   const machine = machineOf(node);
   const facts = { standing: standingOf(machine, uuid, node.id), hasData: node.host.volumes.has(uuid), isKept: false };
   const ruling = decideDestruction(step, facts);
@@ -39,7 +39,7 @@ export function admit(node: SimulatedNode, uuid: string, step: Destruction, stay
 export function* admitDeletion(node: SimulatedNode, uuid: string): Task<void> {
   const needsOwner = standingOf(machineOf(node), uuid, node.id) === "forgotten";
   const own = needsOwner ? yield* askOwner(node, uuid) : undefined;
-  admit(node, uuid, { kind: "delete", ownFile: own?.ownFile }, own && (own.stamp ?? noStamp));
+  permitVirtualDestruction(node, uuid, { kind: "delete", ownFile: own?.ownFile }, own && (own.stamp ?? noStamp));
 }
 
 /** Throws if the owner does not answer. Without data on this host, nothing depends on the owner. */

@@ -45,7 +45,7 @@ export function receive(dataDir: string, data: Uint8Array, isFirst: boolean): vo
 }
 
 /** Archives the received file. Returns false if it is damaged, or has fewer lines than `expected`. */
-export function admit(dataDir: string, expected: StoredTrace | StoredCheckpoint): boolean {
+export function archiveArrival(dataDir: string, expected: StoredTrace | StoredCheckpoint): boolean {
   try {
     return "hash" in expected ? admitCheckpoint(dataDir, expected) : admitTrace(dataDir, expected);
   } catch (error) {

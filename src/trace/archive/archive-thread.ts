@@ -3,7 +3,7 @@
 import { workerData } from "node:worker_threads";
 import { unreachable } from "../../base/assert.ts";
 import { serveSteps } from "../thread-steps.ts";
-import { admit, receive, removeFiles } from "./archive-changes.ts";
+import { archiveArrival, receive, removeFiles } from "./archive-changes.ts";
 import { archivedFiles, storedFiles } from "./stored-file-listing.ts";
 import { storedPieces } from "./stored-file-pieces.ts";
 import type { StoreTask } from "./trace-store.ts";
@@ -21,7 +21,7 @@ serveSteps(function* (task: StoreTask) {
     case "receive":
       return receive(dataDir, task.data, task.isFirst);
     case "admit":
-      return void (yield admit(dataDir, task.expected));
+      return void (yield archiveArrival(dataDir, task.expected));
     case "remove":
       return removeFiles(dataDir, task.paths, task.members);
     default:

@@ -22,7 +22,9 @@ const driver = makeDriver(order.driver, order.cache, order.words);
 const renewals = setInterval(() => {
   if (leaseMs !== null) void driver.renewStart(uuid, (untilMs = sinceBootMs() + leaseMs + 2_000));
 }, 100);
-const handle = await driver.start(spec, uuid, 7, dir, untilMs).finally(() => clearInterval(renewals));
+const handle = await driver
+  .start({ spec, uuid, generation: 7, dir, leaseUntilMs: untilMs })
+  .finally(() => clearInterval(renewals));
 process.stdout.write(`${JSON.stringify(handle.identity)}\n`);
 setInterval(() => {
   // A renewal that comes too late would leave a lease in the file that the VM never had.

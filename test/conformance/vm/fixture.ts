@@ -30,8 +30,7 @@ function leasing(driver: VmDriver, leaseMs: number): VmDriver {
   return {
     name: driver.name,
     probe: () => driver.probe(),
-    start: (spec, uuid, generation, dir, untilMs = sinceBootMs() + leaseMs, waits = false) =>
-      driver.start(spec, uuid, generation, dir, untilMs, waits),
+    start: (launch) => driver.start({ ...launch, leaseUntilMs: launch.leaseUntilMs ?? sinceBootMs() + leaseMs }),
     renewStart: (uuid, untilMs) => driver.renewStart(uuid, untilMs),
     makeVolume: (spec, dir) => driver.makeVolume(spec, dir),
     adopt: (dir) => driver.adopt(dir),
@@ -170,7 +169,7 @@ export const graceful = { graceMs: 30_000, force: false } as const;
 export const forced = { graceMs: 0, force: true } as const;
 
 export function start(driver: VmDriver, vm: TestVm): Promise<VmHandle> {
-  return driver.start(vm.spec, vm.uuid, 1, vm.dir);
+  return driver.start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir });
 }
 
 export async function adopt(driver: VmDriver, vm: TestVm): Promise<VmHandle> {

@@ -68,7 +68,10 @@ async function served(
   const vm = fixture.vm({ run: { argv: service } });
   const untilMs = sinceBootMs() + ms;
   const isLate = (): boolean => sinceBootMs() > untilMs - ms / 2;
-  await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, untilMs).catch(ignore("LEASE_EXPIRED"));
+  await fixture
+    .driver()
+    .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: untilMs })
+    .catch(ignore("LEASE_EXPIRED"));
   await until(() => linesOf(vm).length === 3 || isLate(), patienceMs, "the service runs");
   const victims = isLate() ? [] : dead.map((keeper) => processOf(keeper, vm));
   if (isLate()) {
@@ -108,7 +111,9 @@ test("a service ends in order when the machine shuts down: its guard outlives th
       ],
     },
   });
-  const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
+  const handle = await fixture
+    .driver()
+    .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: sinceBootMs() + 600_000 });
   await pidsOf(vm);
   const guard = (["guard", "keeper", "reader"] as const).map((keeper) => processOf(keeper, vm));
   for (const pid of [...guard, ...guard]) process.kill(pid, "SIGTERM");
@@ -127,7 +132,13 @@ test("a runner that does not become its hypervisor, but starts it, ends together
     { mode: 0o700 },
   );
   const vm = fixture.vm({ driver: "runner", image: "forks" as VmSpec["image"] });
-  const handle = await runnerDriver({ runnersDirectory }).start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
+  const handle = await runnerDriver({ runnersDirectory }).start({
+    spec: vm.spec,
+    uuid: vm.uuid,
+    generation: 1,
+    dir: vm.dir,
+    leaseUntilMs: sinceBootMs() + 600_000,
+  });
   const pids = await pidsOf(vm);
   expect(pids[0]).toBe(handle.identity.pid);
   process.kill(processOf("guard", vm), "SIGKILL");
@@ -222,7 +233,9 @@ describe("the launch", { timeout: 90_000 }, () => {
 describe("the timer", { timeout: 90_000 }, () => {
   async function servedAlone(): Promise<{ vm: TestVm; pids: readonly number[]; guard: Omit<Keepers, "watchdog"> }> {
     const vm = fixture.vm({ run: { argv: service } });
-    (await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, farMs())).close();
+    (
+      await fixture.driver().start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: farMs() })
+    ).close();
     const pids = await pidsOf(vm);
     const { watchdog, ...guard } = keepersIn(vm.dir.path);
     process.kill(watchdog, "SIGKILL");
@@ -267,7 +280,9 @@ describe("the end of a VM", { timeout: 90_000 }, () => {
     "by its %s comes before the note, and counts as that of the lease without one",
     async (who) => {
       const vm = fixture.vm();
-      const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, farMs());
+      const handle = await fixture
+        .driver()
+        .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: farMs() });
       // The timer stays far away, because the guard does not learn the deadline.
       const { watchdog, guard, keeper } = keepersIn(vm.dir.path);
       const stopped = who === "guard" ? { watchdog, guard } : { keeper };
@@ -283,7 +298,9 @@ describe("the end of a VM", { timeout: 90_000 }, () => {
 
   test.concurrent("by a SIGKILL before the deadline is not that of the lease, however late the daemon comes", async () => {
     const vm = fixture.vm();
-    const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, farMs());
+    const handle = await fixture
+      .driver()
+      .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: farMs() });
     handle.close();
     const untilMs = await endLeaseSoon(vm);
     process.kill(handle.identity.pid, "SIGKILL");
@@ -309,7 +326,9 @@ describe("a guard on a busy machine", { timeout: 90_000 }, () => {
 
   test.concurrent("that is late with the exit status does not count as killed", async () => {
     const vm = fixture.vm();
-    const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
+    const handle = await fixture
+      .driver()
+      .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: sinceBootMs() + 600_000 });
     const parent = processOf("guard", vm);
     process.kill(parent, "SIGSTOP");
     process.kill(handle.identity.pid, "SIGKILL");
@@ -324,7 +343,13 @@ describe("a guard on a busy machine", { timeout: 90_000 }, () => {
     const script = "#!/bin/sh\nexec env -i sleep 100\n";
     writeFileSync(join(runnersDirectory, "bare/bin/microvm-run"), script, { mode: 0o700 });
     const vm = fixture.vm({ driver: "runner", image: "bare" as VmSpec["image"] });
-    const handle = await runnerDriver({ runnersDirectory }).start(vm.spec, vm.uuid, 1, vm.dir, sinceBootMs() + 600_000);
+    const handle = await runnerDriver({ runnersDirectory }).start({
+      spec: vm.spec,
+      uuid: vm.uuid,
+      generation: 1,
+      dir: vm.dir,
+      leaseUntilMs: sinceBootMs() + 600_000,
+    });
     await until(() => commandLine(handle.identity.pid)[0] === "sleep", patienceMs, "the runner becomes its program");
     rmSync(runnersDirectory, { recursive: true });
     expect(await handle.status(5_000)).not.toBe("gone");

@@ -29,7 +29,7 @@ test.each(["is being launched", "runs"])("nothing starts or replaces a VM that %
   const machine = () => stateFromRows([]);
   const options = { drivers: new Map([["process", fixture.driver()]]), runs, machine } as unknown as ExecutorOptions;
   const vms = new LocalVms(options, () => ({ grants: carelessGrants(1) }) as VmWorker);
-  const launch = { kind: "launch", uuid, spec, generation: 1, leaseUntilMs: undefined, waits: false } as const;
+  const launch = { kind: "launch", uuid, spec, generation: 1, leaseUntilMs: undefined, incoming: "none" } as const;
   const launched = vms.perform(launch);
   if (stage === "runs") await launched;
 

@@ -31,7 +31,7 @@ describe.skipIf(!isRoot)("programs of another user (needs root)", { timeout: 90_
     const script =
       'id -u; id -G; ls -A; echo kept >file; cat file; echo said >>/dev/stdout; pwd; cat "$BLIXARD_RUN/program.json"; true';
     const vm = fixture.vm({ run: { argv: ["sh", "-c", script] } });
-    const handle = await processDriver({ user }).start(vm.spec, vm.uuid, 1, vm.dir);
+    const handle = await processDriver({ user }).start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir });
     expect(await handle.ended).toMatchObject({ how: "exited", code: 0 });
     const [uid, groups, kept, said, directory = "", refused] = readFileSync(
       join(vm.dir.path, "console.log"),
@@ -45,7 +45,7 @@ describe.skipIf(!isRoot)("programs of another user (needs root)", { timeout: 90_
   test("a command in a VM has the rights of this user, too", async () => {
     const user = await findProgramUser("nobody");
     const vm = fixture.vm();
-    const handle = await processDriver({ user }).start(vm.spec, vm.uuid, 1, vm.dir);
+    const handle = await processDriver({ user }).start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir });
     await handle.ready(30_000);
     let output = "";
     for await (const piece of handle.exec(["sh", "-c", "id -u; pwd"], new AbortController().signal))

@@ -19,7 +19,7 @@ const lateMs = 1_000;
 
 export function describeSightings(fixture: Fixture, { pauses }: { readonly pauses: boolean }): void {
   const start = (vm: TestVm, untilMs: number): Promise<VmHandle> =>
-    fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, untilMs);
+    fixture.driver().start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: untilMs });
 
   /** Starts a VM, and stops its watchdog and its guard until it is overdue. No daemon observes it. */
   async function overdueVm() {

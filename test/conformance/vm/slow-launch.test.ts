@@ -32,7 +32,7 @@ test.each(["waits for its network", "is with the driver"])("a renewal reaches a 
   const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined as never);
   const spec = stage === "is with the driver" ? vm.spec : ({ ...vm.spec, nics: [{ network: "lan" }] } as never);
 
-  const launch = vms.perform({ kind: "launch", uuid, spec, generation: 1, leaseUntilMs: 1, waits: false });
+  const launch = vms.perform({ kind: "launch", uuid, spec, generation: 1, leaseUntilMs: 1, incoming: "none" });
   const untilMs = Math.floor(sinceBootMs()) + 600_000;
   await vms.perform({ kind: "renew", uuid, untilMs });
   proceed();

@@ -60,12 +60,24 @@ export function describeWatchdog(fixture: Fixture): void {
     const vm = fixture.vm();
     const untilMs = sinceBootMs() + 600_000;
     const driver = fixture.driver();
-    const handle = await driver.start(vm.spec, vm.uuid, 1, vm.dir, untilMs);
+    const handle = await driver.start({
+      spec: vm.spec,
+      uuid: vm.uuid,
+      generation: 1,
+      dir: vm.dir,
+      leaseUntilMs: untilMs,
+    });
     process.kill(guardOf(vm), "SIGKILL");
     expect(await handle.ended).toMatchObject(fenced);
     expect(handle.lostGuard).toBe(true);
     expect(fixture.running(vm)).toBeNull();
-    const again = await driver.start(vm.spec, vm.uuid, 1, vm.dir, untilMs);
+    const again = await driver.start({
+      spec: vm.spec,
+      uuid: vm.uuid,
+      generation: 1,
+      dir: vm.dir,
+      leaseUntilMs: untilMs,
+    });
     expect(fixture.running(vm)).toBe(again.identity.pid);
     await again.stop({ graceMs: 0, force: true });
   });
@@ -135,7 +147,9 @@ export function describeWatchdog(fixture: Fixture): void {
     await until(() => keepersOf(vm).length === 0, patienceMs, "its guard has ended");
     const { uuid, dir } = fixture.vm();
     const unknown = { ...vm.spec, image: "windows" as typeof vm.spec.image };
-    await expect(fixture.driver().start(unknown, uuid, 1, dir, sinceBootMs() + 600_000)).rejects.toMatchObject({
+    await expect(
+      fixture.driver().start({ spec: unknown, uuid, generation: 1, dir, leaseUntilMs: sinceBootMs() + 600_000 }),
+    ).rejects.toMatchObject({
       code: "NOT_FOUND",
     });
     expect(await readWatchdog(dir)).toBeNull();
@@ -157,7 +171,7 @@ export function guardOf(vm: TestVm): number {
 }
 
 function start(fixture: Fixture, vm: TestVm, leaseUntilMs: number): Promise<VmHandle> {
-  return fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, leaseUntilMs);
+  return fixture.driver().start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs });
 }
 
 function running(adoption: Adoption): VmHandle {

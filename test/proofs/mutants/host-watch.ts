@@ -41,7 +41,7 @@ function unaskedChange(node: SimulatedNode, request: MachineRequest, launched: S
   const record = getVmByUuid(node.groupMember.machine, request.uuid);
   const vm = record?.owner === node.id ? record : undefined;
   const process = node.host.alive().find(({ uuid }) => uuid === request.uuid);
-  if (request.kind === "launch" && request.waits === false) {
+  if (request.kind === "launch" && request.incoming === "none") {
     const start = `${request.uuid} ${request.generation}`;
     if (launched.has(start)) return "started again";
     launched.add(start);

@@ -5,7 +5,7 @@
 
 import { expect, test } from "vitest";
 import {
-  admit,
+  jobVerdict,
   type JobKind,
   type JobTable,
   jobTable,
@@ -65,7 +65,7 @@ test(
   { timeout: 300_000 },
   () => {
     const strict = (Object.keys(jobTable) as JobKind[]).flatMap((running) =>
-      wantedKinds.filter((wanted) => admit(running, wanted) !== "run").map((wanted) => [running, wanted] as const),
+      wantedKinds.filter((wanted) => jobVerdict(running, wanted) !== "run").map((wanted) => [running, wanted] as const),
     );
     const missed = strict.filter(([running, wanted]) => !isFound(running, wanted, "run")).map((cell) => cell.join(" "));
     // The worker starts nothing before the adoption, and runs one start or deletion of a VM at a time (`work.ts`).

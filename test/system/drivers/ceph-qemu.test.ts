@@ -60,7 +60,7 @@ class Vm {
     writeFileSync(file, Buffer.concat([disk], spec.diskMib * mebibyte));
     await makeNamespace(vm.image.ceph, vm.image.name.namespace);
     await ceph.admin("rbd", "import", "--no-progress", file, vm.image.spec);
-    vm.handle = await newDriver(options).start(spec, vm.uuid, 1, vm.dir);
+    vm.handle = await newDriver(options).start({ spec, uuid: vm.uuid, generation: 1, dir: vm.dir });
     onTestFinished(async () => {
       vm.handle.close();
       await endProcessesIn(vm.dir.path);
@@ -184,7 +184,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
         () => false,
       );
       const next = new QemuDisks(vm.dir, qmp, unlinked);
-      await next.finishFormer();
+      await next.finishInterruptedResize();
       expect(await next.fit(spec), `after ${steps} steps`).toBeNull();
       const newest = disksOf(spec).at(-1)!;
       await io(rangeNode(newest), `write -q -P ${steps + 1} ${newest.diskMib * mebibyte - 512} 512`);
@@ -231,7 +231,9 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
   test("a driver other than QEMU is refused", async () => {
     const { uuid, dir } = new Vm();
     const spec = { ...pc, driver: "process" } as const;
-    await expect(processDriver().start(spec, uuid, 1, dir)).rejects.toThrow(/cannot open a disk on Ceph/);
+    await expect(processDriver().start({ spec, uuid, generation: 1, dir })).rejects.toThrow(
+      /cannot open a disk on Ceph/,
+    );
     await expect(processDriver().makeVolume(spec, dir)).rejects.toThrow(/cannot open a disk on Ceph/);
   });
 });

@@ -58,7 +58,7 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
     fixture.vm({ memoryMib: 32, diskMib: 1, boot: { firmware: "bios", machine: "pc-q35-7.2" }, ...change });
 
   async function running(vm: TestVm, leaseUntilMs?: number): Promise<VmHandle> {
-    const handle = await driver().start(vm.spec, vm.uuid, 1, vm.dir, leaseUntilMs);
+    const handle = await driver().start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs });
     await handle.pause(bootMs);
     return handle;
   }

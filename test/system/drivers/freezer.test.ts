@@ -60,7 +60,9 @@ interface Guest {
 /** Starts a guest whose lease is renewed until it is up, and then ends within `leaseMs`. */
 async function start(fixture: Fixture, vm = fixture.vm(), leaseMs = 4_000): Promise<Guest> {
   let untilMs = sinceBootMs() + 2 * leaseMs;
-  const handle = await fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, untilMs, false, undefined, true);
+  const handle = await fixture
+    .driver()
+    .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs: untilMs, withFreezer: true });
   const renewals = setInterval(() => void handle.renew((untilMs = Math.max(untilMs, sinceBootMs() + leaseMs))), 200);
   await handle.ready(bootMs);
   await handle.freezer!.allow(permit);

@@ -80,7 +80,7 @@ test.skipIf(!hasQemu)("a machine gets disks and larger ones, wherever a daemon h
       () => false,
     );
     const next = new QemuDisks(dir, new Qmp(ask), unlinked);
-    await next.finishFormer();
+    await next.finishInterruptedResize();
     expect(await next.fit(spec), `after ${steps} steps`).toBeNull();
     expect(await written(steps + 1), `after ${steps} steps`).toEqual(new Set([steps + 1]));
   }

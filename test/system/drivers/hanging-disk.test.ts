@@ -120,7 +120,13 @@ describe.skipIf(missingForMounts() !== null)("a guest that waits for its disk af
     writeFileSync(join(parent, "writer/bin/microvm-run"), script, { mode: 0o700 });
     const { spec, uuid, dir } = fixture.vm({ driver: "runner", image: "writer" as Name });
     const untilMs = Math.floor(sinceBootMs()) + 2 * leaseMs;
-    const handle = await runnerDriver({ runnersDirectory: parent }).start(spec, uuid, 1, dir, untilMs);
+    const handle = await runnerDriver({ runnersDirectory: parent }).start({
+      spec,
+      uuid,
+      generation: 1,
+      dir,
+      leaseUntilMs: untilMs,
+    });
     disk.freeze();
     await until(() => statusOf(handle.identity.pid, "State") === "D", patienceMs, "the guest waits for its disk");
     expect(await handle.sight()).not.toHaveProperty("killedMs");

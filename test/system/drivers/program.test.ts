@@ -24,7 +24,7 @@ function program(...argv: readonly string[]): TestVm {
 }
 
 function start(vm: TestVm, leaseUntilMs?: number): Promise<VmHandle> {
-  return fixture.driver().start(vm.spec, vm.uuid, 1, vm.dir, leaseUntilMs);
+  return fixture.driver().start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir, leaseUntilMs });
 }
 
 function consoleOf(vm: TestVm): string {
@@ -115,7 +115,9 @@ describe("a program", { timeout: 90_000 }, () => {
 
   test("has no parent that filters signals if it is a guest, and still gets only one from two daemons", async () => {
     const vm = fixture.vm();
-    const first = await fixture.driver("ignore-stop").start(vm.spec, vm.uuid, 1, vm.dir);
+    const first = await fixture
+      .driver("ignore-stop")
+      .start({ spec: vm.spec, uuid: vm.uuid, generation: 1, dir: vm.dir });
     await first.ready(patienceMs);
     const stopped = first.stop(stop);
     await until(() => existsSync(join(vm.dir.path, "terminated")), patienceMs, "the signal is noted");

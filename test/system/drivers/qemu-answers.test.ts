@@ -32,7 +32,7 @@ async function startVm() {
   const volume = join(dir.path, "disk.raw");
   mkdirSync(dir.path);
   writeFileSync(volume, journalDisk());
-  const handle = await qemuDriver({ cacheDirectory: join(parent, "images") }).start(spec, uuid, 1, dir);
+  const handle = await qemuDriver({ cacheDirectory: join(parent, "images") }).start({ spec, uuid, generation: 1, dir });
   onTestFinished(async () => {
     handle.close();
     await endProcessesIn(dir.path);

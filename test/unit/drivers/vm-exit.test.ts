@@ -5,9 +5,9 @@ import { type Evidence, exitFrom } from "../../../src/drivers/vm-exit.ts";
 
 type Row = readonly [
   what: string,
-  asked: Evidence["asked"],
+  stopRequest: Evidence["stopRequest"],
   shutdown: Evidence["exitRecord"]["shutdown"],
-  waited: Evidence["waited"],
+  waitStatus: Evidence["waitStatus"],
   how: string,
 ];
 
@@ -35,8 +35,8 @@ describe("the reason why a VM ended", () => {
     ["QEMU refused to start", null, null, { code: 1, signal: null }, "crash"],
     ["an adopted VM ended without a record", null, null, null, "unknown"],
     ["exit code 0 without a record", null, null, zero, "unknown"],
-  ])("%s", (_, asked, shutdown, waited, how) => {
-    expect(exitFrom({ asked, exitRecord: { shutdown, signal: null }, waited, fenced: false }).how).toBe(how);
+  ])("%s", (_, stopRequest, shutdown, waitStatus, how) => {
+    expect(exitFrom({ stopRequest, exitRecord: { shutdown, signal: null }, waitStatus, fenced: false }).how).toBe(how);
   });
 
   test.each<Row>([
@@ -51,13 +51,13 @@ describe("the reason why a VM ended", () => {
     ],
     ["the guest had shut down before the watchdog killed it", "stop", "guest-shutdown", zero, "host-stop"],
     ["QEMU aborted before the watchdog killed it", null, null, { code: null, signal: "SIGABRT" }, "crash"],
-  ])("%s", (_, asked, shutdown, waited, how) => {
-    expect(exitFrom({ asked, exitRecord: { shutdown, signal: null }, waited, fenced: true }).how).toBe(how);
+  ])("%s", (_, stopRequest, shutdown, waitStatus, how) => {
+    expect(exitFrom({ stopRequest, exitRecord: { shutdown, signal: null }, waitStatus, fenced: true }).how).toBe(how);
   });
 
   test("the signal is taken from the record of the VM if the exit status has none", () => {
     const exitRecord = { shutdown: "host-signal", signal: "SIGTERM" } as const;
-    expect(exitFrom({ asked: null, exitRecord, waited: zero, fenced: false })).toEqual({
+    expect(exitFrom({ stopRequest: null, exitRecord, waitStatus: zero, fenced: false })).toEqual({
       how: "signal",
       code: 0,
       signal: "SIGTERM",

@@ -542,3 +542,9 @@ export interface Sighting {
   readonly untilMs: number;
   readonly renewedMs?: number;
 }
+
+/**
+ * What a process receives by a live migration before its guest runs. With `memory`, its volume is in Ceph, or is the
+ * replica on its worker.
+ */
+export type Incoming = "none" | "memory" | "memory-and-disk";

@@ -4,6 +4,7 @@ import type { Command, Reply } from "../../state-machine/model/commands.ts";
 import type { Damage } from "../../state-machine/model/disks/damage-record.ts";
 import type { ImageRecord } from "../../state-machine/model/vms/image-record.ts";
 import type {
+  Incoming,
   FreezePermit,
   HealthProbe,
   NodeId,
@@ -159,9 +160,6 @@ export type VmEvent =
   | { readonly kind: "done"; readonly id: number; readonly result: Result }
   | { readonly kind: "failed"; readonly id: number; readonly reason: string; readonly code?: ErrorCode };
 
-/** Whether a process waits for the memory of its guest. `in-place`: its volume is in Ceph, or the replica here. */
-export type Waits = boolean | "in-place";
-
 /** The requests that `core/loops/ceph` carries out. They fail with `CONFLICT` if another cluster has the pool. */
 export type ImageRequest = { readonly volume: CephVolumeRecord } & (
   | /** Compare the row with Ceph. An image that does not exist has no notes. */ { readonly kind: "read-notes" }
@@ -272,14 +270,14 @@ export type Request =
   | { readonly kind: "join-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Let the guest continue with its own volume only. */
   | { readonly kind: "unlink-copy"; readonly uuid: string }
-  /** Start a process. With `waits`, it runs nothing until it has received its memory. */
+  /** Start a process. With `incoming`, it runs nothing until it has received its memory. */
   | {
       readonly kind: "launch";
       readonly uuid: string;
       readonly spec: VmSpec;
       readonly generation: number;
       readonly leaseUntilMs: number | undefined;
-      readonly waits: Waits;
+      readonly incoming: Incoming;
       /** Prepare a freezer for the process, if the machine has one. */
       readonly withFreezer?: true;
       /** The guest waits for the link with the copy of this row, or for `unlink-copy`. */

@@ -66,7 +66,7 @@ export const jobTable: JobTable = {
   leave:    [_,  _,  _,  _,  _,  _,  _,  _,  R,  R,  _,  _,  _,  _,  _,  _],
 };
 
-export function admit(running: JobKind, wanted: WantedKind, table = jobTable): Verdict {
+export function jobVerdict(running: JobKind, wanted: WantedKind, table = jobTable): Verdict {
   return present(table[running][wantedKinds.indexOf(wanted)], "each job that can be wanted has a column");
 }
 

@@ -16,7 +16,7 @@ import { briefMs, hangMs } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { getVmByUuid } from "../../state-machine/state/query.ts";
 import type { AskedJob } from "./event.ts";
-import { admit, type JobKind, type Refusal, refusalBy, type Verdict, type WantedKind } from "./job-table.ts";
+import { jobVerdict, type JobKind, type Refusal, refusalBy, type Verdict, type WantedKind } from "./job-table.ts";
 import { RequestFailed, wakeAt } from "./work.ts";
 import type { Job, Steps, Worker } from "./worker.ts";
 
@@ -57,7 +57,7 @@ export function awaitedJob(worker: Worker, uuid: string, wanted: WantedKind): Ru
 }
 
 function verdictOn(worker: Worker, first: RunningJob, wanted: WantedKind): Verdict {
-  return admit(first.kind, wanted, worker.options.jobTable);
+  return jobVerdict(first.kind, wanted, worker.options.jobTable);
 }
 
 /** Queues the job of a handler. The effect `grant-job` or `refuse-job` answers it. */

@@ -49,7 +49,7 @@ const usingVolume: ReadonlySet<Request["kind"]> = new Set([
 
 /** These requests use or delete the volume here, so they first end a link over which another worker writes it. */
 export function usesVolume(request: Request): request is Request & { readonly uuid: string } {
-  return usingVolume.has(request.kind) || (request.kind === "launch" && request.waits === true);
+  return usingVolume.has(request.kind) || (request.kind === "launch" && request.incoming === "memory-and-disk");
 }
 
 /** Returns whether `owner` may fill the replica here, or its successor. No copy in sync may be replaced. */

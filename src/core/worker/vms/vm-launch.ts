@@ -17,7 +17,7 @@ import { type LiveMigratingVm, movesToCopy } from "../../state-machine/decisions
 import { pinningOf } from "../../state-machine/model/vms/pinning.ts";
 import { isStartBlocked } from "../../state-machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../state-machine/state/vm-mismatch.ts";
-import type { VmRecord } from "../../state-machine/model/records.ts";
+import type { Incoming, VmRecord } from "../../state-machine/model/records.ts";
 import { withNextSettings } from "../../state-machine/model/vms/vm-size.ts";
 import type { TracedClusterStep } from "../../../trace/event.ts";
 import { titleOf } from "../../../base/workload-name.ts";
@@ -26,7 +26,6 @@ import { isUsedUp } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
 import { DiskDamaged } from "./damaged-start.ts";
-import type { Waits } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
 import { noteRenewal } from "./overdue.ts";
@@ -40,7 +39,7 @@ import { isSameLayout } from "../../state-machine/model/disks/layout-lineage.ts"
 import { getsFreezer, isFrozen, newFreezer } from "./freezer-state.ts";
 
 /** This launch is outdated, but the VM has not failed: the next check decides whether it starts. */
-export class StartUsedUp extends RequestFailed {}
+export class LaunchOutdated extends RequestFailed {}
 
 /** Starts a new process for the VM, from its image and its volume. */
 export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
@@ -62,7 +61,7 @@ function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Proce
   const stamps = yield* prepareVolume(worker, vm);
   const { sharedImage, spec } = latestOf(worker.machine, vm);
   if (sharedImage === undefined) {
-    if (!isSameLayout(vm.spec, spec)) throw new StartUsedUp(`the disks of ${titleOf(spec.name)} have changed`);
+    if (!isSameLayout(vm.spec, spec)) throw new LaunchOutdated(`the disks of ${titleOf(spec.name)} have changed`);
     const linkedSince = yield* prepareCopy(worker, vm);
     return yield* startGuest(worker, vm, isOver, linkedSince === undefined ? {} : { linkedSince }, stamps);
   }
@@ -100,12 +99,12 @@ function* startGuest(
   // The VM may have been stopped while its image was fetched or its volume was checked.
   if (isOver()) throw new RequestFailed(`${titleOf(spec.name)} was stopped or changed before it could start`);
   // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
-  if (isUsedUp(worker, vm)) throw new StartUsedUp(`${titleOf(spec.name)} was started before; it needs a new entry`);
+  if (isUsedUp(worker, vm)) throw new LaunchOutdated(`${titleOf(spec.name)} was started before; it needs a new entry`);
   const at = spec.timeoutMs === undefined ? {} : { atMs: Math.floor(worker.nowMs) };
   const once = !isTask(vm) ? { once: true as const } : {};
   const linked = linkedSince === undefined ? {} : { linkedSince };
   const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once, ...linked } as const;
-  const running = yield* startProcess(worker, vm, line, generation, false, storage, stamps);
+  const running = yield* startProcess(worker, vm, line, generation, "none", storage, stamps);
   if (linkedSince !== undefined) {
     running.mayBeLinked = true;
     worker.isDue = true;
@@ -121,11 +120,11 @@ export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process
   const isOver = (): boolean => !isOpen(worker, vm);
   function* startOn(volume: CephVolumeRecord): Steps<Process> {
     if (isOver()) throw new RequestFailed("the VM has a newer request");
-    return yield* startProcess(worker, vm, line, generation + 1, "in-place", { volume });
+    return yield* startProcess(worker, vm, line, generation + 1, "memory", { volume });
   }
   const steps =
     vm.sharedImage === undefined
-      ? startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked)
+      ? startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "memory" : "memory-and-disk", linked)
       : startPaused(worker, vm.sharedImage, isOver, startOn);
   const running = yield* asJob(worker, { uuid, kind: "start", isOver }, steps);
   // Admit the writer before the memory transfer, so that the admission does not add to the guest's downtime.
@@ -139,7 +138,7 @@ function* startProcess(
   vm: VmRecord,
   line: TracedClusterStep,
   generation: number,
-  waits: Waits,
+  incoming: Incoming,
   storage: Storage,
   stamps?: StampReport,
 ): Steps<Process> {
@@ -148,13 +147,13 @@ function* startProcess(
   const { uuid, spec } = vm;
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
-  if (!waits) worker.launched.set(uuid, generation);
+  if (incoming === "none") worker.launched.set(uuid, generation);
   const runs = stamps && { runs: { found: stamps.found?.run ?? 0, next: stamps.stamp.run } };
-  if (!waits && isOnWorker(machine, vm))
+  if (incoming === "none" && isOnWorker(machine, vm))
     traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked, ...runs });
   if (volume !== undefined) traceImage(worker, volume, { event: "OpenImage" });
   trace(worker, line);
-  const hasNoDeadline = !waits && pinningOf(latestOf(machine, vm)) === "never";
+  const hasNoDeadline = incoming === "none" && pinningOf(latestOf(machine, vm)) === "never";
   if (hasNoDeadline) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
   const leaseUntilMs = hasNoDeadline ? noDeadlineMs : worker.leaseUntilMs;
   const launching = { uuid, name: spec.name, hasNoDeadline };
@@ -166,13 +165,13 @@ function* startProcess(
       spec,
       generation,
       leaseUntilMs,
-      waits,
+      incoming,
       ...storage,
       ...(!hasNoDeadline && getsFreezer(worker, vm) && { withFreezer: true }),
     });
     const freezer = hasFreezer === true ? newFreezer() : undefined;
     const launched = { ...launching, generation, launchedMs, launchedMib: spec.diskMib, freezer };
-    return addProcess(worker, launched, waits !== false);
+    return addProcess(worker, launched, incoming !== "none");
   } catch (error) {
     const how = error instanceof RequestFailed && error.code === "LEASE_EXPIRED" ? "lease-expired" : "unknown";
     if (how === "lease-expired")

@@ -26,7 +26,7 @@ import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endAsRequested, endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp } from "./single-start.ts";
 import { renewStamp } from "./stamps.ts";
-import { launch, admitAndResume, StartUsedUp } from "./vm-launch.ts";
+import { launch, admitAndResume, LaunchOutdated } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
 import type { EndedProcess, Outcome, Process, Steps, Worker } from "./worker.ts";
@@ -54,7 +54,7 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
   try {
     running = yield* processFor(worker, vm);
   } catch (error) {
-    if (!(error instanceof RequestFailed) || error instanceof StartUsedUp) throw error;
+    if (!(error instanceof RequestFailed) || error instanceof LaunchOutdated) throw error;
     // The lease may be back already. The VM has not failed, just as if it had been killed at its deadline.
     if (error.code === "LEASE_EXPIRED") return yield* handleOwnEnd(worker, vm);
     if (error instanceof NotAdmitted && worker.mayRun) yield* endVm(worker, vm, "start-failed", true);

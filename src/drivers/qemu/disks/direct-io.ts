@@ -11,8 +11,8 @@ import { promisify } from "node:util";
 
 import { hangMs } from "../../../base/time-limits.ts";
 import { fallBack } from "../../../base/os/expected-errors.ts";
-import type { VmSpec } from "../../../core/state-machine/model/records.ts";
-import type { RunDir, Waits } from "../../driver.ts";
+import type { Incoming, VmSpec } from "../../../core/state-machine/model/records.ts";
+import type { RunDir } from "../../driver.ts";
 import { volumeDirectory, volumeName, volumePath } from "../../run-directory.ts";
 import { volumeBlockdev } from "../qemu-arguments.ts";
 import { isOnSoftwareRaid } from "./software-raid.ts";
@@ -33,14 +33,14 @@ export async function prepareDirectIo(
   qemu: string,
   spec: VmSpec,
   dir: RunDir,
-  waits: Waits,
+  incoming: Incoming,
   blockDevices = "/sys/dev/block",
 ): Promise<boolean> {
   if (spec.diskMib === 0 || (spec.replicas ?? 1) > 1) return false;
   const { dev } = await stat(volumeDirectory(dir), { bigint: true });
   if (await isOnSoftwareRaid(join(blockDevices, deviceNumbers(dev).join(":")))) return false;
   if (!(await supportsDirectIo(qemu, dir))) return false;
-  if (waits === false) await awaitFormerWrites(dir);
+  if (incoming === "none") await awaitFormerWrites(dir);
   return true;
 }
 

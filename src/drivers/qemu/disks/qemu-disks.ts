@@ -72,7 +72,7 @@ export class QemuDisks {
   /** See `VmHandle.fitDisks`. */
   async fit(volume: Volume): Promise<WaitingDisks | null> {
     if (rangesIn(await blockNodes(this.#qmp.withLimit(hangMs))) === null) return this.#fitSingle(volume);
-    await this.finishFormer(); // the storage may have refused a step of the last attempt
+    await this.finishInterruptedResize(); // the storage may have refused a step of the last attempt
     const devices = await this.#devices();
     const hasPorts = devices.has(`${portPrefix}1`);
     const unwanted = await this.#unplug(volume, devices, hasPorts);
@@ -102,7 +102,7 @@ export class QemuDisks {
   }
 
   /** Finishes what a former daemon or attempt has begun, so that all disks are above `front`. */
-  async finishFormer(): Promise<void> {
+  async finishInterruptedResize(): Promise<void> {
     const nodes = await blockNodes(this.#qmp);
     if (!bypassNodes.some((node) => nodes.has(node))) return;
     await this.#volume.renewFront();

@@ -40,7 +40,7 @@ export async function endLink(dir: RunDir): Promise<void> {
 /** Returns when the guard of a QEMU has noted its end, by the clock of files, unless that was a moment ago. */
 async function unseenEndMs(dir: RunDir): Promise<number | undefined> {
   const guarded = await guardedEnd(dir);
-  if (guarded === null || guarded.waited === null) return undefined;
+  if (guarded === null || guarded.waitStatus === null) return undefined;
   const endedMs = (await stat(join(dir.path, "guard")).catch(ignore("absent")))?.mtimeMs;
   return endedMs !== undefined && Date.now() - endedMs > momentMs ? endedMs : undefined;
 }

@@ -111,7 +111,7 @@ describe("the QEMU command line", () => {
 
   test("a confined QEMU inherits its taps and vhost, and creates files only in its own directory", () => {
     const nics = [{ mac }, { mac, tap: "blx1" }];
-    const argv = qemuArguments({ ...machine, nics, hasVhost: true, waits: true, isConfined: true });
+    const argv = qemuArguments({ ...machine, nics, hasVhost: true, incoming: "memory-and-disk", isConfined: true });
     expect(argv).toContain("tap,id=n1,fd=23,vhostfd=24,vhost=on");
     expect(argv).not.toContain("-pidfile");
     expect(argv.join(" ").match(/[\w/]+\.sock/g)).toEqual(

@@ -56,7 +56,7 @@ test.for([
 test("a disk on software RAID gets the page cache", async ({ skip }) => {
   const dir = runDirectory(root, "00000000-0000-4000-8000-000000000000");
   mkdirSync(dir.path, { recursive: true });
-  const isDirect = () => prepareDirectIo("qemu-system-x86_64", { diskMib: 1 } as VmSpec, dir, false, root);
+  const isDirect = () => prepareDirectIo("qemu-system-x86_64", { diskMib: 1 } as VmSpec, dir, "none", root);
   if (!(await isDirect())) skip("the temporary directory has no direct I/O with io_uring");
   const number = execFileSync("stat", ["--format=%Hd:%Ld", root], { encoding: "utf8" }).trim();
   symlinkSync(join(root, "dm-2"), join(root, number));

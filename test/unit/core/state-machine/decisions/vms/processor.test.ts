@@ -41,10 +41,10 @@ function clusterOf(...all: readonly (WorkerQemu | undefined)[]): MachineLog {
   return log;
 }
 
-function processorArgument(model: string, waits = false): string {
+function processorArgument(model: string, incoming: "none" | "memory" = "none"): string {
   const boot = { firmware: "bios", machine: "pc-q35-7.2" } as const;
   const uuid = "0b1c2d3e-4f50-4617-8293-a4b5c6d7e8f9";
-  const argv = qemuArguments({ name: "db", uuid, accel: "kvm", cpus: 1, memoryMib: 64, boot, model, waits });
+  const argv = qemuArguments({ name: "db", uuid, accel: "kvm", cpus: 1, memoryMib: 64, boot, model, incoming });
   return argv[argv.indexOf("-cpu") + 1]!;
 }
 
@@ -105,7 +105,7 @@ test("the model of a process is read from its arguments, and a target insists on
   for (const model of ["host", "x86-64-v3", "qemu64-v1", "Haswell-v4", "Haswell-v4.pcid.md-clear", "x86-64-v3.ssbd"])
     for (const waits of [false, true]) expect(modelOf(processorArgument(model, waits))).toBe(model);
   expect(modelOf("max")).toBe("host");
-  expect(processorArgument("Haswell-v4", true)).toBe("Haswell-v4,enforce");
+  expect(processorArgument("Haswell-v4", "memory")).toBe("Haswell-v4,enforce");
   expect(() => processorArgument("max,+vmx")).toThrow("processor model");
 });
 
