@@ -15,7 +15,7 @@ import { parseArgs } from "node:util";
 
 import { guestNics } from "../src/core/state-machine/model/vms/guest-identity.ts";
 import type { Name } from "../src/core/state-machine/model/records.ts";
-import type { MachineState } from "../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../src/core/state-machine/state/state.ts";
 import { usageEveryMs } from "../src/daemon/worker/usage-keeper.ts";
 import { guestsInRound, UsageSampler } from "../src/daemon/worker/usage-sampler.ts";
 import { TimeSeriesFiles } from "../src/monitoring/usage/time-series-files.ts";
@@ -84,12 +84,12 @@ async function costOfSampling() {
   };
   await Promise.all([startPaused(), startPaused(), startPaused()]);
   const handles = new Map(vms.map(({ uuid, handle }) => [uuid, handle]));
-  const machine = {
+  const state = {
     vmUuids: new Map(vms.map(({ uuid, spec }) => [uuid, spec.name])),
     vms: new Map(vms.map((vm) => [vm.spec.name, vm])),
-  } as unknown as MachineState;
+  } as unknown as ReplicatedState;
   const files = new TimeSeriesFiles(directory);
-  const parts = { self: "self", machine: () => machine, executor: { handles: () => handles } };
+  const parts = { self: "self", state: () => state, executor: { handles: () => handles } };
   const sampler = new UsageSampler({ ...parts, networks: { pids: () => [] } }, files);
   const { sample, save, news, tidy } = usageEveryMs;
   const round: Work = async (number) => {

@@ -22,7 +22,7 @@ import { revokeRemoval } from "./host/false-removal.ts";
 import { identify } from "./host/identify.ts";
 import { loadGroup, openGroupMember } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
-import type { MachineState } from "../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../core/state-machine/state/state.ts";
 import { lastingIndex } from "../core/raft/forgotten.ts";
 import { Loop } from "../core/loops/loop.ts";
 import { stallLeaseMs } from "../core/worker/lease/lease-terms.ts";
@@ -139,7 +139,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
 
   const loop = new Loop({
     ...node,
-    ...loopTimes(config, node.machine),
+    ...loopTimes(config, node.state),
     send: (message, clock) => void (levels.maySend(message) && network.transport.send(message, clock)),
     output: (of, output) => void (groups.get(of)?.attempts.settle(output) || daemon.carryOut(of, output)),
     gather: (busy) => groups.gather(busy),
@@ -179,7 +179,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   await cephVolumes.removeRemains();
   const runs = openRunDirectories(config, {
     pools,
-    poolOf: (uuid) => localPoolOf(node.machine(), uuid),
+    poolOf: (uuid) => localPoolOf(node.state(), uuid),
     cephVolume: (uuid) => cephVolumes.storeOf(uuid),
     records: (uuid) => executor.diskRecordsOf(uuid),
   });
@@ -252,8 +252,8 @@ function endingsOf(daemon: () => RunningDaemon): Pick<NetworkParts, "stopSoon" |
   };
 }
 
-function loopTimes({ tickMs, diskStallMs, diskStallAdapts, lease }: DaemonConfig, machine: () => MachineState) {
-  const leaseMs = diskStallAdapts ? (): number => stallLeaseMs(machine(), lease) : undefined;
+function loopTimes({ tickMs, diskStallMs, diskStallAdapts, lease }: DaemonConfig, state: () => ReplicatedState) {
+  const leaseMs = diskStallAdapts ? (): number => stallLeaseMs(state(), lease) : undefined;
   return { tickMs, diskStallMs, leaseMs };
 }
 
@@ -262,7 +262,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   const broughtFile = await readBrought(config.dataDir);
   const stored = await identify(storage, config);
   const loaded = await loadGroup(storage, group);
-  const { trace, notices } = openTraceWithUpkeep(config, stored, levelOf(loaded.machine), log.for("trace"));
+  const { trace, notices } = openTraceWithUpkeep(config, stored, levelOf(loaded.state), log.for("trace"));
   const groupMember = openGroupMember(group, loaded, config, stored.nodeId, trace);
   groupMember.dateOwnEntries(wallClock);
   const identity = new OwnIdentity(storage, trace, stored);
@@ -302,7 +302,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
     clock: monotonicClock,
     wallClock,
     timers,
-    machine: () => groupMember.machine,
+    state: () => groupMember.state,
     listen,
     addresses,
     addressOf,

@@ -58,13 +58,13 @@ export class LeaderAlarm {
   /** Must be called periodically. */
   maintain(): void {
     const { groupMember, clock } = this.#parts;
-    const { machine, raft } = groupMember;
+    const { state, raft } = groupMember;
     const told = this.#told;
-    if (machine.targets.size === 0) return;
+    if (state.targets.size === 0) return;
     this.#watch();
     const isDue = this.#outage !== null && clock() - this.#outage.sinceMs >= leaderlessMs;
     if (!isDue && told.size === 0 && this.#deferred.size === 0) return;
-    for (const name of machine.targets.keys()) {
+    for (const name of state.targets.keys()) {
       const id = told.get(name);
       if (id === undefined && isDue && this.#outage !== null) void this.#send(name, this.#outage.id, false);
       if (id !== undefined && raft.leader !== null) void this.#send(name, id, true);
@@ -74,10 +74,10 @@ export class LeaderAlarm {
 
   #watch(): void {
     const { groupMember, loop, config, identity, clock, wallClock } = this.#parts;
-    const { machine, raft } = groupMember;
+    const { state, raft } = groupMember;
     // Write the shutdown flag to disk now: the first machine to boot has no leader, and knows only its stored rows.
-    if (isShutDown(machine) !== this.#wasShutDown) loop.writeRowsNow(raft.group);
-    this.#wasShutDown = isShutDown(machine);
+    if (isShutDown(state) !== this.#wasShutDown) loop.writeRowsNow(raft.group);
+    this.#wasShutDown = isShutDown(state);
     const lacksLeader = raft.leader === null && isVoter(configurationInForce(raft).configuration, raft.self);
     if (!lacksLeader || this.#wasShutDown) this.#outage = null;
     else this.#outage ??= { id: `${identity.epoch}-${config.name}-${Math.round(wallClock())}`, sinceMs: clock() };
@@ -86,7 +86,7 @@ export class LeaderAlarm {
   async #send(name: string, id: string, isOver: boolean): Promise<void> {
     const { groupMember, config, identity, clock, wallClock, log } = this.#parts;
     const told = this.#told;
-    const { settings, sinceIndex } = groupMember.machine.targets.get(name) as TargetRecord;
+    const { settings, sinceIndex } = groupMember.state.targets.get(name) as TargetRecord;
     const message = noLeaderMessage(identity.clusterId, config.name, id, isOver, wallClock());
     const outcome = await this.#attempt(name, { settings, message });
     const all = recipientsOf(settings);
@@ -103,7 +103,7 @@ export class LeaderAlarm {
     const { groupMember, clock } = this.#parts;
     const deferred = this.#deferred.get(name);
     if (deferred === undefined) return;
-    const { settings, sinceIndex } = groupMember.machine.targets.get(name) as TargetRecord;
+    const { settings, sinceIndex } = groupMember.state.targets.get(name) as TargetRecord;
     if (sinceIndex !== deferred.sinceIndex || clock() >= deferred.untilMs) return void this.#deferred.delete(name);
     const outcome = await this.#attempt(name, { settings, message: deferred.message, only: deferred.only });
     if (outcome !== null) this.#defer(name, deferred, outcome);

@@ -22,7 +22,7 @@ import { stayWhileNeeded } from "../core/loops/shutdown-stay.ts";
 import { stackOf } from "./host/stack.ts";
 import { BootReport } from "../core/loops/boot-report.ts";
 
-export interface MaintenanceParts extends SurveyParts, Ports<"self" | "machine" | "requests" | "clock" | "log"> {
+export interface MaintenanceParts extends SurveyParts, Ports<"self" | "state" | "requests" | "clock" | "log"> {
   readonly inForce: InForce;
   readonly identity: { readonly epoch: number };
   readonly executor: LocalExecutor;
@@ -89,8 +89,8 @@ export class Maintenance {
 
   /** Does nothing until the drain is applied, or a scheduled backup that this interrupts would count as failed. */
   #letGuestsLeave(): void {
-    const { self, machine, executor } = this.#parts;
-    if (drainOf(machine().workers.get(self)) !== undefined) executor.letGuestsLeave();
+    const { self, state, executor } = this.#parts;
+    if (drainOf(state().workers.get(self)) !== undefined) executor.letGuestsLeave();
   }
 
   /** Returns whether the VMs must leave or end before the daemon stops. */
@@ -120,12 +120,10 @@ export class Maintenance {
 
   /** Moves the VMs away live, and shuts the others down. They start again after the boot. */
   async #leave(endMs: number): Promise<void> {
-    const { self, machine, inForce, executor, clock, log } = this.#parts;
+    const { self, state, inForce, executor, clock, log } = this.#parts;
     this.#phase = "draining";
     log.info("the machine shuts down, so its VMs move away");
-    const reason = await promiseOf(
-      this.#shutdown.drain(drainTimeMs(machine(), self, inForce.config.shutdownTimeoutMs)),
-    );
+    const reason = await promiseOf(this.#shutdown.drain(drainTimeMs(state(), self, inForce.config.shutdownTimeoutMs)));
     this.#phase = "ending";
     log.info("the drain has ended, and the remaining VMs shut down", { reason });
     await executor.shutdown.endVms(shutdownGraceMs, {

@@ -56,10 +56,10 @@ export class Notifier {
   /** Must be called periodically. */
   maintain(): void {
     const { groupMember, clock } = this.#parts;
-    const { machine, raft } = groupMember;
+    const { state, raft } = groupMember;
     const nowMs = clock();
     this.#alarm.maintain();
-    if (machine.targets.size === 0 || nowMs < this.#lookAtMs) return;
+    if (state.targets.size === 0 || nowMs < this.#lookAtMs) return;
     if (raft.role === "Leader") this.#lead(nowMs);
     // Scale the pause, so that this check takes at most 1% of the time, even with thousands of VMs.
     this.#lookAtMs = nowMs + Math.max(lookEveryMs, 100 * Math.min(100, clock() - nowMs));
@@ -67,17 +67,16 @@ export class Notifier {
 
   #lead(nowMs: number): void {
     const { groupMember, wallClock } = this.#parts;
-    const { machine, raft } = groupMember;
+    const { state, raft } = groupMember;
     if (this.#term.number !== raft.currentTerm) this.#term = new Term(raft.currentTerm);
     const term = this.#term;
     if (nowMs >= term.surveyAtMs) this.#run("/survey", () => this.#survey(term));
     const { certificates } = term;
     const troubles = this.#parts.surveyTroubles();
-    const report = term.watch.report({ machine, nowMs, dateMs: wallClock(), certificates, troubles });
+    const report = term.watch.report({ state, nowMs, dateMs: wallClock(), certificates, troubles });
     if (report !== null) this.#run("/report", () => this.#submit(report));
-    const changes = changesAfter(machine, 0);
-    for (const name of machine.targets.keys())
-      this.#pace(term, name, machine.targets.get(name) as TargetRecord, changes);
+    const changes = changesAfter(state, 0);
+    for (const name of state.targets.keys()) this.#pace(term, name, state.targets.get(name) as TargetRecord, changes);
   }
 
   #pace(term: Term, name: string, target: TargetRecord, all: readonly IncidentChange[]): void {

@@ -396,7 +396,7 @@ export async function fetchSnapshot(
     const { index, term, configuration, configurationIndex } = applied;
     loop.install(group, {
       snapshot: { index, term, configuration, configurationIndex },
-      machine: () => loader.finish(),
+      state: () => loader.finish(),
       token,
     });
   } catch (error) {

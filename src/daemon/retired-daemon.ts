@@ -42,7 +42,7 @@ export async function startRetired(
     error,
     ownHandlers(own, retired, () => address, end),
   );
-  const security = storedSecurity(identity.clusterId ?? "", keys, recoverable.machine);
+  const security = storedSecurity(identity.clusterId ?? "", keys, recoverable.state);
   const server = await openServer(config, { node: identity.name, security, handlers });
   let address = "";
   try {

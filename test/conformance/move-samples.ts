@@ -45,7 +45,7 @@ function play(parts: SimulationParts): void {
   ];
   const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 0, image: "default" as Name } as const;
   operator.enqueueCommand({ kind: "vm-create", spec, uuid, start: true, node: source.id });
-  const record = () => getVm(leaderOf(world)!.groupMember!.machine, name);
+  const record = () => getVm(leaderOf(world)!.groupMember!.state, name);
   const hasReported = (observed: string) => (): boolean =>
     leaderOf(world) !== undefined &&
     record()?.observed === observed &&

@@ -36,7 +36,7 @@ function play({ world, operator }: SimulationParts, steps: readonly Step[]): voi
   world.hangChance = 0;
   const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 0, image: "default" as Name } as const;
   const isNow = (vm: Name, observed: string): boolean => {
-    const record = getVm(leaderOf(world)?.groupMember?.machine ?? ({ vms: new Map() } as never), vm);
+    const record = getVm(leaderOf(world)?.groupMember?.state ?? ({ vms: new Map() } as never), vm);
     return record?.observed === observed && record.observedGeneration === record.generation;
   };
   let at = 0;

@@ -6,7 +6,7 @@ import { beforeAll, expect } from "vitest";
 import { readBackup } from "../../src/client/backup/backup-file.ts";
 import { mergedShards } from "../../src/core/state-machine/merged-shards.ts";
 import { layoutOf } from "../../src/core/state-machine/state/shards.ts";
-import { stateFromRows, type MachineState } from "../../src/core/state-machine/state/state.ts";
+import { stateFromRows, type ReplicatedState } from "../../src/core/state-machine/state/state.ts";
 import { keyIn } from "../unit/core/state-machine/group-logs.ts";
 import { steadyVms, type Cluster } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -193,11 +193,11 @@ step(
 );
 
 /** Returns the state that a restore would write. */
-async function stateIn(file: string): Promise<MachineState> {
+async function stateIn(file: string): Promise<ReplicatedState> {
   const { head, rows, shards } = await readBackup(file);
-  const meta = { machine: stateFromRows(rows), lastIndex: head.index };
-  const states = shards.map((some, at) => ({ machine: stateFromRows(some), lastIndex: head.shards![at]!.index }));
-  return mergedShards({ meta, latest: meta, layout: layoutOf(meta.machine), shards: states }).machine;
+  const meta = { state: stateFromRows(rows), lastIndex: head.index };
+  const states = shards.map((some, at) => ({ state: stateFromRows(some), lastIndex: head.shards![at]!.index }));
+  return mergedShards({ meta, latest: meta, layout: layoutOf(meta.state), shards: states }).state;
 }
 
 const triple = [1, 2, 3].map((shard) => keyIn(shard, 3, "triple"));

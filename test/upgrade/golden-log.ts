@@ -76,7 +76,7 @@ const otherEntries = Buffer.alloc(4_200);
 /** Applies steps with the modules of one version. */
 export class GoldenPlayer {
   readonly #machine: Machine;
-  #state: StateModule.MachineState;
+  #state: StateModule.ReplicatedState;
   readonly #rows = new Map<string, RowText>();
 
   constructor(machine: Machine) {
@@ -84,7 +84,7 @@ export class GoldenPlayer {
     this.#state = machine.emptyState();
   }
 
-  get state(): StateModule.MachineState {
+  get state(): StateModule.ReplicatedState {
     return this.#state;
   }
 

@@ -20,7 +20,7 @@ import type {
 } from "../../src/core/state-machine/model/records.ts";
 import type { MaintenanceCommand } from "../../src/core/state-machine/model/cluster/round-record.ts";
 import type { ViolationCommand } from "../../src/core/state-machine/model/cluster/violation-record.ts";
-import type { MachineState } from "../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../src/core/state-machine/state/state.ts";
 import type { Chance } from "../../src/sim/world/chance.ts";
 
 /** The commands of the first release, whose program applies these steps. */
@@ -56,7 +56,7 @@ type CommandKind = Exclude<
   | `validation-${string}`
   | (LaterCommand | MaintenanceCommand)["kind"]
 >;
-type Draw = (state: MachineState, chance: Chance) => Command;
+type Draw = (state: ReplicatedState, chance: Chance) => Command;
 
 const nodes = ["n1", "n2", "n3"];
 const vmNames = ["a", "b", "c", "d", "e"];
@@ -380,7 +380,7 @@ const draws: Readonly<Record<CommandKind, Draw>> = {
 };
 
 function aimedAt(
-  state: MachineState,
+  state: ReplicatedState,
   chance: Chance,
   kind: "vm-switch" | "vm-retry" | "vm-rollback" | "vm-admit",
 ): Command {
@@ -399,7 +399,7 @@ function aimedAt(
   return { kind, name, uuid, generation };
 }
 
-function moving(state: MachineState, chance: Chance): VmRecord | undefined {
+function moving(state: ReplicatedState, chance: Chance): VmRecord | undefined {
   const likely = [...state.migrating].sort();
   return state.vms.get(likely.length === 0 || chance.happens(0.1) ? chance.pick(vmNames) : chance.pick(likely));
 }
@@ -440,7 +440,7 @@ export const opening: readonly Command[] = [
   })),
 ];
 
-export function drawEnvelope(state: MachineState, chance: Chance, index: number): Envelope {
+export function drawEnvelope(state: ReplicatedState, chance: Chance, index: number): Envelope {
   const command = draws[chance.pick(kinds)](state, chance);
   if (chance.happens(0.9)) return { client: `c-${index}`, sequence: 1, acknowledged: 1, command };
   const sequence = 1 + chance.below(40);

@@ -6,7 +6,7 @@ import { afterAll, expect } from "vitest";
 import type { PlacedMember } from "../../src/core/state-machine/state/group-events.ts";
 import type { At, Step } from "./golden-log.ts";
 import { payloadOf } from "./log-writer.ts";
-import { rowsOf, type MachineState } from "../../src/core/state-machine/state/state.ts";
+import { rowsOf, type ReplicatedState } from "../../src/core/state-machine/state/state.ts";
 
 /** A line of the recording. `log` numbers the states that the tests of a file create. */
 export interface RecordedStep {
@@ -31,7 +31,7 @@ let count = 0;
 
 function recordEntry(state: { readonly lastIndex: number }, ...applied: Applied): void {
   // 0 is a state that was loaded from rows. Its first entries were recorded for another state.
-  const isShard = !logs.has(state) && "share" in state && (state as MachineState).share.size > 0;
+  const isShard = !logs.has(state) && "share" in state && (state as ReplicatedState).share.size > 0;
   const log = logs.get(state) ?? (state.lastIndex === 0 || isShard ? (count += 1) : 0);
   logs.set(state, log);
   const step = stepOf(applied);
@@ -39,7 +39,7 @@ function recordEntry(state: { readonly lastIndex: number }, ...applied: Applied)
   const { currentTestName: test = "", testPath = "" } = expect.getState();
   const location = { file: testPath.slice(testPath.lastIndexOf("/") + 1), test, log };
   const rows = isShard
-    ? [...rowsOf(state as MachineState)].map(({ table, key, value }) => [table, key, value] as const)
+    ? [...rowsOf(state as ReplicatedState)].map(({ table, key, value }) => [table, key, value] as const)
     : null;
   for (const one of rows === null ? [step] : [{ step: "rows", rows } as const, step])
     lines.push(JSON.stringify({ ...location, step: one } satisfies RecordedStep));

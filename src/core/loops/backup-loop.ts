@@ -77,7 +77,7 @@ export class BackupLoop {
   /** Must be called periodically. */
   maintain(): void {
     const { groupMember, clock } = this.#ports;
-    if (groupMember.machine.schedules.size + this.#processes.size === 0) return;
+    if (groupMember.state.schedules.size + this.#processes.size === 0) return;
     // Stop the backups at once, because they would block the live migrations of the shutdown.
     if (this.#isShuttingDown()) this.stop();
     if (clock() < this.#nextMs) return;
@@ -93,16 +93,16 @@ export class BackupLoop {
   /** Backups stop at a shutdown, because they block live migrations. Each restarts on the next worker of its VM. */
   #isShuttingDown(): boolean {
     const { self, groupMember } = this.#ports;
-    return drainOf(groupMember.machine.workers.get(self))?.by === "shutdown";
+    return drainOf(groupMember.state.workers.get(self))?.by === "shutdown";
   }
 
   #lead(): readonly BackupCommand[] {
     const { groupMember, wallClock } = this.#ports;
-    const { machine } = groupMember;
+    const { state } = groupMember;
     const nowMs = wallClock();
     const minute = Math.floor(nowMs / minuteMs);
-    const runs = machine.schedules.keys().flatMap((name): readonly BackupCommand[] => {
-      const schedule = machine.schedules.get(name) as ScheduleRecord;
+    const runs = state.schedules.keys().flatMap((name): readonly BackupCommand[] => {
+      const schedule = state.schedules.get(name) as ScheduleRecord;
       if (this.#quietMinutes.get(schedule) === minute) return [];
       const { sinceMs, settings } = schedule;
       // Another version of Node.js may lack the zone. A backup at another hour is better than none.
@@ -112,14 +112,14 @@ export class BackupLoop {
       this.#quietMinutes.set(schedule, minute);
       return [];
     });
-    const changes = advanceBackups(machine, momentOf(machine, machine.lastIndex + 1, nowMs));
+    const changes = advanceBackups(state, momentOf(state, state.lastIndex + 1, nowMs));
     return changes.length === 0 ? runs : [...runs, { kind: "backup-advance" }];
   }
 
   /** Starts and ends processes. Returns the reports of those that have ended. */
   #work(): readonly BackupCommand[] {
     const { self, groupMember, mayRun } = this.#ports;
-    const { backups } = groupMember.machine;
+    const { backups } = groupMember.state;
     const own = new Set<string>();
     const reports: BackupCommand[] = [];
     for (const key of mayRun() && !this.#isShuttingDown() ? backups.keys() : []) {
@@ -143,12 +143,12 @@ export class BackupLoop {
   #begin(key: string, backup: BackupRecord, slot: number): RunningBackup {
     const { schedule, vm, uuid, runMs, good, catalogue } = backup;
     const { begin, groupMember, identity, log } = this.#ports;
-    const record = groupMember.machine.schedules.get(schedule) as ScheduleRecord;
+    const record = groupMember.state.schedules.get(schedule) as ScheduleRecord;
     const { id, settings, isUsed = false, encryption } = record;
     const { author } = backup.isAlone === true || runMs !== record.runMs ? backup : record;
     // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
     const scheduleId = `${id}/${identity.epoch}`;
-    const name = getVmByUuid(groupMember.machine, uuid)?.spec.name ?? vm;
+    const name = getVmByUuid(groupMember.state, uuid)?.spec.name ?? vm;
     log.info("a backup begins", { schedule, vm: name, turn: slot });
     return begin({
       schedule,
@@ -159,7 +159,7 @@ export class BackupLoop {
       runMs,
       turn: slot,
       vm: uuid === "" ? null : { name, uuid },
-      level: levelOf(groupMember.machine),
+      level: levelOf(groupMember.state),
       ...(encryption !== undefined && { encryption }),
       ...(good !== undefined && { lastGood: good }),
       ...(catalogue !== undefined && { catalogue }),

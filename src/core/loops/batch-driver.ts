@@ -21,13 +21,13 @@ import { batchesBefore, finishOf, getBatch } from "../state-machine/batch-steps.
 import { batchKey } from "../state-machine/model/kv/batch-record.ts";
 import type { BatchRecord, BatchVote, Reply, SpanningCommand } from "../state-machine/model/commands.ts";
 import { partsOf, pendingBatches, type BatchPart } from "../state-machine/state/shards.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { Clock, Pending } from "./ports.ts";
 import { resultsOf, spawn, wait, type Task } from "./task.ts";
 
 export interface BatchPorts {
   /** The state of `meta` at this node. */
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly isLeader: () => boolean;
   readonly clock: Clock;
   /**
@@ -72,21 +72,21 @@ export class BatchDriver {
 
   /** Call it when `meta` has applied entries or has a new leader. */
   wake(): void {
-    const { machine, isLeader } = this.#ports;
-    if (machine().batches.size === 0 || !isLeader()) return;
-    for (const id of pendingBatches(machine())) if (!this.#driven.has(id)) spawn(this.#drive(id));
+    const { state, isLeader } = this.#ports;
+    if (state().batches.size === 0 || !isLeader()) return;
+    for (const id of pendingBatches(state())) if (!this.#driven.has(id)) spawn(this.#drive(id));
   }
 
   *#drive(id: number): Task<void> {
-    const { machine, isLeader, clock, nextChange } = this.#ports;
+    const { state, isLeader, clock, nextChange } = this.#ports;
     this.#driven.add(id);
     const lateMs = clock() + voteWithinMs;
     const progress: Progress = { votes: new Map(), finished: new Set() };
     let before: readonly number[] | undefined;
     for (;;) {
-      const batch = machine().batches.get(batchKey(id));
+      const batch = state().batches.get(batchKey(id));
       if (batch === undefined || !isLeader()) break;
-      before = (before ?? batchesBefore(machine(), batch)).filter((other) => isUndecided(machine(), other));
+      before = (before ?? batchesBefore(state(), batch)).filter((other) => isUndecided(state(), other));
       let isDone = false;
       if (batch.outcome !== undefined) isDone = yield* this.#finish(batch, progress);
       else if (clock() >= lateMs) isDone = yield* this.#decide(batch, progress, true);
@@ -100,7 +100,7 @@ export class BatchDriver {
     const { id, asked } = batch;
     const { votes } = progress;
     const hasAll = yield* this.#tell(
-      partsOf(this.#ports.machine(), batch.operations).filter((part) => !votes.has(partKey(part))),
+      partsOf(this.#ports.state(), batch.operations).filter((part) => !votes.has(partKey(part))),
       ({ operations }) => ({ kind: "batch-lock", id, asked, operations }),
       (part, group, { index, value }) => votes.set(partKey(part), { ...(value as object), group, index }),
     );
@@ -108,12 +108,12 @@ export class BatchDriver {
   }
 
   *#decide({ id, operations }: BatchRecord, progress: Progress, isLate: boolean): Task<boolean> {
-    const votes = partsOf(this.#ports.machine(), operations).flatMap((part) => progress.votes.get(partKey(part)) ?? []);
+    const votes = partsOf(this.#ports.state(), operations).flatMap((part) => progress.votes.get(partKey(part)) ?? []);
     return yield* this.#record({ kind: "batch-decide", id, votes, isLate });
   }
 
   *#finish(batch: BatchRecord, { finished }: Progress): Task<boolean> {
-    const meta = this.#ports.machine();
+    const meta = this.#ports.state();
     const parts = partsOf(meta, batch.operations);
     const hasAll = yield* this.#tell(
       parts.filter((part) => !finished.has(partKey(part))),
@@ -161,7 +161,7 @@ export class BatchDriver {
   }
 }
 
-function isUndecided(meta: MachineState, id: number): boolean {
+function isUndecided(meta: ReplicatedState, id: number): boolean {
   const batch = getBatch(meta, id);
   return batch !== undefined && batch.outcome === undefined;
 }

@@ -3,14 +3,14 @@
 import { briefMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../state-machine/model/records.ts";
 import { awaitedMachines } from "../state-machine/state/shutdown.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { LogRequests } from "./log-requests.ts";
 import { OwnSession } from "./own-session.ts";
 import { spawn, type Task, tried } from "./task.ts";
 
 export interface BootReportOptions {
   readonly self: NodeId;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly requests: Pick<LogRequests, "submit">;
   readonly sessionId: string;
   /** Identifies this boot of the machine. A restart of the daemon does not change it. */
@@ -30,9 +30,9 @@ export class BootReport {
 
   /** Must be called periodically. */
   passTime(): void {
-    const { self, machine, boot, hasLease } = this.#options;
-    const isAwaited = awaitedMachines(machine()).some((one) => one.node === self && one.boot !== boot);
-    if (isAwaited && !this.#isSubmitting && (hasLease() || !machine().workers.has(self))) spawn(this.#submit());
+    const { self, state, boot, hasLease } = this.#options;
+    const isAwaited = awaitedMachines(state()).some((one) => one.node === self && one.boot !== boot);
+    if (isAwaited && !this.#isSubmitting && (hasLease() || !state().workers.has(self))) spawn(this.#submit());
   }
 
   *#submit(): Task<void> {

@@ -77,7 +77,7 @@ export class CopyStamps {
 
   /** Returns the mismatch of the file, after it is reported; otherwise null. */
   *check(uuid: string): Task<Damage | null> {
-    if (recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self) === undefined) return null;
+    if (recordedStamp(getVmByUuid(this.#ports.state(), uuid), this.#ports.self) === undefined) return null;
     const { verdict } = yield* this.show(uuid);
     return verdict !== "damaged" && isMismatch(verdict) ? mismatchDamage(verdict, this.#ports.pathOf(uuid)) : null;
   }
@@ -92,8 +92,8 @@ export class CopyStamps {
 
   /** Takes a stamp from the owner. The answer has the stamp that the file has afterwards. */
   *take(uuid: string, owner: NodeId, given: GivenStamp): Task<StampAnswer> {
-    const machine = this.#ports.machine();
-    if (getVmByUuid(machine, uuid)?.owner !== owner || replicaOf(machine, uuid)?.node !== this.#ports.self)
+    const state = this.#ports.state();
+    if (getVmByUuid(state, uuid)?.owner !== owner || replicaOf(state, uuid)?.node !== this.#ports.self)
       throw new UserError("CONFLICT", "this worker does not expect a stamp from that one yet");
     const answer = yield* this.#locks.run(uuid, this.#take(uuid, given));
     if (answer.verdict !== "damaged" && isMismatch(answer.verdict)) yield* tried(this.#report(uuid, answer.verdict));
@@ -108,7 +108,7 @@ export class CopyStamps {
     const isTrusted = verdict === "matches" || (isDoubt(verdict) && isCompared === true);
     if (!isTrusted) return { verdict, stamp: present };
     // Either the log was rolled back, or this node lags. Keep the stamp file, which `beforeFill` needs to tell which.
-    if (hasLostRecord(uuid, file, recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self)))
+    if (hasLostRecord(uuid, file, recordedStamp(getVmByUuid(this.#ports.state(), uuid), this.#ports.self)))
       throw new UserError("CONFLICT", "the disk on this worker is newer than its record");
     // A late request must neither lower the stamp, nor end the link of the next run.
     const isLate = present !== undefined && !isBefore(present, stamp);
@@ -143,7 +143,7 @@ export class CopyStamps {
 
   *#beforeFill(uuid: string, confirmed: Stamp | undefined): Task<StampFinding> {
     const ports = this.#ports;
-    const vm = getVmByUuid(ports.machine(), uuid);
+    const vm = getVmByUuid(ports.state(), uuid);
     const record = recordedStamp(vm, ports.self);
     const examined = yield* this.#examine(uuid, confirmed);
     if (examined === null) return { finding: "remnant", found: null };
@@ -171,7 +171,7 @@ export class CopyStamps {
   /** A file without a record has no stamp yet, unless it is of another VM, or the log went back in time. */
   *#judgeUnrecorded(uuid: string, file: StampedFile): Task<CopyFinding> {
     const ports = this.#ports;
-    const vm = getVmByUuid(ports.machine(), uuid);
+    const vm = getVmByUuid(ports.state(), uuid);
     const run = stampIn(uuid, file)?.run ?? 0;
     const hadRecord = run > 0 && file.note?.recordedRun !== undefined;
     const isNewer = vm?.stamps !== undefined && (hadRecord || run > latestRun(vm) + 1);
@@ -185,9 +185,9 @@ export class CopyStamps {
   *resolveDoubt(uuid: string): Task<void> {
     const ports = this.#ports;
     const { verdict } = yield* this.show(uuid);
-    const vm = getVmByUuid(ports.machine(), uuid);
+    const vm = getVmByUuid(ports.state(), uuid);
     if (vm === undefined || verdict === "damaged" || !isDoubt(verdict)) return;
-    if (isAlive(ports.machine(), vm.owner)) yield* wait(ports.ask(vm.owner, uuid, { kind: "verify" }));
+    if (isAlive(ports.state(), vm.owner)) yield* wait(ports.ask(vm.owner, uuid, { kind: "verify" }));
     else if (barsTakeover(verdict))
       yield* wait(ports.report(uuid, doubtfulReplicaDamage(ports.pathOf(uuid)), { excludes: true }));
   }
@@ -208,13 +208,13 @@ export class CopyStamps {
    */
   *beforeMove(uuid: string): Task<boolean> {
     const ports = this.#ports;
-    const vm = getVmByUuid(ports.machine(), uuid);
-    const isInSync = (): boolean => copyInSync(ports.machine(), { uuid })?.node === ports.self;
+    const vm = getVmByUuid(ports.state(), uuid);
+    const isInSync = (): boolean => copyInSync(ports.state(), { uuid })?.node === ports.self;
     if (vm?.stamps === undefined) return isInSync();
     const ask = (kind: "show" | "verify"): Task<StampAnswer | undefined> =>
       tried(wait(ports.ask(vm.owner, uuid, { kind })));
     const own = isInSync() ? yield* this.show(uuid) : undefined;
-    const source = isAlive(ports.machine(), vm.owner) ? yield* ask("show") : undefined;
+    const source = isAlive(ports.state(), vm.owner) ? yield* ask("show") : undefined;
     // Only the stamp of the owner shows that the copy went back to an earlier moment of the same run.
     const confirmed = source?.stamp?.run === own?.stamp?.run ? source?.stamp : undefined;
     const isBehind = confirmed !== undefined && own?.stamp !== undefined && own.stamp.tick < confirmed.tick - 1;
@@ -232,7 +232,7 @@ export class CopyStamps {
    * other order could make an intact file look older.
    */
   *#examine(uuid: string, confirmed?: Stamp): Task<Examined | null> {
-    const record = recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self);
+    const record = recordedStamp(getVmByUuid(this.#ports.state(), uuid), this.#ports.self);
     const file = yield* wait(this.#ports.read(uuid));
     return file === null ? null : { file, verdict: copyVerdict(uuid, record, file, confirmed) };
   }
@@ -241,14 +241,14 @@ export class CopyStamps {
   *#reportUnverified(uuid: string): Task<void> {
     const ports = this.#ports;
     const path = ports.pathOf(uuid);
-    const isProven = hasDamage(getVmByUuid(ports.machine(), uuid)?.damages, ports.self, mismatchDamage("copied", path));
+    const isProven = hasDamage(getVmByUuid(ports.state(), uuid)?.damages, ports.self, mismatchDamage("copied", path));
     if (!isProven) yield* wait(ports.report(uuid, unverifiedDamage(path, "kept"), {}));
   }
 
   *#report(uuid: string, verdict: StampVerdict): Task<void> {
     if (verdict === "matches") return;
     const ports = this.#ports;
-    const isInSync = copyInSync(ports.machine(), { uuid })?.node === ports.self;
+    const isInSync = copyInSync(ports.state(), { uuid })?.node === ports.self;
     // A newer copy stays in sync, so that the VM can start from it.
     const effects = isInSync && verdict !== "newer" ? ({ excludes: true } as const) : {};
     yield* wait(ports.report(uuid, mismatchDamage(verdict, ports.pathOf(uuid)), effects));

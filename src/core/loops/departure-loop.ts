@@ -3,7 +3,7 @@
 import type { Guest } from "../state-machine/decisions/migrations/planned-move.ts";
 import type { Command } from "../state-machine/model/commands.ts";
 import type { NodeId, VmRecord } from "../state-machine/model/records.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { Departures, type DrainProgress } from "../worker/departures.ts";
 import type { LogRequests } from "./log-requests.ts";
 import { OwnSession } from "./own-session.ts";
@@ -12,7 +12,7 @@ import { spawn, type Task, tried } from "./task.ts";
 
 export interface DepartureLoopOptions {
   readonly self: NodeId;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly requests: Pick<LogRequests, "submit">;
   /** Unique id of the session with which commands are submitted. */
   readonly sessionId: string;
@@ -47,13 +47,13 @@ export class DepartureLoop {
 
   /** Must be called periodically. */
   passTime(): void {
-    const { machine, mayRun, guestOf, isReachable, clock } = this.#options;
+    const { state: replicated, mayRun, guestOf, isReachable, clock } = this.#options;
     const nowMs = clock();
     if (nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + everyMs;
     this.#last = null;
     if (!mayRun()) return;
-    const state = machine();
+    const state = replicated();
     const { commands, progress } = this.#departures.step({ state, nowMs, guestOf, isReachable });
     this.#last = { progress, index: state.lastIndex };
     if (commands.length > 0) spawn(this.#submit(commands));

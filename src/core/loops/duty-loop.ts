@@ -17,7 +17,7 @@ import { unreachable } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import type { FailoverPolicy } from "../worker/duties/lease-book.ts";
 import type { NodeId } from "../state-machine/model/records.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { GroupMember } from "../member/group-member.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { RenewalBatch } from "../worker/duties/renewal-batch.ts";
@@ -34,7 +34,7 @@ import { spawn, wait, type Task } from "./task.ts";
 export interface FailoverNotes {
   noteExpiry(worker: NodeId, silentMs: number, nowMs: number): void;
   noteMove(name: string, from: NodeId): void;
-  passTime(machine: MachineState, nowMs: number): void;
+  passTime(state: ReplicatedState, nowMs: number): void;
 }
 
 export interface DutyLoopOptions {
@@ -81,14 +81,14 @@ export class DutyLoop {
     const { groupMember, clock, count } = this.#options;
     this.#step({ kind: "time" });
     this.#confirmDue();
-    count.passTime(groupMember.machine, clock());
+    count.passTime(groupMember.state, clock());
   }
 
   /** Returns the health of a worker as this node assesses it while it is the leader. */
   readonly health = (node: NodeId): ReturnType<LeaderDuties["healthOf"]> & { readonly suspendsFailovers: boolean } => {
     const { groupMember, clock } = this.#options;
     const suspendsFailovers = node === groupMember.raft.self && this.#duties.suspendsFailovers(groupMember);
-    return { ...this.#duties.healthOf(groupMember.machine, node, clock()), suspendsFailovers };
+    return { ...this.#duties.healthOf(groupMember.state, node, clock()), suspendsFailovers };
   };
 
   /** Handles the request of a worker to renew its lease. */
@@ -134,7 +134,7 @@ export class DutyLoop {
         if (effect.submission.command.kind === "lease-expire") return spawn(this.#proposeOnce(effect.submission));
         return spawn(this.#submit(effect.submission));
       case "confirm-leadership":
-        this.#renewals.add(effect.renewal, this.#options.groupMember.machine);
+        this.#renewals.add(effect.renewal, this.#options.groupMember.state);
         return this.#confirmDue();
       case "answer":
         return this.#answer(effect.request, effect.answer);

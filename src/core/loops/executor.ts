@@ -16,7 +16,7 @@ import { assert } from "../../base/assert.ts";
 import { UserError, withAdvice } from "../../base/errors.ts";
 import type { MoveObstacle } from "../state-machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../state-machine/model/records.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import type { TracedObservation } from "../../trace/lines/traced-observation.ts";
 import type { TracedJobRequest } from "../../trace/lines/traced-request.ts";
@@ -55,7 +55,7 @@ export interface MachineVms {
 export interface ExecutorPorts {
   readonly worker: Parameters<typeof newWorker>[0];
   readonly vms: MachineVms;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly requests: LogRequests;
   /** Unique id of the session with which reports are submitted. */
   readonly sessionId: string;
@@ -112,7 +112,7 @@ export class Executor {
     this.#lines = new RequestLines(ports.worker.self);
     this.#commands = new VmCommands(ports.requests, ports.sessionId, ports.log);
     this.writers = new VolumeWriters((event) => this.handle(event), ports.timers);
-    this.#worker = newWorker(ports.worker, { machine: ports.machine(), nowMs: ports.clock(), mayRun: false });
+    this.#worker = newWorker(ports.worker, { state: ports.state(), nowMs: ports.clock(), mayRun: false });
   }
 
   /** Adopts the VMs that an earlier daemon left running in these directories, then starts the missing ones. */
@@ -147,12 +147,12 @@ export class Executor {
 
   /** Must be called just before a job sends this request to a driver. */
   traceJobRequest(uuid: string, request: TracedJobRequest): void {
-    this.#traceOutsideStep(this.#lines.jobLineFor(uuid, request, this.#ports.machine()));
+    this.#traceOutsideStep(this.#lines.jobLineFor(uuid, request, this.#ports.state()));
   }
 
   /** Must be called at once with what was read back about a guest. The worker does not act on it. */
   traceObservation(uuid: string, observation: TracedObservation): void {
-    this.#traceOutsideStep(observationLine(uuid, observation, this.#ports.machine()));
+    this.#traceOutsideStep(observationLine(uuid, observation, this.#ports.state()));
   }
 
   /** Returns why the start of a VM waits for Ceph. */
@@ -185,7 +185,7 @@ export class Executor {
     known: () => this.#worker.isReady,
     running: () => {
       const { processes, launching } = this.#worker;
-      const outliving = countOutliving(this.#worker, this.#ports.machine());
+      const outliving = countOutliving(this.#worker, this.#ports.state());
       return processes.size + launching.size - outliving - this.leased.frozen();
     },
     frozen: () => [...this.#worker.processes.values()].filter(isFrozen).length,
@@ -201,7 +201,7 @@ export class Executor {
   handle(event: VmEvent): void {
     if (this.#stopped) return;
     if (event.kind === "ended") this.#lines.forget(event.uuid);
-    if (event.kind === "frozen") this.#traceOutsideStep(freezeLine(event.uuid, this.#ports.machine()));
+    if (event.kind === "frozen") this.#traceOutsideStep(freezeLine(event.uuid, this.#ports.state()));
     this.#events.push(event);
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -223,9 +223,9 @@ export class Executor {
   }
 
   #context(): StepContext {
-    const { machine, clock, mayRun } = this.#ports;
+    const { state, clock, mayRun } = this.#ports;
     this.#stepMs = clock();
-    return { machine: machine(), nowMs: this.#stepMs, mayRun: mayRun() };
+    return { state: state(), nowMs: this.#stepMs, mayRun: mayRun() };
   }
 
   #carryOut(effect: VmEffect): void {
@@ -291,8 +291,8 @@ export class Executor {
 
   /** Every request to the machine passes here, so its lines say what is really sent. */
   #perform(request: MachineRequest, signal: AbortSignal): Pending<Result> {
-    const { machine, trace, vms } = this.#ports;
-    for (const line of this.#lines.linesFor(request, machine(), this.#stepMs)) trace(line);
+    const { state, trace, vms } = this.#ports;
+    for (const line of this.#lines.linesFor(request, state(), this.#stepMs)) trace(line);
     return vms.perform(request, signal);
   }
 
@@ -304,7 +304,7 @@ export class Executor {
   #settle(event: Extract<VmEvent, { kind: "done" | "failed" }>, performed?: MachineRequest): void {
     if (this.#open.delete(event.id)) {
       if (event.kind === "done" && performed !== undefined)
-        this.#traceOutsideStep(this.#lines.resultLineFor(performed, event.result, this.#ports.machine()));
+        this.#traceOutsideStep(this.#lines.resultLineFor(performed, event.result, this.#ports.state()));
       this.handle(event);
     }
     this.#ports.vms.settled();

@@ -5,7 +5,7 @@ import type { Command } from "../state-machine/model/commands.ts";
 import { levelOf } from "../state-machine/model/level.ts";
 import type { ShardRecord } from "../state-machine/model/kv/shard-record.ts";
 import { layoutOf, shareOf } from "../state-machine/state/shards.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { isVoter, members } from "../raft/configuration.ts";
 import { lagOf } from "../raft/learner-rotation.ts";
 import { committedConfiguration, configurationInForce } from "../raft/state.ts";
@@ -46,7 +46,7 @@ export function nextKeepingStep(
 }
 
 /** Returns the next command that makes a group follow `meta`, or null. */
-export function upkeepOf(meta: MachineState, state: MachineState): Command | null {
+export function upkeepOf(meta: ReplicatedState, state: ReplicatedState): Command | null {
   const share = shareOf(state);
   if (share === undefined) return null;
   // The shard can follow without asking its members, because all of them support the level of `meta`.

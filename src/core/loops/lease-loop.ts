@@ -9,7 +9,7 @@ import type { Reply } from "../state-machine/model/commands.ts";
 import type { LeaseTerms } from "../state-machine/decisions/failover/lease-terms.ts";
 import { restartLeaseMs } from "../worker/lease/lease-terms.ts";
 import type { NodeId } from "../state-machine/model/records.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { WorkerLease } from "../worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseTimes, WorkerView } from "../worker/lease/worker-lease.ts";
@@ -40,7 +40,7 @@ export interface LeasedVms {
 export interface LeaseLoopOptions {
   readonly self: NodeId;
   readonly terms: LeaseTerms;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly requests: LogRequests;
   /** Unique id of the session with which leases are acquired. */
   readonly sessionId: string;
@@ -97,7 +97,7 @@ export class LeaseLoop {
 
   /** Whether VMs may be started here now. */
   mayRun(): boolean {
-    return this.#lease.mayRun({ state: this.#options.machine(), nowMs: this.#options.clock() });
+    return this.#lease.mayRun({ state: this.#options.state(), nowMs: this.#options.clock() });
   }
 
   /** Returns the time until the lease ends, and with it the running VMs; null if none runs. */
@@ -148,8 +148,8 @@ export class LeaseLoop {
   }
 
   #view(): WorkerView {
-    const { machine, clock, vms } = this.#options;
-    return { nowMs: clock(), state: machine(), running: vms.running(), frozen: vms.frozen(), isAdopted: vms.known() };
+    const { state, clock, vms } = this.#options;
+    return { nowMs: clock(), state: state(), running: vms.running(), frozen: vms.frozen(), isAdopted: vms.known() };
   }
 
   #carryOut(effect: LeaseEffect): void {

@@ -93,12 +93,12 @@ export class LevelRaise {
   /** Runs periodically. The leader raises the level automatically, some time after the last member was upgraded. */
   maintain(): void {
     const { config, groupMember, wallClock } = this.#options;
-    const { machine, raft } = groupMember;
-    const level = Math.max(levelOf(machine) + 1, workingLevel);
+    const { state, raft } = groupMember;
+    const level = Math.max(levelOf(state) + 1, workingLevel);
     const nowMs = wallClock();
     if (raft.role !== "Leader" || level > config.newestLevel || this.#raising || nowMs - this.#triedMs < retryPauseMs)
       return;
-    if (machine.cluster.size === 0 || obstacleNow(raft, level, [], (id) => this.#contact(id)) !== null) return;
+    if (state.cluster.size === 0 || obstacleNow(raft, level, [], (id) => this.#contact(id)) !== null) return;
     // Until the leader has applied an entry of its own term, its log may have a higher level than its state.
     if (raft.log.termAt(groupMember.appliedIndex) !== raft.currentTerm) return;
     if (level > workingLevel && !this.#isDue(level, nowMs)) return;
@@ -124,7 +124,7 @@ export class LevelRaise {
     const { raft } = groupMember;
     if (raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
     // The level may have been raised already by an attempt whose response was lost.
-    if (levelOf(groupMember.machine) >= level)
+    if (levelOf(groupMember.state) >= level)
       return {
         kind: "replied",
         reply: { ok: true, index: groupMember.appliedIndex, value: { level, changed: false } },
@@ -168,7 +168,7 @@ export class LevelRaise {
   /** Proposes one level after another up to `goal`. */
   *#propose(goal: number, timeoutMs: number): Task<Attempt> {
     const { groupMember, requests, envelopeOf } = this.#options;
-    for (let level = levelOf(groupMember.machine) + 1; ; level += 1) {
+    for (let level = levelOf(groupMember.state) + 1; ; level += 1) {
       const envelope = envelopeOf({ kind: "cluster-level", level });
       const attempt = yield* wait(requests.attemptHere({ kind: "submit", envelope }, timeoutMs));
       if (level >= goal || attempt.kind !== "replied" || !attempt.reply.ok) return attempt;

@@ -16,7 +16,7 @@ export function withRollbackCheck(ports: StampPorts): StampPorts {
   /** By VM uuid. An entry exists once the note of an earlier daemon has been judged or replaced. */
   const isReportDue = new Map<string, boolean>();
 
-  const recordOf = (uuid: string) => recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self);
+  const recordOf = (uuid: string) => recordedStamp(getVmByUuid(ports.state(), uuid), ports.self);
 
   function provesRollback(uuid: string, { note }: StampedFile): boolean {
     return isComplete(recordOf(uuid)) && note?.uuid === uuid && (note.logIndex ?? 0) > ports.restoredIndex;

@@ -137,12 +137,12 @@ export class OwnStamps {
   }
 
   *#check(uuid: string, withCopy: boolean): Task<Damage | null> {
-    const { self, machine } = this.#ports;
-    if (recordedStamp(getVmByUuid(machine(), uuid), self) === undefined) return null;
+    const { self, state } = this.#ports;
+    if (recordedStamp(getVmByUuid(state(), uuid), self) === undefined) return null;
     const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
     if (examined === null) return null;
     const { file, verdict } = examined;
-    const isOnlyFile = !file.isOpen && !listCopies(machine(), uuid).some(containsData);
+    const isOnlyFile = !file.isOpen && !listCopies(state(), uuid).some(containsData);
     if (verdict === "unstamped" && isOnlyFile) return yield* this.#goOn(uuid, this.#damageOf(uuid, verdict));
     if (isMismatch(verdict)) return yield* this.#refuse(uuid, verdict);
     if (file.isOpen) return null;
@@ -158,9 +158,9 @@ export class OwnStamps {
 
   /** Evaluates `holds` again after catching up, because a file also looks too new to a node whose state lags. */
   *#holdsInLatestState(uuid: string, holds: (vm: VmRecord | undefined) => boolean): Task<boolean> {
-    if (!holds(getVmByUuid(this.#ports.machine(), uuid))) return false;
+    if (!holds(getVmByUuid(this.#ports.state(), uuid))) return false;
     yield* wait(this.#ports.catchUp());
-    return holds(getVmByUuid(this.#ports.machine(), uuid));
+    return holds(getVmByUuid(this.#ports.state(), uuid));
   }
 
   /** Checks the file against its replica. Only that reveals a rollback within a run whose stamp was never sealed. */
@@ -217,7 +217,7 @@ export class OwnStamps {
 
   /** Whether the file is a replica that has become the volume, and no operator has given up the former one for it. */
   #hasTakenOver(uuid: string, { note }: StampedFile): boolean {
-    const copies = listCopies(this.#ports.machine(), uuid);
+    const copies = listCopies(this.#ports.state(), uuid);
     const isAccepted = copies.some(({ isOnly }) => isOnly === true) && !copies.some(({ state }) => state === "behind");
     return note?.isCopy === true && !isAccepted;
   }
@@ -247,10 +247,10 @@ export class OwnStamps {
 
   /** Whether the copy was excluded after both files had come to rest, so that they should still be equal. */
   #isBehindAtSameRest(uuid: string, note: StampNote | null | undefined): boolean {
-    const machine = this.#ports.machine();
-    const copy = replicaOf(machine, uuid);
+    const state = this.#ports.state();
+    const copy = replicaOf(state, uuid);
     if (copy?.state !== "behind" || note?.isSealed !== true) return false;
-    return isSameStamp(note.stamp, recordedStamp(getVmByUuid(machine, uuid), copy.node));
+    return isSameStamp(note.stamp, recordedStamp(getVmByUuid(state, uuid), copy.node));
   }
 
   /**
@@ -258,7 +258,7 @@ export class OwnStamps {
    * reported only if the mtime has gone back, because nothing else proves it.
    */
   *#acceptChange(uuid: string, verdict: Doubt, isProven: boolean): Task<void> {
-    const copy = replicaOf(this.#ports.machine(), uuid);
+    const copy = replicaOf(this.#ports.state(), uuid);
     const hasCopy = copy !== undefined && containsData(copy);
     const path = this.#ports.pathOf(uuid);
     if (hasCopy && mayBeOnlyCopied(verdict) && !isProven) yield* this.#goOn(uuid, unverifiedDamage(path, "used"));
@@ -276,7 +276,7 @@ export class OwnStamps {
   /** Reports the mismatch. A possibly newer file becomes a snapshot first, because the replica will overwrite it. */
   *#refuse(uuid: string, verdict: Mismatch, damage = this.#damageOf(uuid, verdict)): Task<Damage> {
     const ports = this.#ports;
-    const mayBeNewer = verdict !== "older" && copyInSync(ports.machine(), { uuid }) !== undefined;
+    const mayBeNewer = verdict !== "older" && copyInSync(ports.state(), { uuid }) !== undefined;
     if (mayBeNewer) yield* tried(wait(ports.keep(uuid, "damaged")));
     yield* tried(wait(ports.report(uuid, damage, {})));
     return damage;
@@ -309,7 +309,7 @@ export class OwnStamps {
    */
   *advance(uuid: string, occasion: StampOccasion, isOver = (): boolean => false): Task<StampReport | undefined> {
     const ports = this.#ports;
-    const vm = getVmByUuid(ports.machine(), uuid);
+    const vm = getVmByUuid(ports.state(), uuid);
     if (vm === undefined || !hasVolume(vm.spec)) return undefined;
     if (occasion === "rest" && (yield* this.check(uuid)) !== null) return undefined;
     const advance: Advance = advances[occasion];
@@ -321,7 +321,7 @@ export class OwnStamps {
     const { seals, isCompared, shares } = advance;
     const reached = shares && this.#reachableCopy(uuid, shares);
     if (reached !== undefined) yield* this.#give(reached, note, { seals, isCompared });
-    const second = replicaOf(ports.machine(), uuid);
+    const second = replicaOf(ports.state(), uuid);
     const hasData = second !== undefined && (containsData(second) || shares === "any");
     const copy = hasData ? this.#sharedWith(second, note) : undefined;
     return { stamp: note.stamp, ...(found && { found }), ...(copy && { copy }) };
@@ -342,7 +342,7 @@ export class OwnStamps {
     if (facts === undefined) return undefined;
     const record = recordedStamp(vm, this.#ports.self);
     const found = stampIn(uuid, file);
-    const copy = replicaOf(this.#ports.machine(), uuid);
+    const copy = replicaOf(this.#ports.state(), uuid);
     const shared =
       copy !== undefined && record !== undefined && found !== undefined && this.#sharedWith(copy, file.note);
     const stamp = nextStamp(found, record, latestRun(vm));
@@ -364,7 +364,7 @@ export class OwnStamps {
    * stamp advances twice after a write, because a crash may leave a difference of one tick, which proves nothing.
    */
   *tick(uuid: string, hasWritten: boolean): Task<boolean> {
-    const copy = copyInSync(this.#ports.machine(), { uuid });
+    const copy = copyInSync(this.#ports.state(), { uuid });
     if (copy === undefined) return hasWritten;
     const ticked = yield* this.#locks.run(uuid, this.#writeTick(copy, hasWritten));
     if (ticked === undefined) return hasWritten;
@@ -377,7 +377,7 @@ export class OwnStamps {
     isDue: boolean,
   ): Task<{ readonly note: StampNote; readonly hasWritten: boolean } | undefined> {
     const { uuid } = copy;
-    if (recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self) === undefined) return undefined;
+    if (recordedStamp(getVmByUuid(this.#ports.state(), uuid), this.#ports.self) === undefined) return undefined;
     const examined = yield* this.#examine(uuid);
     if (examined?.verdict !== "matches" || examined.file.note === null || !examined.file.isOpen) return undefined;
     const { note, facts } = examined.file;
@@ -400,10 +400,10 @@ export class OwnStamps {
    */
   *offer(uuid: string, isRound: boolean): Task<GivenStamp | undefined> {
     const ports = this.#ports;
-    const copy = replicaOf(ports.machine(), uuid);
+    const copy = replicaOf(ports.state(), uuid);
     if (copy === undefined) return undefined;
     // A replica that has missed a stamp may have become the volume. Its stamp would make the copy look older.
-    if (!hasLatestRun(getVmByUuid(ports.machine(), uuid), ports.self)) yield* this.renew(uuid, "exclusion");
+    if (!hasLatestRun(getVmByUuid(ports.state(), uuid), ports.self)) yield* this.renew(uuid, "exclusion");
     const ticked = isRound ? yield* this.#locks.run(uuid, this.#writeTick(copy, true)) : undefined;
     let note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
     if (this.#isBehindAtSameRest(uuid, note)) {
@@ -431,7 +431,7 @@ export class OwnStamps {
 
   *#noteRecorded(uuid: string): Task<void> {
     const ports = this.#ports;
-    const record = recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self);
+    const record = recordedStamp(getVmByUuid(ports.state(), uuid), ports.self);
     if (record === undefined) return;
     const file = yield* wait(ports.read(uuid));
     if (file?.isOpen === true && file.note?.uuid === uuid && (file.note.recordedRun ?? 0) < record.run)
@@ -448,7 +448,7 @@ export class OwnStamps {
 
   *#change<Value>(uuid: string, change: Task<Value>): Task<Value> {
     const ports = this.#ports;
-    const examined = getVmByUuid(ports.machine(), uuid)?.stamps === undefined ? null : yield* this.#examine(uuid);
+    const examined = getVmByUuid(ports.state(), uuid)?.stamps === undefined ? null : yield* this.#examine(uuid);
     if (examined === null) return yield* change;
     if (examined.verdict !== "matches") throw new UserError("CONFLICT", "the disk does not match its stamp");
     const { note, facts, isOpen } = examined.file;
@@ -488,9 +488,9 @@ export class OwnStamps {
   }
 
   #reachableCopy(uuid: string, wanted: "in-sync" | "any"): CopyRecord | undefined {
-    const machine = this.#ports.machine();
-    const copy = wanted === "in-sync" ? copyInSync(machine, { uuid }) : replicaOf(machine, uuid);
-    return copy !== undefined && copy.node !== this.#ports.self && isAlive(machine, copy.node) ? copy : undefined;
+    const state = this.#ports.state();
+    const copy = wanted === "in-sync" ? copyInSync(state, { uuid }) : replicaOf(state, uuid);
+    return copy !== undefined && copy.node !== this.#ports.self && isAlive(state, copy.node) ? copy : undefined;
   }
 
   /**
@@ -498,7 +498,7 @@ export class OwnStamps {
    * other order could make an intact file look older.
    */
   *#examine(uuid: string): Task<Examined | null> {
-    const vm = getVmByUuid(this.#ports.machine(), uuid);
+    const vm = getVmByUuid(this.#ports.state(), uuid);
     const file = vm === undefined ? null : yield* wait(this.#ports.read(uuid));
     if (vm === undefined || file === null) return null;
     return { vm, file, verdict: stampVerdict(uuid, recordedStamp(vm, this.#ports.self), file) };

@@ -12,7 +12,7 @@ import { noDeadlineMs } from "../../base/time-limits.ts";
 import { argumentTraceLevel, levelOf } from "../state-machine/model/level.ts";
 import type { NodeId } from "../state-machine/model/records.ts";
 import { getVmByUuid } from "../state-machine/state/query.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import type { TracedObservation } from "../../trace/lines/traced-observation.ts";
 import type {
@@ -107,35 +107,35 @@ export class RequestLines {
   }
 
   /** Returns the lines that must be written before the request is sent. */
-  linesFor(request: MachineRequest, machine: MachineState, nowMs: number): readonly TracedClusterStep[] {
+  linesFor(request: MachineRequest, state: ReplicatedState, nowMs: number): readonly TracedClusterStep[] {
     if (!isChanging(request)) return [];
     // Watchdog and guard freeze without a request, so the line follows the report of the driver.
     if (request.kind === "freeze") return [];
-    if (request.kind === "thaw") return this.#thawLines(request, machine, nowMs);
-    if (request.kind === "renew") return this.#deadlineLines(request.uuid, request.untilMs, machine);
-    const line = { ...lineFor(request, machine), ...(hasArguments(machine) && argumentsOf(request)) };
+    if (request.kind === "thaw") return this.#thawLines(request, state, nowMs);
+    if (request.kind === "renew") return this.#deadlineLines(request.uuid, request.untilMs, state);
+    const line = { ...lineFor(request, state), ...(hasArguments(state) && argumentsOf(request)) };
     if (request.kind !== "launch") return [line];
     const { uuid, generation, leaseUntilMs } = request;
     this.forget(uuid);
-    return [{ ...line, generation }, ...this.#deadlineLines(uuid, leaseUntilMs ?? noDeadlineMs, machine)];
+    return [{ ...line, generation }, ...this.#deadlineLines(uuid, leaseUntilMs ?? noDeadlineMs, state)];
   }
 
-  jobLineFor(uuid: string, request: TracedJobRequest, machine: MachineState): TracedClusterStep {
-    return lineOf(request, uuid, machine);
+  jobLineFor(uuid: string, request: TracedJobRequest, state: ReplicatedState): TracedClusterStep {
+    return lineOf(request, uuid, state);
   }
 
   /** Returns the line that must be written before the worker gets this result, if a later line will rely on it. */
-  resultLineFor(request: MachineRequest, result: Result, machine: MachineState): TracedClusterStep | undefined {
+  resultLineFor(request: MachineRequest, result: Result, state: ReplicatedState): TracedClusterStep | undefined {
     if (request.kind === "adopt") {
       const found = result as ResultOf<"adopt">;
-      return found.kind === "running" && found.freezer?.isFrozen ? freezeLine(request.uuid, machine) : undefined;
+      return found.kind === "running" && found.freezer?.isFrozen ? freezeLine(request.uuid, state) : undefined;
     }
-    if (request.kind === "probe") return result === null ? undefined : this.#failedProbeLine(request.uuid, machine);
+    if (request.kind === "probe") return result === null ? undefined : this.#failedProbeLine(request.uuid, state);
     if (!isChanging(request) || hasOwnLines(request)) return undefined;
     if (request.kind === "copy-volume" && (result as ResultOf<"copy-volume">).kind !== "complete") return undefined;
-    const { vm, uuid, request: name } = lineFor(request, machine);
+    const { vm, uuid, request: name } = lineFor(request, state);
     if (!isTracedResult(name)) return undefined;
-    return { event: "DriverDone", vm, uuid, request: name, ...(hasArguments(machine) && subjectOf(request)) };
+    return { event: "DriverDone", vm, uuid, request: name, ...(hasArguments(state) && subjectOf(request)) };
   }
 
   /** Must be called when a process has ended. */
@@ -144,24 +144,24 @@ export class RequestLines {
     this.#unhealthy.delete(uuid);
   }
 
-  #failedProbeLine(uuid: string, machine: MachineState): TracedClusterStep | undefined {
+  #failedProbeLine(uuid: string, state: ReplicatedState): TracedClusterStep | undefined {
     if (this.#unhealthy.has(uuid)) return undefined;
     this.#unhealthy.add(uuid);
-    return { event: "DriverDone", vm: nameOfVm(uuid, machine), uuid, request: "failed-probe" };
+    return { event: "DriverDone", vm: nameOfVm(uuid, state), uuid, request: "failed-probe" };
   }
 
   #thawLines(
     { uuid, untilMs }: Extract<MachineRequest, { kind: "thaw" }>,
-    machine: MachineState,
+    state: ReplicatedState,
     nowMs: number,
   ): readonly TracedClusterStep[] {
     const times = { askedMs: this.deadlines.askedMs, localMs: Math.floor(nowMs) };
-    const line = { event: "ThawVm", vm: nameOfVm(uuid, machine), uuid, ...times } as const;
-    return [line, ...this.#deadlineLines(uuid, untilMs, machine)];
+    const line = { event: "ThawVm", vm: nameOfVm(uuid, state), uuid, ...times } as const;
+    return [line, ...this.#deadlineLines(uuid, untilMs, state)];
   }
 
-  #deadlineLines(uuid: string, untilMs: number, machine: MachineState): readonly TracedClusterStep[] {
-    const lease = machine.leases.get(this.#self);
+  #deadlineLines(uuid: string, untilMs: number, state: ReplicatedState): readonly TracedClusterStep[] {
+    const lease = state.leases.get(this.#self);
     // Only a simulated cluster runs without leases, and its `LaunchVm` says so.
     if (lease === undefined) return [];
     if (untilMs !== noDeadlineMs) {
@@ -170,7 +170,7 @@ export class RequestLines {
     }
     if (this.#free.has(uuid)) return [];
     this.#free.add(uuid);
-    return [lineOf("remove-deadline", uuid, machine)];
+    return [lineOf("remove-deadline", uuid, state)];
   }
 }
 
@@ -191,21 +191,21 @@ function isTracedResult(request: TracedDriverRequest): request is TracedDriverRe
 }
 
 /** Returns the line for the report of a driver that a guest is frozen. */
-export function freezeLine(uuid: string, machine: MachineState): TracedClusterStep {
-  return { event: "FreezeVm", vm: nameOfVm(uuid, machine), uuid };
+export function freezeLine(uuid: string, state: ReplicatedState): TracedClusterStep {
+  return { event: "FreezeVm", vm: nameOfVm(uuid, state), uuid };
 }
 
 /** Returns the line for what was read back about a guest; undefined below level 10. */
 export function observationLine(
   uuid: string,
   observation: TracedObservation,
-  machine: MachineState,
+  state: ReplicatedState,
 ): TracedClusterStep | undefined {
-  return hasArguments(machine) ? { ...observation, vm: nameOfVm(uuid, machine), uuid } : undefined;
+  return hasArguments(state) ? { ...observation, vm: nameOfVm(uuid, state), uuid } : undefined;
 }
 
-function hasArguments(machine: MachineState): boolean {
-  return levelOf(machine) >= argumentTraceLevel;
+function hasArguments(state: ReplicatedState): boolean {
+  return levelOf(state) >= argumentTraceLevel;
 }
 
 /** Each field is named here, because requests also contain the settings of VMs, with their secrets. */
@@ -271,8 +271,8 @@ function nameOf(request: Exclude<ChangingRequest, OwnLineRequest>): TracedDriver
   }
 }
 
-function lineFor(request: Exclude<ChangingRequest, OwnLineRequest>, machine: MachineState): RequestLine {
-  const line = lineOf(nameOf(request), uuidOf(request), machine);
+function lineFor(request: Exclude<ChangingRequest, OwnLineRequest>, state: ReplicatedState): RequestLine {
+  const line = lineOf(nameOf(request), uuidOf(request), state);
   const volume = "volume" in request && request.kind !== "launch" ? request.volume : undefined;
   return volume === undefined ? line : { ...line, image: volume.image };
 }
@@ -283,10 +283,10 @@ function uuidOf(request: ChangingRequest): string {
   return "vm" in request ? request.vm.uuid : request.volume.uuid;
 }
 
-function lineOf(request: TracedDriverRequest, uuid: string, machine: MachineState): RequestLine {
-  return { event: "AskDriver", vm: nameOfVm(uuid, machine), uuid, request };
+function lineOf(request: TracedDriverRequest, uuid: string, state: ReplicatedState): RequestLine {
+  return { event: "AskDriver", vm: nameOfVm(uuid, state), uuid, request };
 }
 
-function nameOfVm(uuid: string, machine: MachineState): string {
-  return getVmByUuid(machine, uuid)?.spec.name ?? unknownName;
+function nameOfVm(uuid: string, state: ReplicatedState): string {
+  return getVmByUuid(state, uuid)?.spec.name ?? unknownName;
 }

@@ -4,7 +4,7 @@ import type { SurveyedNode } from "../state-machine/model/cluster/stop-refusal.t
 import type { Command } from "../state-machine/model/commands.ts";
 import type { NodeId } from "../state-machine/model/records.ts";
 import { type RoundRecord, runningRound, type MaintenanceSlot } from "../state-machine/model/cluster/round-record.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { needsSurvey, RoundDuty } from "../worker/duties/round-duty.ts";
 import { type CommandState, slotEffect } from "../worker/maintenance-slot.ts";
 import type { DepartureLoop } from "./departure-loop.ts";
@@ -22,7 +22,7 @@ export interface MachineCommands {
 
 export interface RoundLoopOptions {
   readonly self: NodeId;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   /** Returns the term while this node leads. */
   readonly leadingTerm: () => number | null;
   readonly requests: Pick<LogRequests, "submit">;
@@ -57,35 +57,35 @@ export class RoundLoop {
 
   /** True from the moment when the round asks for the reboot of this machine until that has happened. */
   get isRebooting(): boolean {
-    const { self, machine, boot } = this.#options;
-    const slot = runningRound(machine())?.turn;
+    const { self, state, boot } = this.#options;
+    const slot = runningRound(state())?.turn;
     return slot?.node === self && (slot.step === "reboot" || (slot.step === "rebooting" && slot.claim?.boot === boot));
   }
 
   /** Must be called periodically. */
   passTime(): void {
-    const round = runningRound(this.#options.machine());
+    const round = runningRound(this.#options.state());
     if (round !== undefined && this.#options.clock() >= this.#nextMs) spawn(this.#work(round));
   }
 
   *#work(round: RoundRecord): Task<void> {
-    const { self, machine, leadingTerm, clock, survey: ask } = this.#options;
+    const { self, state: replicated, leadingTerm, clock, survey: ask } = this.#options;
     this.#nextMs = Infinity;
     if (round.turn?.node === self) yield* this.#runSlot(round, round.turn);
     const isSurveyed = leadingTerm() !== null && needsSurvey(round);
     const survey = isSurveyed ? yield* wait(ask()) : [];
-    const state = machine();
+    const state = replicated();
     const term = leadingTerm();
     if (term !== null && runningRound(state) === round && isSurveyed === needsSurvey(round)) {
       const command = this.#duty.step({ state, round, leader: self, survey }, term, clock());
       if (command !== null) yield* this.#submit(command);
     }
-    this.#nextMs = clock() + (isSurveyed && runningRound(machine()) === round ? surveyEveryMs : everyMs);
+    this.#nextMs = clock() + (isSurveyed && runningRound(replicated()) === round ? surveyEveryMs : everyMs);
   }
 
   *#runSlot(round: RoundRecord, slot: MaintenanceSlot): Task<void> {
-    const { self, machine, sessionId, boot, settings, hasLease, departures, commands, log } = this.#options;
-    const isWorker = machine().workers.has(self);
+    const { self, state, sessionId, boot, settings, hasLease, departures, commands, log } = this.#options;
+    const isWorker = state().workers.has(self);
     const { maintenanceRun: mayRun, rebootCommand } = settings();
     const effect = slotEffect({
       round,

@@ -6,13 +6,13 @@ import { parentOf } from "../state-machine/model/kv/shard-layout.ts";
 import type { ShardCommand, ShardMembers, ShardRecord } from "../state-machine/model/kv/shard-record.ts";
 import { wantedVoters } from "../state-machine/state/query.ts";
 import { getShard, listShards, wantedLayout } from "../state-machine/state/shards.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { isVoter, members, type Configuration } from "../raft/configuration.ts";
 import { heardWithinMs, replacedAfterMs, zoneOf } from "./voter-plan.ts";
 
 /** What the leader knows. */
 export interface ClusterView {
-  readonly meta: MachineState;
+  readonly meta: ReplicatedState;
   readonly configuration: Configuration;
   readonly leader: NodeId;
   readonly silentMs: (node: NodeId) => number;

@@ -11,7 +11,7 @@ import type {
 } from "../state-machine/model/disks/stamp-note.ts";
 import type { Stamp, StampReport } from "../state-machine/model/disks/stamp-record.ts";
 import type { CopyRecord } from "../state-machine/model/disks/volume-record.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { Pending } from "./ports.ts";
 
 export interface GivenStamp {
@@ -44,7 +44,7 @@ export interface StampAnswer {
 /** Each result fails with a `UserError` if a disk, a worker or the quorum does. */
 export interface StampPorts {
   readonly self: NodeId;
-  machine(): MachineState;
+  state(): ReplicatedState;
   /** The end of the log that this daemon has found at its start. */
   readonly restoredIndex: number;
   /** See `core/raft/forgotten.ts`. */

@@ -26,11 +26,11 @@ export class Stamps {
 
   /** Must be called for each file when the daemon has applied its log. A read of a note checks the log against it. */
   *adopt(uuid: string): Task<void> {
-    if (getVmByUuid(this.#ports.machine(), uuid)?.stamps !== undefined) yield* wait(this.#ports.read(uuid));
+    if (getVmByUuid(this.#ports.state(), uuid)?.stamps !== undefined) yield* wait(this.#ports.read(uuid));
   }
 
   isOwner(uuid: string): boolean {
-    return getVmByUuid(this.#ports.machine(), uuid)?.owner === this.#ports.self;
+    return getVmByUuid(this.#ports.state(), uuid)?.owner === this.#ports.self;
   }
 
   /** Compares a file in doubt with the other copy. No guest may write them. */

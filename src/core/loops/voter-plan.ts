@@ -5,7 +5,7 @@
 
 import { type Configuration, type Member, isJoint } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/message.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 
 /** What the leader knows of the members. */
 export interface VoterOptions {
@@ -30,7 +30,7 @@ export const replacedAfterMs = 300_000;
 export const heardWithinMs = 5_000;
 
 /** Returns the label of the zone; "" for a member without one. */
-export function zoneOf(state: MachineState, id: NodeId): string {
+export function zoneOf(state: ReplicatedState, id: NodeId): string {
   return state.workers.get(id)?.labels?.find((label) => label.startsWith("zone=")) ?? "";
 }
 

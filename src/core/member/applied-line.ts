@@ -2,7 +2,7 @@
 
 import type { Entry } from "../../base/entry.ts";
 import type { Applied } from "../state-machine/apply.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type {
   TracedClusterStep,
   TracedDiskChange,
@@ -39,18 +39,18 @@ export class AppliedLine {
   #argumentsSince: number | undefined;
 
   /** `machine` is the state before the first entry. */
-  constructor(machine: MachineState) {
-    this.#causes = new CauseLines(machine);
-    this.#hasEvidence = tracesEvidence(machine);
-    this.#hasActions = tracesActions(machine);
-    this.#hasArguments = tracesArguments(machine);
+  constructor(state: ReplicatedState) {
+    this.#causes = new CauseLines(state);
+    this.#hasEvidence = tracesEvidence(state);
+    this.#hasActions = tracesActions(state);
+    this.#hasArguments = tracesArguments(state);
   }
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
-  add(index: number, applied: Applied, machine: MachineState): boolean {
+  add(index: number, applied: Applied, state: ReplicatedState): boolean {
     const capacities = tracedCapacityChanges(index, applied);
     for (const change of applied.vmChanges)
-      this.#vmChanges.push({ ...tracedChange(index, change), ...tracedRanges(machine, change) });
+      this.#vmChanges.push({ ...tracedChange(index, change), ...tracedRanges(state, change) });
     for (const change of applied.leaseChanges) this.#leaseChanges.push({ index, ...change });
     this.#capacityChanges.push(...capacities);
     return applied.vmChanges.length + applied.leaseChanges.length + capacities.length > 0;
@@ -70,15 +70,15 @@ export class AppliedLine {
     return images.length > 0;
   }
 
-  addCauses(entry: Entry, applied: Applied, machine: MachineState): void {
-    this.#causes.add(entry, applied, machine);
+  addCauses(entry: Entry, applied: Applied, state: ReplicatedState): void {
+    this.#causes.add(entry, applied, state);
   }
 
   /** Notes whether the entry at `index` has brought `machine` to level 8, 9 or 10. */
-  addLevel(index: number, machine: MachineState): void {
-    if (!this.#hasEvidence && tracesEvidence(machine)) this.#evidenceSince ??= index;
-    if (!this.#hasActions && tracesActions(machine)) this.#actionsSince ??= index;
-    if (!this.#hasArguments && tracesArguments(machine)) this.#argumentsSince ??= index;
+  addLevel(index: number, state: ReplicatedState): void {
+    if (!this.#hasEvidence && tracesEvidence(state)) this.#evidenceSince ??= index;
+    if (!this.#hasActions && tracesActions(state)) this.#actionsSince ??= index;
+    if (!this.#hasArguments && tracesArguments(state)) this.#argumentsSince ??= index;
   }
 
   addQuotas(changes: readonly TracedQuotaChange[]): void {

@@ -8,7 +8,7 @@ import { causeTraceLevel, levelOf } from "../state-machine/model/level.ts";
 import type { LeaseRecord } from "../state-machine/model/records.ts";
 import { listLeases } from "../state-machine/state/query.ts";
 import { shareOf } from "../state-machine/state/shards.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedRefusal, TracedTerms } from "../../trace/lines/traced-cause.ts";
 
 /** The fields of the line `Apply`. */
@@ -26,28 +26,28 @@ export class CauseLines {
   readonly #terms: TracedTerms[] = [];
 
   /** `machine` is the state before the first entry. */
-  constructor(machine: MachineState) {
-    this.#isTraced = tracesCauses(machine);
+  constructor(state: ReplicatedState) {
+    this.#isTraced = tracesCauses(state);
   }
 
   /** Adds an entry that was just applied to `machine`. */
-  add(entry: Entry, applied: Applied, machine: MachineState): void {
+  add(entry: Entry, applied: Applied, state: ReplicatedState): void {
     if (applied.writes[0]?.table === "kv") return;
-    if (!this.#isTraced) return this.#begin(entry.index, machine);
+    if (!this.#isTraced) return this.#begin(entry.index, state);
     const refusal = entry.kind === "vm" ? refusalOf(entry, applied) : undefined;
     if (refusal !== undefined) this.#refusals.push(refusal);
     for (const { table, key } of applied.writes) {
-      const lease = table === "lease" ? machine.leases.get(key) : undefined;
+      const lease = table === "lease" ? state.leases.get(key) : undefined;
       if (lease !== undefined && versionOf(lease) === entry.index) this.#terms.push(termsOf(lease));
     }
   }
 
   /** The entry that raises the level lists the terms of all leases, because no earlier line has them. */
-  #begin(index: number, machine: MachineState): void {
-    if (!tracesCauses(machine)) return;
+  #begin(index: number, state: ReplicatedState): void {
+    if (!tracesCauses(state)) return;
     this.#isTraced = true;
     this.#causesSince = index;
-    this.#terms.push(...listLeases(machine).map(termsOf));
+    this.#terms.push(...listLeases(state).map(termsOf));
   }
 
   get fields(): Causes {
@@ -60,12 +60,12 @@ export class CauseLines {
 }
 
 /** Returns the terms of all leases, for lines that contain the whole state; below level 7 and in a shard, no field. */
-export function tracedTerms(machine: MachineState): { readonly leaseTerms?: readonly TracedTerms[] } {
-  return tracesCauses(machine) ? { leaseTerms: listLeases(machine).map(termsOf) } : {};
+export function tracedTerms(state: ReplicatedState): { readonly leaseTerms?: readonly TracedTerms[] } {
+  return tracesCauses(state) ? { leaseTerms: listLeases(state).map(termsOf) } : {};
 }
 
-function tracesCauses(machine: MachineState): boolean {
-  return levelOf(machine) >= causeTraceLevel && (shareOf(machine)?.shard ?? 0) === 0;
+function tracesCauses(state: ReplicatedState): boolean {
+  return levelOf(state) >= causeTraceLevel && (shareOf(state)?.shard ?? 0) === 0;
 }
 
 function termsOf(lease: LeaseRecord): TracedTerms {

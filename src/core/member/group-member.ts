@@ -23,7 +23,7 @@ import { WatchCache, defaultWatchCacheLimits } from "../state-machine/state/watc
 import { eventLogLevel, levelOf, relayLevel } from "../state-machine/model/level.ts";
 import { Packing } from "../state-machine/tables/packing.ts";
 import type { RowChange } from "../state-machine/tables/row-change.ts";
-import { digest, emptyState, type MachineState, stateFromRows } from "../state-machine/state/state.ts";
+import { digest, emptyState, type ReplicatedState, stateFromRows } from "../state-machine/state/state.ts";
 import { type Configuration, configurationOf } from "../raft/configuration.ts";
 import type { Effect, PersistEffect, RaftEvent, Refusal } from "../raft/event.ts";
 import { giveUpLease } from "../raft/lease.ts";
@@ -94,7 +94,7 @@ export class GroupMember {
   readonly #write: PendingWrite;
   readonly #packing: Packing;
   readonly #applyCommand: typeof apply;
-  #machine: MachineState;
+  #state: ReplicatedState;
   readonly #applied: { index: number; term: number };
   /** Members according to the last configuration entry that was applied. */
   #members: readonly PlacedMember[];
@@ -122,24 +122,24 @@ export class GroupMember {
     this.#write = new PendingWrite(group, options.rows);
     this.#packing = new Packing(options.looseRows);
     const restored = stored === undefined ? emptyRestoredState : restoredState(stored);
-    this.#machine = options.machine ?? (stored === undefined ? emptyState() : stateFromRows(stored.rows));
+    this.#state = options.state ?? (stored === undefined ? emptyState() : stateFromRows(stored.rows));
     this.#applied = { index: restored.applied.index, term: restored.applied.term };
-    this.#quotaLines.restart(this.#machine);
-    this.#imageLines.restart(this.#machine);
+    this.#quotaLines.restart(this.#state);
+    this.#imageLines.restart(this.#state);
     this.#members = placedMembers(restored.applied.configuration);
     this.watchCache = new WatchCache(options.watchCache ?? defaultWatchCacheLimits, this.#applied.index);
     this.raft = restoreRaft(group, self, options.raft, options.random, restored, nowMs);
-    this.raft.formerMembers = this.#machine.former;
+    this.raft.formerMembers = this.#state.former;
     this.#carryOut(this.raft.effects.splice(0), nowMs);
     const { index } = this.#applied;
     this.#append({
       event: "RestoreRows",
       index,
-      digest: digest(this.#machine),
-      vms: tracedVms(this.#machine),
-      ...tracedLeases(this.#machine),
-      ...tracedTerms(this.#machine),
-      ...tracedLevel(this.#machine),
+      digest: digest(this.#state),
+      vms: tracedVms(this.#state),
+      ...tracedLeases(this.#state),
+      ...tracedTerms(this.#state),
+      ...tracedLevel(this.#state),
     });
     this.#traceState();
   }
@@ -151,16 +151,16 @@ export class GroupMember {
   #traceState(): void {
     const { files } = this.#trace;
     if (files === undefined || files === this.#filesWithState || this.#applied.index === 0) return;
-    if (levelOf(this.#machine) === 1 || !isCalm(this.raft, this.#applied.index)) return;
+    if (levelOf(this.#state) === 1 || !isCalm(this.raft, this.#applied.index)) return;
     this.#filesWithState = files;
     // Give up the read lease, because the trace line does not record the promises on which the lease rests.
     giveUpLease(this.raft);
-    this.#append(resumption(this.raft, this.#machine));
+    this.#append(resumption(this.raft, this.#state));
   }
 
   /** The replicated state, for queries. Only applied entries change it (row P1). */
-  get machine(): MachineState {
-    return this.#machine;
+  get state(): ReplicatedState {
+    return this.#state;
   }
 
   /**
@@ -175,7 +175,7 @@ export class GroupMember {
    * than the entry that raised the level.
    */
   #reachesLevel(level: number): boolean {
-    if (levelOf(this.#machine) >= level) return true;
+    if (levelOf(this.#state) >= level) return true;
     const { log } = this.raft;
     const unapplied = log.slice(this.#applied.index + 1, log.lastIndex);
     return unapplied.some((entry) => (levelIn(entry) ?? 1) >= level);
@@ -191,7 +191,7 @@ export class GroupMember {
 
   /** Whether this node knows that it was removed. That is true before the caller gets any output of the same step. */
   get isRemoved(): boolean {
-    return this.#isRemoved || this.#machine.former.has(this.raft.self);
+    return this.#isRemoved || this.#state.former.has(this.raft.self);
   }
 
   get appliedIndex(): number {
@@ -205,13 +205,13 @@ export class GroupMember {
 
   /** Passes an event to consensus. Returns the actions that the caller must carry out. */
   handle(event: RaftEvent, nowMs: number): readonly Output[] {
-    const refusal = refusedId(this.raft, this.#machine, event);
+    const refusal = refusedId(this.raft, this.#state, event);
     if (refusal !== null && event.kind === "change") return [{ kind: "refused", id: event.id, refusal }];
-    if (event.kind === "tick") this.raft.relaysEntries = levelOf(this.#machine) >= relayLevel;
+    if (event.kind === "tick") this.raft.relaysEntries = levelOf(this.#state) >= relayLevel;
     this.#carryOut(step(this.raft, event, nowMs), nowMs);
     this.#informWorkers(nowMs);
     this.#lag.note(this.raft, event, this.#applied.index);
-    if (event.kind === "tick" && !this.#write.writesRows) this.#packing.tick(this.#machine, this.raft.rowsDurable);
+    if (event.kind === "tick" && !this.#write.writesRows) this.#packing.tick(this.#state, this.raft.rowsDurable);
     return this.#drainOutputs();
   }
 
@@ -249,7 +249,7 @@ export class GroupMember {
 
   /** Time of the next tick that has something to do if no other event arrives before. In the past: every tick has. */
   get nextTickMs(): number {
-    if (this.hasWork || this.#outputs.length > 0 || this.#packing.hasWork(this.#machine)) return -Infinity;
+    if (this.hasWork || this.#outputs.length > 0 || this.#packing.hasWork(this.#state)) return -Infinity;
     return Math.min(nextTickMs(this.raft), this.#write.rowsDueMs);
   }
 
@@ -280,7 +280,7 @@ export class GroupMember {
     // The trace line follows the deletion on disk, because a node that restarts before the deletion may still send
     // these entries.
     const { trimTo } = started.write;
-    if (trimTo !== undefined && levelOf(this.#machine) > 1) this.#append({ event: "Trim", index: trimTo });
+    if (trimTo !== undefined && levelOf(this.#state) > 1) this.#append({ event: "Trim", index: trimTo });
     const { sequence, rowsIndex: index } = started;
     return [
       ...(sequence === null ? [] : this.handle({ kind: "persisted", sequence }, nowMs)),
@@ -305,7 +305,7 @@ export class GroupMember {
   #carryOutOne(effect: Effect, nowMs: number): void {
     switch (effect.kind) {
       case "trace":
-        return this.#append(tracedStep(effect.event, this.#machine));
+        return this.#append(tracedStep(effect.event, this.#state));
       case "persist":
         return this.#persist(effect);
       case "send":
@@ -338,25 +338,25 @@ export class GroupMember {
     // Proposals whose entries were replaced by those of another leader had no effect.
     if (effect.truncateFrom !== null) this.#lose(effect.truncateFrom, Infinity, true);
     if (effect.snapshot === null) return;
-    const { machine } = present(this.#fetched, "a snapshot that is installed was fetched");
+    const { state } = present(this.#fetched, "a snapshot that is installed was fetched");
     const { index, term } = effect.snapshot;
-    this.#machine = machine();
-    this.raft.formerMembers = this.#machine.former;
+    this.#state = state();
+    this.raft.formerMembers = this.#state.former;
     Object.assign(this.#applied, { index, term });
     this.#members = placedMembers(effect.snapshot.configuration);
     this.watchCache.restart(index);
     this.#shardLines.restart();
-    this.#quotaLines.restart(this.#machine);
-    this.#imageLines.restart(this.#machine);
+    this.#quotaLines.restart(this.#state);
+    this.#imageLines.restart(this.#state);
     this.#filesWithState = 0;
     this.#append({
       event: "ApplySnapshot",
       index,
-      digest: digest(this.#machine),
-      vms: tracedVms(this.#machine),
-      ...tracedLeases(this.#machine),
-      ...tracedTerms(this.#machine),
-      ...tracedLevel(this.#machine),
+      digest: digest(this.#state),
+      vms: tracedVms(this.#state),
+      ...tracedLeases(this.#state),
+      ...tracedTerms(this.#state),
+      ...tracedLevel(this.#state),
     });
     this.#lose(0, index, false);
     // The snapshot replaces the log, so entries of this node after `index` will never be committed (Log Matching).
@@ -370,7 +370,7 @@ export class GroupMember {
   }
 
   #apply({ entries, configurations }: Extract<Effect, { kind: "apply" }>, nowMs: number): void {
-    const traced = new AppliedLine(this.#machine);
+    const traced = new AppliedLine(this.#state);
     const rows: RowChange[] = [];
     for (const entry of entries) {
       assert(entry.index === this.#applied.index + 1, "entries are applied in the order of the log, each once");
@@ -380,7 +380,7 @@ export class GroupMember {
       const changed = this.#applyOne(entry, rows, traced);
       if (hasEvent(rows, firstRow)) this.#eventListener();
       const last = entry === entries.at(-1);
-      if (changed || last || entry.index % digestEvery === 0) traced.addDigest(entry.index, digest(this.#machine));
+      if (changed || last || entry.index % digestEvery === 0) traced.addDigest(entry.index, digest(this.#state));
     }
     this.#write.addRows(rows, nowMs);
     if (this.raft.role === "Leader" && traced.vmsChanged && rotatesLearners(this.raft))
@@ -412,30 +412,30 @@ export class GroupMember {
       if (id !== undefined && mine) this.#outputs.push({ kind: "changed", id, index });
       return false;
     }
-    const applied = this.#applyCommand(this.#machine, { index, term, timeMs: entry.timeMs, payload: entry });
+    const applied = this.#applyCommand(this.#state, { index, term, timeMs: entry.timeMs, payload: entry });
     assert(
       applied.vmChanges.length + applied.leaseChanges.length === 0 || entry.kind === "vm",
       "only an entry of kind vm changes a VM",
     );
     for (const change of applied.changes) rows.push(change);
     this.watchCache.append(index, applied.writes);
-    const shardLine = this.#shardLines.lineOf(this.#machine, entry, applied);
+    const shardLine = this.#shardLines.lineOf(this.#state, entry, applied);
     if (shardLine !== undefined) this.#append(shardLine);
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
-    const changed = entry.kind === "vm" && traced.add(index, applied, this.#machine);
-    traced.addCauses(entry, applied, this.#machine);
-    traced.addLevel(index, this.#machine);
-    traced.addQuotas(this.#quotaLines.changesOf(this.#machine, index, applied));
-    const changesImage = traced.addImages(this.#imageLines.changesOf(this.#machine, entry, applied));
+    const changed = entry.kind === "vm" && traced.add(index, applied, this.#state);
+    traced.addCauses(entry, applied, this.#state);
+    traced.addLevel(index, this.#state);
+    traced.addQuotas(this.#quotaLines.changesOf(this.#state, index, applied));
+    const changesImage = traced.addImages(this.#imageLines.changesOf(this.#state, entry, applied));
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });
     return traced.addDisks(index, applied) || changesImage || changed;
   }
 
   #applyGroupEntry(entry: Entry): readonly RowChange[] {
-    if (entry.kind === "noop") return applyLeader(this.#machine, entry, entry.term, leaderOf(entry));
+    if (entry.kind === "noop") return applyLeader(this.#state, entry, entry.term, leaderOf(entry));
     const before = this.#members;
     this.#members = placedMembers(configurationOf(entry));
-    return applyMembers(this.#machine, entry, before, this.#members);
+    return applyMembers(this.#state, entry, before, this.#members);
   }
 
   #answerReads(): void {
@@ -462,10 +462,10 @@ function restoredState(stored: StoredGroup) {
  * The replicated state contains all former members. It is complete, because a change can begin only when the previous
  * one is committed, and committed entries have been applied.
  */
-function refusedId(raft: RaftState, machine: MachineState, event: RaftEvent): Refusal | null {
+function refusedId(raft: RaftState, state: ReplicatedState, event: RaftEvent): Refusal | null {
   if (event.kind !== "change" || event.change.kind !== "add-learner" || raft.role !== "Leader") return null;
   const { id, name } = event.change.member;
-  const former = machine.former.get(id);
+  const former = state.former.get(id);
   if (former === undefined) return null;
   const message = `the node id ${id} (${name}) was removed by entry ${former.removedIndex}, and is never used again: let its machine join as a new node, with --keep-disks`;
   return { code: "REMOVED", message, leader: raft.self };

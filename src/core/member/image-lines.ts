@@ -8,7 +8,7 @@ import type { Command } from "../state-machine/model/commands.ts";
 import type { Write } from "../state-machine/model/decision.ts";
 import { isCephVolumeCommand, isWriterCommand } from "../state-machine/model/disks/ceph-volume-record.ts";
 import { isConfirmed, listCephVolumes } from "../state-machine/state/ceph-volumes.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedImageChange, TracedPoolChange } from "../../trace/lines/traced-image.ts";
 
 export interface CephChanges {
@@ -30,25 +30,25 @@ export class ImageLines {
   #pools = new Set<string>();
 
   /** Call it when the state is restored, or a snapshot has replaced it. */
-  restart(machine: MachineState): void {
+  restart(state: ReplicatedState): void {
     this.#images.clear();
-    for (const { image, uuid, pool } of listCephVolumes(machine)) this.#images.set(image, { uuid, pool });
-    this.#pools = new Set(machine.cephPools.keys());
+    for (const { image, uuid, pool } of listCephVolumes(state)) this.#images.set(image, { uuid, pool });
+    this.#pools = new Set(state.cephPools.keys());
   }
 
   /** Returns what an entry that was just applied to `machine` has changed. */
-  changesOf(machine: MachineState, entry: Entry, { writes }: Applied): CephChanges {
+  changesOf(state: ReplicatedState, entry: Entry, { writes }: Applied): CephChanges {
     if (writes[0]?.table === "kv" || !(writes.some(isOfImage) || writes.some(isOfPool))) return none;
     const envelope = decodeEnvelope(payloadOf(entry));
     assert(!("refused" in envelope), "an entry that has written rows has a command");
     const cause = causeOf(entry.index, envelope.command);
     return {
-      images: writes.filter(isOfImage).map(({ key }) => this.#imageChange(machine, cause, key)),
-      pools: writes.filter(isOfPool).flatMap(({ key }) => this.#poolChange(machine, cause, key)),
+      images: writes.filter(isOfImage).map(({ key }) => this.#imageChange(state, cause, key)),
+      pools: writes.filter(isOfPool).flatMap(({ key }) => this.#poolChange(state, cause, key)),
     };
   }
 
-  #imageChange({ cephVolumes }: MachineState, cause: Cause, image: string): TracedImageChange {
+  #imageChange({ cephVolumes }: ReplicatedState, cause: Cause, image: string): TracedImageChange {
     const record = cephVolumes.get(image);
     const { uuid, pool } = record ?? present(this.#images.get(image), "a row that is deleted has existed");
     if (record === undefined) this.#images.delete(image);
@@ -73,11 +73,11 @@ export class ImageLines {
    * Traces a pool as confirmed only when it is created or by `pool-confirm`, so that the check detects a pool that a
    * recovery has failed to mark as unconfirmed.
    */
-  #poolChange(machine: MachineState, { index, op }: Cause, pool: string): readonly TracedPoolChange[] {
+  #poolChange(state: ReplicatedState, { index, op }: Cause, pool: string): readonly TracedPoolChange[] {
     const isNew = !this.#pools.has(pool);
-    if (machine.cephPools.has(pool)) this.#pools.add(pool);
+    if (state.cephPools.has(pool)) this.#pools.add(pool);
     else this.#pools.delete(pool);
-    return (isNew || op === "pool-confirm") && isConfirmed(machine, pool) ? [{ index, pool }] : [];
+    return (isNew || op === "pool-confirm") && isConfirmed(state, pool) ? [{ index, pool }] : [];
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { apply } from "../state-machine/apply.ts";
 import type { WatchCacheLimits } from "../state-machine/state/watch-cache.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { Snapshot } from "../raft/event.ts";
 import type { NodeId } from "../raft/message.ts";
 import type { Random } from "../raft/random.ts";
@@ -20,7 +20,7 @@ export interface GroupMemberOptions {
   readonly trace: TraceWriter;
   readonly stored: StoredGroup | undefined;
   /** The replicated state of the stored rows. Required if `stored` contains no rows. */
-  readonly machine?: MachineState;
+  readonly state?: ReplicatedState;
   readonly nowMs: number;
   /**
    * How many rows of the state tree may remain unpacked, however few there are. The simulator sets 0, so that small
@@ -37,6 +37,6 @@ export interface GroupMemberOptions {
 export interface FetchedSnapshot {
   readonly snapshot: Snapshot;
   /** Returns the state that the rows describe. Called at most once, and only if the snapshot is installed. */
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly token: string;
 }

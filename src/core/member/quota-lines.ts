@@ -8,7 +8,7 @@ import { vmAddresses } from "../state-machine/model/networks/network-record.ts";
 import { resources, shareOf } from "../state-machine/model/access/project-record.ts";
 import type { VmRecord } from "../state-machine/model/records.ts";
 import { listVms } from "../state-machine/state/query.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { noUsage } from "../state-machine/state/views.ts";
 import type { TracedAmounts, TracedQuotaChange, TracedRange } from "../../trace/lines/traced-quota.ts";
 
@@ -28,26 +28,26 @@ export class QuotaLines {
   readonly #members = new Map<string, Member>();
 
   /** Call it when the state is restored, or a snapshot has replaced it. */
-  restart(machine: MachineState): void {
+  restart(state: ReplicatedState): void {
     this.#members.clear();
-    for (const vm of listVms(machine)) {
+    for (const vm of listVms(state)) {
       const member = memberOf(vm);
       if (member !== undefined) this.#members.set(vm.spec.name, member);
     }
   }
 
   /** Returns what an entry that was just applied to `machine` has changed. */
-  changesOf(machine: MachineState, index: number, { writes }: Applied): readonly TracedQuotaChange[] {
+  changesOf(state: ReplicatedState, index: number, { writes }: Applied): readonly TracedQuotaChange[] {
     if (writes[0]?.table === "kv") return none;
     const changes = writes.flatMap((write): readonly Change[] => {
       if (write.table === "project") return [{ project: write.key }];
-      return write.table === "vm" ? this.#vmChange(machine, write) : none;
+      return write.table === "vm" ? this.#vmChange(state, write) : none;
     });
-    if (levelOf(machine) < quotaTraceLevel) return none;
-    return changes.map((change) => ({ index, ...change, limits: limitsOf(machine, change.project) }));
+    if (levelOf(state) < quotaTraceLevel) return none;
+    return changes.map((change) => ({ index, ...change, limits: limitsOf(state, change.project) }));
   }
 
-  #vmChange({ vms }: MachineState, { key: vm, formerKey = vm }: Extract<Write, { table: "vm" }>): readonly Change[] {
+  #vmChange({ vms }: ReplicatedState, { key: vm, formerKey = vm }: Extract<Write, { table: "vm" }>): readonly Change[] {
     const before = this.#members.get(formerKey);
     const record = vms.get(vm);
     const after = record === undefined ? undefined : memberOf(record);
@@ -65,18 +65,17 @@ function memberOf(vm: VmRecord): Member | undefined {
   return project === undefined ? undefined : { project, uuid: vm.uuid, share: shareOf(vm) };
 }
 
-function limitsOf({ projects }: MachineState, project: string): Partial<TracedAmounts> {
+function limitsOf({ projects }: ReplicatedState, project: string): Partial<TracedAmounts> {
   const limits = projects.get(project) ?? {};
   return Object.fromEntries(resources.flatMap((it) => (limits[it] === undefined ? [] : [[it, limits[it]]])));
 }
 
 /** Returns the field for a change of a VM that may have given it addresses; for other changes, no field. */
-export function tracedRanges(machine: MachineState, change: VmChange): { readonly ranges?: readonly TracedRange[] } {
+export function tracedRanges(state: ReplicatedState, change: VmChange): { readonly ranges?: readonly TracedRange[] } {
   const { command, claims } = change;
-  if (claims === undefined || !["vm-create", "vm-set"].includes(command) || levelOf(machine) < quotaTraceLevel)
-    return {};
+  if (claims === undefined || !["vm-create", "vm-set"].includes(command) || levelOf(state) < quotaTraceLevel) return {};
   const ranges = claims.addresses.flatMap(({ network, address, ending }) => {
-    const record = machine.networks.get(network);
+    const record = state.networks.get(network);
     if (record === undefined || ending === true) return [];
     const { first, last } = vmAddresses(record);
     return [{ network, address: octetsOf(ipv4Number(address)), first: octetsOf(first), last: octetsOf(last) }];

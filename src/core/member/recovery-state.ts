@@ -16,7 +16,7 @@ import { assert } from "../../base/assert.ts";
 import { type Entry, payloadOf } from "../../base/entry.ts";
 import { apply } from "../state-machine/apply.ts";
 import { applyLeader, applyMembers, applyRecovery, type PlacedMember } from "../state-machine/state/group-events.ts";
-import { digest, rowsOf, stateFromRows, type MachineState } from "../state-machine/state/state.ts";
+import { digest, rowsOf, stateFromRows, type ReplicatedState } from "../state-machine/state/state.ts";
 import { type Configuration, configurationOf, type Member } from "../raft/configuration.ts";
 import type { Row, StoredGroup, AppliedState, HardState } from "../../log-store/storage.ts";
 import type { TracedConsensus, TracedRecovery } from "../../trace/event.ts";
@@ -39,7 +39,7 @@ export interface RecoveryState {
   readonly configuration: Configuration;
   readonly configurationIndex: number;
   /** The replicated state after the last entry. */
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
   readonly members: readonly PlacedMember[];
   /** The last index and the digest of this group alone. They stay if the keys of shards are merged into `machine`. */
   readonly own: { readonly index: number; readonly digest: string };
@@ -48,7 +48,7 @@ export interface RecoveryState {
 }
 
 /** Computes the state of a stored group, with all entries of its log applied. `machine`: the state of its rows. */
-export function recoveryStateOf(stored: StoredGroup, machine = stateFromRows(stored.rows)): RecoveryState {
+export function recoveryStateOf(stored: StoredGroup, state = stateFromRows(stored.rows)): RecoveryState {
   const { group, hardState, applied, entries } = stored;
   let { configuration, configurationIndex } = applied;
   let lastIndex = applied.index;
@@ -56,7 +56,7 @@ export function recoveryStateOf(stored: StoredGroup, machine = stateFromRows(sto
   for (const entry of entries) {
     if (entry.index <= applied.index) continue;
     assert(entry.index === lastIndex + 1, "the log goes on where the rows end");
-    applyEntry(machine, entry, configuration);
+    applyEntry(state, entry, configuration);
     if (entry.kind === "configuration") {
       configuration = configurationOf(entry);
       configurationIndex = entry.index;
@@ -73,17 +73,17 @@ export function recoveryStateOf(stored: StoredGroup, machine = stateFromRows(sto
     doubtful: lastIndex - applied.index,
     configuration,
     configurationIndex,
-    machine,
+    state,
     members: placedMembers(configuration),
-    own: { index: lastIndex, digest: digest(machine) },
+    own: { index: lastIndex, digest: digest(state) },
   };
 }
 
-function applyEntry(machine: MachineState, entry: Entry, before: Configuration): void {
-  if (entry.kind === "noop") applyLeader(machine, entry, entry.term, leaderOf(entry));
+function applyEntry(state: ReplicatedState, entry: Entry, before: Configuration): void {
+  if (entry.kind === "noop") applyLeader(state, entry, entry.term, leaderOf(entry));
   else if (entry.kind === "configuration")
-    applyMembers(machine, entry, placedMembers(before), placedMembers(configurationOf(entry)));
-  else apply(machine, { index: entry.index, term: entry.term, timeMs: entry.timeMs, payload: payloadOf(entry) });
+    applyMembers(state, entry, placedMembers(before), placedMembers(configurationOf(entry)));
+  else apply(state, { index: entry.index, term: entry.term, timeMs: entry.timeMs, payload: payloadOf(entry) });
 }
 
 /** The new group: the first line of its trace, and the data that must become durable atomically. */
@@ -105,12 +105,12 @@ export function foundCluster(
   timeMs: number,
   lostEpoch = 1,
 ): Foundation {
-  const { machine, lastIndex, appliedIndex, members } = stored;
+  const { state, lastIndex, appliedIndex, members } = stored;
   const { id, name, address } = self;
   const lost = { epoch: lostEpoch, appliedIndex, isRestored: stored.isRestored === true };
-  applyRecovery(machine, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" }, lost);
+  applyRecovery(state, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" }, lost);
   const foundation = foundGroup(stored, self, epoch);
-  return tracesEvidence(machine) ? { ...foundation, event: { ...foundation.event, former: stored.own } } : foundation;
+  return tracesEvidence(state) ? { ...foundation, event: { ...foundation.event, former: stored.own } } : foundation;
 }
 
 /**
@@ -122,11 +122,11 @@ export const recoveryGap = 1_000_000_000;
 /** Creates a group that has this state and only one member. */
 export function foundGroup(
   {
-    machine,
+    state: replicated,
     lastIndex,
     lastTerm,
     currentTerm,
-  }: Pick<RecoveryState, "machine" | "lastIndex" | "lastTerm" | "currentTerm">,
+  }: Pick<RecoveryState, "state" | "lastIndex" | "lastTerm" | "currentTerm">,
   { id, name, address }: Member,
   epoch: number,
 ): Foundation {
@@ -138,13 +138,13 @@ export function foundGroup(
       event: "Recover",
       epoch,
       formerTerm: lastTerm,
-      digest: digest(machine),
-      vms: recoveredVms(machine),
-      ...tracedLeases(machine),
-      ...tracedTerms(machine),
-      ...tracedLevel(machine),
-      ...tracedOffers(machine),
-      ...tracedFounding(machine),
+      digest: digest(replicated),
+      vms: recoveredVms(replicated),
+      ...tracedLeases(replicated),
+      ...tracedTerms(replicated),
+      ...tracedLevel(replicated),
+      ...tracedOffers(replicated),
+      ...tracedFounding(replicated),
       ...state,
     },
     hardState: { currentTerm: term, votedFor: null },
@@ -154,10 +154,10 @@ export function foundGroup(
       configuration: { voters: [{ id, name, address }], learners: [] },
       configurationIndex: index,
     },
-    rows: storedRows(machine),
+    rows: storedRows(replicated),
   };
 }
 
-function* storedRows(machine: MachineState): Generator<Row> {
-  for (const { table, key, value } of rowsOf(machine)) if (value !== null) yield { table, key, value };
+function* storedRows(state: ReplicatedState): Generator<Row> {
+  for (const { table, key, value } of rowsOf(state)) if (value !== null) yield { table, key, value };
 }

@@ -16,7 +16,7 @@ const mostEntries = 1_024;
 const mostBytes = 64 * 1024;
 
 /** Returns the first page of the entries after `after`, up to `end`. */
-export function requestPage({ raft, machine }: GroupMember, after: number, end: number): RequestPage {
+export function requestPage({ raft, state }: GroupMember, after: number, end: number): RequestPage {
   const { startIndex } = raft.log;
   const missingUpTo = after < startIndex ? startIndex : 0;
   const first = Math.max(after, startIndex) + 1;
@@ -24,7 +24,7 @@ export function requestPage({ raft, machine }: GroupMember, after: number, end: 
   const requests: KeyRequest[] = [];
   let bytes = 0;
   for (const entry of last < first ? [] : raft.log.slice(first, last)) {
-    const request = keyRequestOf(machine, entry);
+    const request = keyRequestOf(state, entry);
     if (request !== null) requests.push(request);
     bytes += entry.end - entry.start;
     if (bytes >= mostBytes) return { requests, reached: entry.index, missingUpTo };

@@ -3,7 +3,7 @@
  * is written when nothing is in progress, so that it needs no details about messages and writes.
  */
 
-import { digest, type MachineState } from "../state-machine/state/state.ts";
+import { digest, type ReplicatedState } from "../state-machine/state/state.ts";
 import { committedConfiguration, type RaftState } from "../raft/state.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import { tracedTerms } from "./cause-lines.ts";
@@ -20,7 +20,7 @@ export function isCalm(raft: RaftState, appliedIndex: number): boolean {
 }
 
 /** Returns the line. Everything that is committed must be applied to `machine`. */
-export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
+export function resumption(raft: RaftState, state: ReplicatedState): TraceEvent {
   const { log, commitIndex, role } = raft;
   return {
     event: "Resume",
@@ -37,12 +37,12 @@ export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
     heardMs: Math.ceil(raft.heardLeaderMs),
     promisedMs: Math.ceil(raft.promisedUntilMs),
     round: role === "Leader" ? raft.round : 0,
-    digest: digest(machine),
-    vms: recoveredVms(machine),
-    ...tracedLeases(machine),
-    ...tracedTerms(machine),
-    ...tracedLevel(machine),
-    ...tracedOffers(machine),
-    ...tracedShard(machine),
+    digest: digest(state),
+    vms: recoveredVms(state),
+    ...tracedLeases(state),
+    ...tracedTerms(state),
+    ...tracedLevel(state),
+    ...tracedOffers(state),
+    ...tracedShard(state),
   };
 }

@@ -7,7 +7,7 @@ import { decodeEnvelope } from "../state-machine/envelope.ts";
 import type { Command } from "../state-machine/model/commands.ts";
 import { mostShards, shardOf } from "../state-machine/model/kv/shard-layout.ts";
 import { getShard, shareOf, wantedLayout } from "../state-machine/state/shards.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedShardStep, TracedShare } from "../../trace/lines/traced-shard.ts";
 
 const tablesOfShards = new Set(["shard", "share", "batch", "lock"]);
@@ -23,16 +23,16 @@ export class ShardLines {
   }
 
   /** Returns the line for an entry that was just applied to `machine`, if it has one. */
-  lineOf(machine: MachineState, entry: Entry, { changes, writes }: Applied): TracedShardStep | undefined {
-    if (machine.share.size + machine.shards.size === 0) return undefined;
+  lineOf(state: ReplicatedState, entry: Entry, { changes, writes }: Applied): TracedShardStep | undefined {
+    if (state.share.size + state.shards.size === 0) return undefined;
     const { index } = entry;
     if (writes.some(isOfShards) || changes.some(isOfShards)) {
       const envelope = decodeEnvelope(payloadOf(entry));
       if ("refused" in envelope) return undefined;
       if (envelope.command.kind === "shard-part") this.#written = 0;
-      return stepOf(machine, envelope.command, index);
+      return stepOf(state, envelope.command, index);
     }
-    const depth = shareOf(machine)?.depth;
+    const depth = shareOf(state)?.depth;
     if (depth === undefined || writes[0]?.table !== "kv") return undefined;
     const before = this.#written;
     for (const write of writes) if (write.table === "kv") this.#written |= 1 << slotOf(write.key, depth);
@@ -41,7 +41,7 @@ export class ShardLines {
       event: "WriteKeys",
       index,
       slots: slotsOf(
-        machine,
+        state,
         writes.flatMap((one) => (one.table === "kv" ? one : [])),
       ),
     };
@@ -52,42 +52,42 @@ const isOfShards = ({ table }: { readonly table: string }): boolean => tablesOfS
 
 const slotOf = (key: string, depth: number): number => shardOf(key, { count: mostShards, depth });
 
-function slotsOf(machine: MachineState, keys: readonly { readonly key: string }[]): readonly number[] {
-  const share = shareOf(machine);
-  const { depth } = share === undefined || share.shard === 0 ? wantedLayout(machine) : share;
+function slotsOf(state: ReplicatedState, keys: readonly { readonly key: string }[]): readonly number[] {
+  const share = shareOf(state);
+  const { depth } = share === undefined || share.shard === 0 ? wantedLayout(state) : share;
   return [...new Set(keys.map(({ key }) => slotOf(key, depth)))].sort((one, other) => one - other);
 }
 
-const sessionsOf = ({ sessions, singleUse }: MachineState): number => sessions.size + singleUse.size;
+const sessionsOf = ({ sessions, singleUse }: ReplicatedState): number => sessions.size + singleUse.size;
 
-function stepOf(machine: MachineState, command: Command, index: number): TracedShardStep | undefined {
+function stepOf(state: ReplicatedState, command: Command, index: number): TracedShardStep | undefined {
   switch (command.kind) {
     case "shard-found":
-      return { event: "ClaimShard", index, shard: command.shard, child: getShard(machine, command.shard)?.group ?? "" };
+      return { event: "ClaimShard", index, shard: command.shard, child: getShard(state, command.shard)?.group ?? "" };
     case "shard-open": {
-      const { group, indexes } = getShard(machine, command.shard) ?? {};
+      const { group, indexes } = getShard(state, command.shard) ?? {};
       return { event: "OpenShard", index, child: group ?? "", opened: indexes?.opened ?? 0 };
     }
     case "shard-recover":
       return { event: "RecoverShard", index, shard: command.shard };
     case "shard-part":
-      return { event: "PartKeys", index, shard: shareOf(machine)?.count ?? 0, sessions: sessionsOf(machine) };
+      return { event: "PartKeys", index, shard: shareOf(state)?.count ?? 0, sessions: sessionsOf(state) };
     case "shard-drop": {
-      const { dropping, dropped = 0 } = shareOf(machine) ?? {};
+      const { dropping, dropped = 0 } = shareOf(state) ?? {};
       return { event: "DropKeys", index, shard: dropping?.count ?? dropped };
     }
     case "batch-begin":
-      return { event: "BeginBatch", index, slots: slotsOf(machine, getBatch(machine, index)?.operations ?? []) };
+      return { event: "BeginBatch", index, slots: slotsOf(state, getBatch(state, index)?.operations ?? []) };
     case "batch-lock": {
-      const locked = command.operations.filter(({ key }) => machine.locks.get(key) === command.id);
-      return { event: "LockKeys", index, batch: command.id, slots: slotsOf(machine, locked) };
+      const locked = command.operations.filter(({ key }) => state.locks.get(key) === command.id);
+      return { event: "LockKeys", index, batch: command.id, slots: slotsOf(state, locked) };
     }
     case "batch-decide": {
-      const isCommitted = getBatch(machine, command.id)?.outcome?.is === "committed";
+      const isCommitted = getBatch(state, command.id)?.outcome?.is === "committed";
       return { event: isCommitted ? "CommitBatch" : "AbortBatch", index, batch: command.id };
     }
     case "batch-finish":
-      return { event: "FinishBatch", index, batch: command.id, slots: slotsOf(machine, command.operations ?? []) };
+      return { event: "FinishBatch", index, batch: command.id, slots: slotsOf(state, command.operations ?? []) };
     case "batch-end":
       return { event: "EndBatch", index, batch: command.id };
     default:
@@ -96,21 +96,21 @@ function stepOf(machine: MachineState, command: Command, index: number): TracedS
 }
 
 /** Returns the field by which a line with the whole state says that its group is a shard; for `meta`, no field. */
-export function tracedShard(machine: MachineState): { readonly shard?: number } {
-  const { shard = 0 } = shareOf(machine) ?? {};
+export function tracedShard(state: ReplicatedState): { readonly shard?: number } {
+  const { shard = 0 } = shareOf(state) ?? {};
   return shard === 0 ? {} : { shard };
 }
 
 /** Returns the fields that the line `Recover` has for the founding of a shard. */
-export function tracedFounding(machine: MachineState): { readonly shard?: number; readonly share?: TracedShare } {
-  const share = shareOf(machine);
+export function tracedFounding(state: ReplicatedState): { readonly shard?: number; readonly share?: TracedShare } {
+  const share = shareOf(state);
   if (share === undefined || share.shard === 0) return {};
   const lockedKeys = new Map<number, { readonly key: string }[]>();
-  for (const key of machine.locks.keys()) {
-    const batch = machine.locks.get(key) ?? 0;
+  for (const key of state.locks.keys()) {
+    const batch = state.locks.get(key) ?? 0;
     if (lockedKeys.get(batch)?.push({ key }) === undefined) lockedKeys.set(batch, [{ key }]);
   }
-  const locks = [...lockedKeys].map(([batch, keys]) => ({ batch, slots: slotsOf(machine, keys) }));
+  const locks = [...lockedKeys].map(([batch, keys]) => ({ batch, slots: slotsOf(state, keys) }));
   const { shard, count, parted, batchesUpTo, pending } = share;
-  return { shard, share: { count, parted, sessions: sessionsOf(machine), batchesUpTo, pending, locks } };
+  return { shard, share: { count, parted, sessions: sessionsOf(state), batchesUpTo, pending, locks } };
 }

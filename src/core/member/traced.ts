@@ -5,7 +5,7 @@ import { decodeEnvelope } from "../state-machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../state-machine/apply.ts";
 import { argumentTraceLevel, levelOf } from "../state-machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../state-machine/model/records.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { type Pinning, pinningOf } from "../state-machine/model/vms/pinning.ts";
 import { leaseChange } from "../state-machine/state/write.ts";
 import { priorityOf } from "../state-machine/decisions/placement/preemption.ts";
@@ -60,29 +60,29 @@ export function tracedMembers({ index, configuration }: PlacedConfiguration): Tr
 }
 
 /** Returns the trace line for a step of consensus. `machine` has the level, which decides about the field `members`. */
-export function tracedStep(step: RaftTrace, machine: MachineState): TraceEvent {
+export function tracedStep(step: RaftTrace, state: ReplicatedState): TraceEvent {
   switch (step.event) {
     case "Restart": {
       const { members, ...rest } = step;
-      return { ...rest, votedFor: step.votedFor ?? "", ...membersInUse(members, machine) };
+      return { ...rest, votedFor: step.votedFor ?? "", ...membersInUse(members, state) };
     }
     case "BecomeLeader":
     case "LeaveJoint":
     case "InstallSnapshot": {
       const { members, ...rest } = step;
-      return { ...rest, ...membersInUse(members, machine) };
+      return { ...rest, ...membersInUse(members, state) };
     }
     case "ClientRequest":
     case "AppendEntries":
       return { ...step, entries: tracedEntries(step.entries) };
     case "HandleAppendEntriesRequest": {
       const { members, ...rest } = step;
-      return { ...rest, entries: tracedEntries(step.entries), ...membersInUse(members, machine) };
+      return { ...rest, entries: tracedEntries(step.entries), ...membersInUse(members, state) };
     }
     case "ChangeConfiguration":
     case "EnterJoint": {
       const { configuration, former, change, ...rest } = step;
-      const asked = levelOf(machine) >= argumentTraceLevel && { asked: askedBy(change, former) };
+      const asked = levelOf(state) >= argumentTraceLevel && { asked: askedBy(change, former) };
       return { ...rest, voters: idsOf(configuration.voters), learners: idsOf(configuration.learners), ...asked };
     }
     default:
@@ -112,8 +112,8 @@ function askedBy(change: ConfigurationChange, { voters, learners }: Configuratio
   }
 }
 
-function membersInUse(members: PlacedConfiguration | undefined, machine: MachineState): { members?: TracedMembers } {
-  return members !== undefined && tracesEvidence(machine) ? { members: tracedMembers(members) } : {};
+function membersInUse(members: PlacedConfiguration | undefined, state: ReplicatedState): { members?: TracedMembers } {
+  return members !== undefined && tracesEvidence(state) ? { members: tracedMembers(members) } : {};
 }
 
 /**
@@ -329,16 +329,16 @@ function tracedMove(move: VmRecord["migration"]): { readonly move?: TracedMove }
 }
 
 /** Returns all leases, for lines that contain the whole state; without leases, no field. */
-export function tracedLeases(machine: MachineState): { readonly leases?: readonly TracedLease[] } {
-  const leases = listLeases(machine).map(leaseChange);
+export function tracedLeases(state: ReplicatedState): { readonly leases?: readonly TracedLease[] } {
+  const leases = listLeases(state).map(leaseChange);
   return leases.length === 0 ? {} : { leases };
 }
 
 /** Returns all VM records with every field that the specification knows, for lines with which a check can begin. */
-export function recoveredVms(machine: MachineState) {
-  return listVms(machine).map((vm) => {
+export function recoveredVms(state: ReplicatedState) {
+  return listVms(state).map((vm) => {
     const { spec, uuid, owner, desired, observed, generation, observedGeneration: seen, migration, next } = vm;
-    const reservation = machine.reservations.get(spec.name)?.state ?? "";
+    const reservation = state.reservations.get(spec.name)?.state ?? "";
     return {
       vm: spec.name,
       uuid,
@@ -357,14 +357,14 @@ export function recoveredVms(machine: MachineState) {
 }
 
 /** Returns the offers of all workers, for the same lines; without workers, no field. */
-export function tracedOffers(machine: MachineState): { readonly offers?: readonly OfferChange[] } {
-  const offers = listWorkers(machine).map(({ worker: { node, cpus, memoryMib } }) => ({ node, cpus, memoryMib }));
+export function tracedOffers(state: ReplicatedState): { readonly offers?: readonly OfferChange[] } {
+  const offers = listWorkers(state).map(({ worker: { node, cpus, memoryMib } }) => ({ node, cpus, memoryMib }));
   return offers.length === 0 ? {} : { offers };
 }
 
 /** Returns all VM records, for lines that contain the whole state. */
-export function tracedVms(machine: MachineState): readonly (TracedVm & { readonly vm: string })[] {
-  return listVms(machine).map((vm) => {
+export function tracedVms(state: ReplicatedState): readonly (TracedVm & { readonly vm: string })[] {
+  return listVms(state).map((vm) => {
     const { spec, uuid, owner, desired, observed, generation, migration } = vm;
     const more = { ...tracedMove(migration), ...tracedBond(pinningOf(vm)), ...tracedClaims(claimsOf(vm)) };
     return { vm: spec.name, uuid, owner, desired, observed, generation, ...more };

@@ -36,7 +36,7 @@ import { advance, momentOf } from "./state/clock.ts";
 import { eventsOf, keepEvents } from "./state/events.ts";
 import { findReply, refusalOf, storeReply } from "./state/session.ts";
 import { shareOf } from "./state/shards.ts";
-import type { MachineState, Store } from "./state/state.ts";
+import type { ReplicatedState, Store } from "./state/state.ts";
 import { type VolumeChange, watchVolumes } from "./state/volume-changes.ts";
 import {
   carryOut,
@@ -82,7 +82,7 @@ export interface Applied {
  * the indexes. An invalid command is refused and does not change the state, and neither does a request that its session
  * has had before. `newest` is the newest level that this program supports; tests pass an incomplete one.
  */
-export function apply(state: MachineState, entry: AppliedEntry, newest: number = newestLevel): Applied {
+export function apply(state: ReplicatedState, entry: AppliedEntry, newest: number = newestLevel): Applied {
   const store = state as Store;
   const { index } = entry;
   assert(index > store.lastIndex, "entries are applied in the order of the log, each once");
@@ -238,7 +238,7 @@ function watchRow(store: Store, write: Write, command: string, index: number, ch
 }
 
 /** Converts the texts of the record for a cluster at level 1; see `wording.ts`. */
-function storedVm(state: MachineState, write: Extract<Write, { table: "vm" }>): Extract<Write, { table: "vm" }> {
+function storedVm(state: ReplicatedState, write: Extract<Write, { table: "vm" }>): Extract<Write, { table: "vm" }> {
   return write.record === null || levelOf(state) > 1 ? write : { ...write, record: vmInWords(write.record, 1) };
 }
 
@@ -267,7 +267,7 @@ function writeReservation(
  * `apply`, without the writes. The `index` of the refusal is 0, because the command is not in the log. A command that
  * passes can still be refused when it is applied.
  */
-export function validateCommand(state: MachineState, command: Command, timeMs: number): Refusal | undefined {
+export function validateCommand(state: ReplicatedState, command: Command, timeMs: number): Refusal | undefined {
   const problem = commandProblem(command, levelOf(state));
   const decision =
     problem === null
@@ -277,7 +277,7 @@ export function validateCommand(state: MachineState, command: Command, timeMs: n
   return reply.ok ? undefined : reply;
 }
 
-function replyOf(state: MachineState, decision: Decision, index: number): Reply {
+function replyOf(state: ReplicatedState, decision: Decision, index: number): Reply {
   return decision.accepted ? { ok: true, index, value: decision.value } : refusalOf(decision, index, levelOf(state));
 }
 

@@ -5,12 +5,12 @@ import type { BatchRecord, Reply, SpanningCommand } from "./model/commands.ts";
 import { levelOf } from "./model/level.ts";
 import { refusalOf } from "./state/session.ts";
 import { isOver, partsOf, pendingBatches, shareOf, type BatchPart } from "./state/shards.ts";
-import type { MachineState } from "./state/state.ts";
+import type { ReplicatedState } from "./state/state.ts";
 
 type Finish = Extract<SpanningCommand, { kind: "batch-finish" }>;
 
 /** Returns undefined for a batch that ended so long ago that it is forgotten. */
-export function getBatch(meta: MachineState, id: number): BatchRecord | undefined {
+export function getBatch(meta: ReplicatedState, id: number): BatchRecord | undefined {
   return meta.batches.get(batchKey(id)) ?? meta.outcomes.get(batchKey(id));
 }
 
@@ -18,7 +18,7 @@ export function getBatch(meta: MachineState, id: number): BatchRecord | undefine
  * Returns the undecided batches that began earlier and share a key with this one. It locks nothing until they are
  * decided. So no two batches wait for each other, and the ids are the order in which each key is written.
  */
-export function batchesBefore(meta: MachineState, { id, operations }: BatchRecord): readonly number[] {
+export function batchesBefore(meta: ReplicatedState, { id, operations }: BatchRecord): readonly number[] {
   const keys = new Set(operations.map(({ key }) => key));
   return pendingBatches(meta).filter((other) => {
     const batch = other < id ? getBatch(meta, other) : undefined;
@@ -41,7 +41,7 @@ export function changedKeysOf({ operations, outcome }: BatchRecord): readonly st
 }
 
 /** Returns the command that tells one shard the outcome of a decided batch. */
-export function finishOf(meta: MachineState, { id, outcome }: BatchRecord, { operations }: BatchPart): Finish {
+export function finishOf(meta: ReplicatedState, { id, outcome }: BatchRecord, { operations }: BatchPart): Finish {
   const pending = pendingBatches(meta).filter((other) => other < id);
   return { kind: "batch-finish", id, pending, ...(outcome?.is === "committed" ? { operations } : {}) };
 }
@@ -50,7 +50,7 @@ export function finishOf(meta: MachineState, { id, outcome }: BatchRecord, { ope
  * Returns, in order, the commands that bring an older state of a shard up to the decisions of `meta`. A lock whose
  * batch is forgotten is only released.
  */
-export function missedFinishes(meta: MachineState, state: MachineState): readonly Finish[] {
+export function missedFinishes(meta: ReplicatedState, state: ReplicatedState): readonly Finish[] {
   const share = shareOf(state);
   if (share === undefined) return [];
   // The shard may be open already, and have locks of batches that this copy of `meta` does not know yet.
@@ -79,7 +79,7 @@ export function isUnvoted(outcome: BatchRecord["outcome"]): boolean {
 
 /** Returns the reply to the client for an outcome that `meta` has. */
 export function replyOfOutcome(
-  meta: MachineState,
+  meta: ReplicatedState,
   outcome: Exclude<NonNullable<BatchRecord["outcome"]>, { is: "answered" }>,
 ): Reply {
   const { index, items } = outcome;

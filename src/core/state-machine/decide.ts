@@ -22,12 +22,12 @@ import { withReplicaEvents } from "./decisions/disks/replica-events.ts";
 import type { Command } from "./model/commands.ts";
 import { type Decision, refuse, type Refused } from "./model/decision.ts";
 import type { Moment } from "./model/moment.ts";
-import type { MachineState } from "./state/state.ts";
+import type { ReplicatedState } from "./state/state.ts";
 
-type Guard = (state: MachineState, command: Command) => Refused | null;
+type Guard = (state: ReplicatedState, command: Command) => Refused | null;
 
 /** A rule returns a refusal unchanged. */
-type Rule = (state: MachineState, command: Command, decision: Decision, moment: Moment) => Decision;
+type Rule = (state: ReplicatedState, command: Command, decision: Decision, moment: Moment) => Decision;
 
 const guards: readonly Guard[] = [uninitializedRefusal, shutdownRefusal, testGuestRefusal];
 
@@ -42,7 +42,7 @@ const rules: readonly Rule[] = [
 ];
 
 /** `newest` is the newest level that this program supports. */
-export function decide(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
+export function decide(state: ReplicatedState, command: Command, moment: Moment, newest: number): Decision {
   for (const guard of guards) {
     const refusal = guard(state, command);
     if (refusal !== null) return refusal;
@@ -52,6 +52,6 @@ export function decide(state: MachineState, command: Command, moment: Moment, ne
   return decision;
 }
 
-function uninitializedRefusal(state: MachineState, { kind }: Command): Refused | null {
+function uninitializedRefusal(state: ReplicatedState, { kind }: Command): Refused | null {
   return state.cluster.size > 0 || kind === "cluster-init" ? null : refuse("NOT_INITIALIZED", "cluster-uninitialized");
 }

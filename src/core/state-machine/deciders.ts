@@ -62,14 +62,14 @@ import {
 import type { Command } from "./model/commands.ts";
 import { type Decision } from "./model/decision.ts";
 import type { Moment } from "./model/moment.ts";
-import type { MachineState } from "./state/state.ts";
+import type { ReplicatedState } from "./state/state.ts";
 import { decideAccess, decideOutcome } from "./decisions/access/recorded-access.ts";
 
 /** `newest` is the newest level that this program supports. */
-type Decider<C> = (state: MachineState, command: C, moment: Moment, newest: number) => Decision;
+type Decider<C> = (state: ReplicatedState, command: C, moment: Moment, newest: number) => Decision;
 
 /** A decider that needs only the index of its entry, and no time. */
-type IndexDecider<C> = (state: MachineState, command: C, index: number) => Decision;
+type IndexDecider<C> = (state: ReplicatedState, command: C, index: number) => Decision;
 
 type CommandOf<Kind> = Command & { readonly kind: Kind };
 
@@ -288,12 +288,12 @@ function ofVm<C extends Command>(decider: IndexDecider<C>): Decider<C> {
 }
 
 /** A worker whose disk fails proposes this kind, too, to move its VM to the replica. */
-function decideColdMigration(state: MachineState, command: CommandOf<"vm-migrate">, index: number): Decision {
+function decideColdMigration(state: ReplicatedState, command: CommandOf<"vm-migrate">, index: number): Decision {
   const { rescue } = command;
   if (rescue !== undefined) return decideRescue(state, { ...command, rescue }, index);
   return decideWithStorage(state, command, (wanted) => decideMigrate(wanted, command, index));
 }
 
-function decideCarry(state: MachineState, command: CommandOf<"vm-carry">, index: number): Decision {
+function decideCarry(state: ReplicatedState, command: CommandOf<"vm-carry">, index: number): Decision {
   return decideWithStorage(state, command, (wanted) => decideLiveMigration(wanted, command, index));
 }

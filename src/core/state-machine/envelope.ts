@@ -19,7 +19,7 @@ import type { Envelope, KvOperation } from "./model/commands.ts";
 import { lastLevel, levelOf } from "./model/level.ts";
 import { PackedReader, PackedWriter, type KnownText, type Passage } from "./tables/packed-bytes.ts";
 import { hashPackedRequest } from "./tables/request-hash.ts";
-import type { MachineState } from "./state/state.ts";
+import type { ReplicatedState } from "./state/state.ts";
 import { mayStay, UnreadPut } from "./tables/unread-value.ts";
 import type { Phrase } from "./texts/phrase.ts";
 import { phrase, textOf } from "./texts/wording.ts";
@@ -57,11 +57,11 @@ export function decodeEnvelope(payload: Uint8Array | Passage): Envelope | NotAnE
  * Does the same as `decodeEnvelope` for `apply`, but checks against the level of `state`. The value of a put may stay
  * undecoded; see `unread-value.ts`.
  */
-export function openEnvelope(payload: Uint8Array | Passage, state: MachineState): Envelope | NotAnEnvelope {
+export function openEnvelope(payload: Uint8Array | Passage, state: ReplicatedState): Envelope | NotAnEnvelope {
   return open(payload, state);
 }
 
-function open(payload: Uint8Array | Passage, state: MachineState | undefined): Envelope | NotAnEnvelope {
+function open(payload: Uint8Array | Passage, state: ReplicatedState | undefined): Envelope | NotAnEnvelope {
   const passage = passageOf(payload);
   const { run, start, end } = passage;
   let document: unknown;

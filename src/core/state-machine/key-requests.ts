@@ -13,7 +13,7 @@ import { authorOf, localAdministrator } from "./state/author.ts";
 import type { ShownEvent } from "./state/events.ts";
 import { getUser } from "./state/query.ts";
 import { findReply } from "./state/session.ts";
-import type { MachineState } from "./state/state.ts";
+import type { ReplicatedState } from "./state/state.ts";
 
 /** An entry of the log. */
 export interface LoggedRequest extends Passage {
@@ -30,7 +30,7 @@ export interface KeyRequest extends Pick<Envelope, "client" | "sequence"> {
 }
 
 /** Returns null for entries about other things. A batch over several shards is a request to `meta`. */
-export function keyRequestOf(state: MachineState, entry: LoggedRequest): KeyRequest | null {
+export function keyRequestOf(state: ReplicatedState, entry: LoggedRequest): KeyRequest | null {
   const envelope = decodeEnvelope(entry);
   if ("refused" in envelope) return null;
   const { client, sequence, command } = envelope;
@@ -41,7 +41,7 @@ export function keyRequestOf(state: MachineState, entry: LoggedRequest): KeyRequ
 }
 
 /** Returns what the request has done to keys, if `by` has made it. `by`: a user, `@local`, or empty for all. */
-export function keyEventsOf(meta: MachineState, asked: KeyRequest, by: string): readonly ShownEvent[] {
+export function keyEventsOf(meta: ReplicatedState, asked: KeyRequest, by: string): readonly ShownEvent[] {
   if (!isRequestOf(meta, asked, by)) return [];
   const { index, timeMs, client, sequence, operations, result: text } = asked;
   const user = by || (authorOf(meta, asked)?.by ?? null);
@@ -58,7 +58,7 @@ function isTreeCommand(command: Envelope["command"]): command is TreeCommand {
   return command.kind.startsWith("kv-") || command.kind === "batch-begin";
 }
 
-function isRequestOf(state: MachineState, { client }: KeyRequest, by: string): boolean {
+function isRequestOf(state: ReplicatedState, { client }: KeyRequest, by: string): boolean {
   const requester = requesterOf(client);
   if (by === "") return true;
   if (by === localAdministrator) return requester.kind === "local";
@@ -66,7 +66,7 @@ function isRequestOf(state: MachineState, { client }: KeyRequest, by: string): b
 }
 
 /** Returns an empty text if the client has acknowledged the reply, so that the cluster has deleted it. */
-function resultOf(state: MachineState, envelope: Envelope, index: number): string {
+function resultOf(state: ReplicatedState, envelope: Envelope, index: number): string {
   const reply = findReply(state, envelope, index);
   if (envelope.command.kind !== "batch-begin" || reply?.ok === false) return textOfReply(reply);
   const batch = getBatch(state, (reply?.value as BatchBegun | undefined)?.id ?? index);

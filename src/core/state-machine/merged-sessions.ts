@@ -2,7 +2,7 @@
 
 import { getBatch } from "./batch-steps.ts";
 import { sessionRows } from "./state/session.ts";
-import type { MachineState, Store } from "./state/state.ts";
+import type { ReplicatedState, Store } from "./state/state.ts";
 import type { RowText } from "./tables/row-change.ts";
 import { phrase } from "./texts/wording.ts";
 
@@ -20,7 +20,7 @@ export class MergedSessions {
   readonly #sessions = new Map<string, MergedSession>();
 
   /** Adds the replies of a group, except those to `batch-begin`. They replace replies that were added earlier. */
-  addReplies(state: MachineState): void {
+  addReplies(state: ReplicatedState): void {
     this.#add(state, (reply) => (isBegin(reply) ? null : reply));
   }
 
@@ -28,7 +28,7 @@ export class MergedSessions {
    * Adds the replies to batches over several shards. `meta` has stored only that they began, so the reply follows from
    * the outcome. If `meta` has no outcome, the reply is `SESSION_EXPIRED`.
    */
-  addBatches(meta: MachineState): void {
+  addBatches(meta: ReplicatedState): void {
     this.#add(meta, (reply, client) => {
       if (!isBegin(reply)) return null;
       const [sequence, id, request] = reply;
@@ -40,7 +40,7 @@ export class MergedSessions {
     });
   }
 
-  #add(state: MachineState, convert: (reply: StoredReply, client: string) => StoredReply | null): void {
+  #add(state: ReplicatedState, convert: (reply: StoredReply, client: string) => StoredReply | null): void {
     for (const { key, value } of sessionRows(state as Store)) {
       const client = key.slice(0, key.lastIndexOf("/"));
       const [lastIndex, floor, ...stored] = JSON.parse(value ?? "") as [number, number, ...StoredReply[]];

@@ -7,13 +7,13 @@ import { MergedSessions } from "./merged-sessions.ts";
 import { shardOf, type Layout } from "./model/kv/shard-layout.ts";
 import type { ShareRecord } from "./model/kv/shard-record.ts";
 import { isOver, layoutOf, openGroupOf, partsOf, pendingBatches, shareOf } from "./state/shards.ts";
-import { rowsOf, StateLoader, type MachineState, type Store } from "./state/state.ts";
+import { rowsOf, StateLoader, type ReplicatedState, type Store } from "./state/state.ts";
 import { carryOut } from "./state/write.ts";
 import type { RowText } from "./tables/row-change.ts";
 
 /** The state of a group after its entry `lastIndex`. */
 export interface GroupState {
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
   readonly lastIndex: number;
 }
 
@@ -38,36 +38,36 @@ const displacedScalars = ["displacedIndex", "displacedOnceIndex"];
 /** Merges all groups into one state. Mutates `shards`: it applies the committed batches that they still lack. */
 export function mergedShards({ meta, latest, layout, shards }: GroupStates): MergedState {
   const loader = new StateLoader();
-  for (const row of rowsOf(meta.machine))
+  for (const row of rowsOf(meta.state))
     if (!replacedTables.has(row.table) || (row.table === "kv" && layout.count === 0)) loader.add([row]);
   const sessions = new MergedSessions();
-  sessions.addBatches(latest.machine);
-  sessions.addReplies(meta.machine);
+  sessions.addBatches(latest.state);
+  sessions.addReplies(meta.state);
   let lastIndex = Math.max(meta.lastIndex, latest.lastIndex);
   for (const shard of shards) {
-    lastIndex = Math.max(lastIndex, finishBatches(latest.machine, shard));
-    loader.add(ownKeys(shard.machine, layout));
-    sessions.addReplies(shard.machine);
+    lastIndex = Math.max(lastIndex, finishBatches(latest.state, shard));
+    loader.add(ownKeys(shard.state, layout));
+    sessions.addReplies(shard.state);
   }
   loader.add(sessions.rows(lastIndex));
   const machine = loader.finish() as Store;
   for (const scalar of displacedScalars) {
-    const index = Math.max(...[meta, ...shards].map((group) => group.machine.scalars.get(scalar) ?? 0));
+    const index = Math.max(...[meta, ...shards].map((group) => group.state.scalars.get(scalar) ?? 0));
     if (index > 0) machine.scalars.set(scalar, index);
   }
-  return { machine, lastIndex: lastIndex + sessions.size, raisedLimitMib: raiseLimit(machine, layout) };
+  return { state: machine, lastIndex: lastIndex + sessions.size, raisedLimitMib: raiseLimit(machine, layout) };
 }
 
 /** Returns the last index afterwards. */
-function finishBatches(meta: MachineState, { machine, lastIndex }: GroupState): number {
+function finishBatches(meta: ReplicatedState, { state, lastIndex }: GroupState): number {
   let index = lastIndex;
-  for (const { operations = [] } of missedFinishes(meta, machine))
-    for (const write of writesWithoutConditions(machine, operations, ++index)) carryOut(machine as Store, write, []);
+  for (const { operations = [] } of missedFinishes(meta, state))
+    for (const write of writesWithoutConditions(state, operations, ++index)) carryOut(state as Store, write, []);
   return index;
 }
 
 /** A shard may still have keys that it has given away. */
-function* ownKeys(state: MachineState, layout: Layout): Generator<RowText> {
+function* ownKeys(state: ReplicatedState, layout: Layout): Generator<RowText> {
   const shard = shareOf(state)?.shard;
   for (const row of (state as Store).kv.stored()) if (shardOf(row.key, layout) === shard) yield row;
 }
@@ -90,7 +90,7 @@ export function openShardsIn({ dropped, dropping }: ShareRecord): number {
 }
 
 /** Returns whether the shard has finished a batch whose outcome this state of `meta` lacks. */
-export function hasLaterBatch({ machine: meta, lastIndex }: GroupState, share: ShareRecord): boolean {
+export function hasLaterBatch({ state: meta, lastIndex }: GroupState, share: ShareRecord): boolean {
   const isUndecidedHere = (id: number): boolean => {
     const { outcome, operations = [] } = getBatch(meta, id) ?? {};
     return outcome === undefined && partsOf(meta, operations).some(({ shard }) => shard === share.shard);
@@ -107,11 +107,11 @@ export interface Before {
   readonly ended: string | undefined;
 }
 
-export function beforeSnapshots(meta: MachineState): Before {
+export function beforeSnapshots(meta: ReplicatedState): Before {
   return { groups: openGroups(meta), pending: pendingBatches(meta), ended: meta.outcomes.keys().at(-1) };
 }
 
-function openGroups(meta: MachineState): Before["groups"] {
+function openGroups(meta: ReplicatedState): Before["groups"] {
   return Array.from({ length: layoutOf(meta).count }, (_, at) => openGroupOf(meta, at + 1));
 }
 
@@ -120,7 +120,7 @@ function openGroups(meta: MachineState): Before["groups"] {
  * must be unchanged, and `meta` must still have every batch that had not ended then. `meta` evicts the lowest ids
  * first, so if it has `ended`, it has all later batches.
  */
-export function misfitSince({ groups, pending, ended }: Before, meta: MachineState): string | null {
+export function misfitSince({ groups, pending, ended }: Before, meta: ReplicatedState): string | null {
   if (String(groups) !== String(openGroups(meta))) return "the shards have changed meanwhile";
   const hasLater = ended === undefined ? meta.outcomes.size === 0 : meta.outcomes.has(ended);
   const hasAll = hasLater && pending.every((id) => getBatch(meta, id) !== undefined);

@@ -4,21 +4,21 @@ import { parentOf, shardOf, type Layout } from "./model/kv/shard-layout.ts";
 import { shareKey, type ShareRecord } from "./model/kv/shard-record.ts";
 import { sessionRows } from "./state/session.ts";
 import { layoutOf, listShards, shareOf } from "./state/shards.ts";
-import type { MachineState, Store } from "./state/state.ts";
+import type { ReplicatedState, Store } from "./state/state.ts";
 import { kvCodec } from "./tables/kv-row.ts";
 import type { RowText } from "./tables/row-change.ts";
 
 const inheritedScalars = ["aheadMs", "displacedIndex", "displacedOnceIndex", "level", "timeMs", "treeLimitMib"];
 
 /** Returns the share of the new shard number `count`. `parent` must have given the keys away. */
-export function shareOfChild(parent: MachineState, { count, depth }: Layout): ShareRecord {
+export function shareOfChild(parent: ReplicatedState, { count, depth }: Layout): ShareRecord {
   const { batchesUpTo = 0, pending = [], gave = [] } = shareOf(parent) ?? {};
   const parted = gave.find(({ shard }) => shard === count)?.index ?? 0;
   return { shard: count, count, depth, parted, gave: [], dropped: count, batchesUpTo, pending };
 }
 
 /** Returns the `ShareRecord` of a recovered shard. The splits come from `meta`, because `remains` may lack some. */
-export function shareOfRecovered(meta: MachineState, shard: number, remains: MachineState | null): ShareRecord {
+export function shareOfRecovered(meta: ReplicatedState, shard: number, remains: ReplicatedState | null): ShareRecord {
   const layout = layoutOf(meta);
   const gave = listShards(meta).flatMap(({ shard: child, indexes }) =>
     parentOf(child) === shard && indexes !== undefined ? [{ shard: child, index: indexes.parted }] : [],
@@ -31,7 +31,7 @@ export function shareOfRecovered(meta: MachineState, shard: number, remains: Mac
  * Returns the rows of a shard in order, in portions that take some milliseconds each. Sessions and scalars are read at
  * once. `source` may apply entries between two portions, as long as they do not change the keys of `share`.
  */
-export function foundingRows(source: MachineState, share: ShareRecord): Iterable<readonly RowText[]> {
+export function foundingRows(source: ReplicatedState, share: ShareRecord): Iterable<readonly RowText[]> {
   const store = source as Store;
   // A shard that is recovered from `meta` gets only settings: the sessions there have replies to `batch-begin`.
   const isEmpty = share.parted === 0 && shareOf(source)?.shard === 0;

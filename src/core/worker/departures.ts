@@ -15,12 +15,12 @@ import { levelOf } from "../state-machine/model/level.ts";
 import type { NodeId, VmRecord } from "../state-machine/model/records.ts";
 import { runningRound } from "../state-machine/model/cluster/round-record.ts";
 import { isOver } from "../state-machine/model/vms/task-state.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { textOf } from "../state-machine/texts/wording.ts";
 import { isShutDown } from "../state-machine/state/shutdown.ts";
 
 export interface DepartureView {
-  readonly state: MachineState;
+  readonly state: ReplicatedState;
   readonly nowMs: number;
   readonly guestOf: (vm: VmRecord) => Guest;
   /** Whether this daemon has a connection to that one. */
@@ -109,7 +109,7 @@ export class Departures {
     });
   }
 
-  #vmsOf(state: MachineState, names: Iterable<string>): readonly VmRecord[] {
+  #vmsOf(state: ReplicatedState, names: Iterable<string>): readonly VmRecord[] {
     const vms = [...names].flatMap((name) => state.vms.get(name) ?? []).filter(({ owner }) => owner === this.#self);
     return vms.sort((one, other) => (one.spec.name < other.spec.name ? -1 : 1));
   }

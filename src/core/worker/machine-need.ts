@@ -11,7 +11,7 @@ import { hasNoProcess } from "../state-machine/decisions/vms/vm-patch.ts";
 import { isPinned } from "../state-machine/model/vms/pinning.ts";
 import type { NodeId, VmRecord } from "../state-machine/model/records.ts";
 import { copyInSync, getVmByUuid, workerName } from "../state-machine/state/query.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { isTask } from "../state-machine/model/vms/task-state.ts";
 import { isShutDown } from "../state-machine/state/shutdown.ts";
 
@@ -22,7 +22,7 @@ export interface MemberAnswer {
 }
 
 export interface NeedView {
-  readonly state: MachineState;
+  readonly state: ReplicatedState;
   readonly nowMs: number;
   readonly voters: readonly NodeId[];
   readonly survey: readonly MemberAnswer[];
@@ -87,7 +87,7 @@ export class MachineNeed {
 }
 
 /** Returns the workloads of a worker that may have a process. */
-function guestsOn(state: MachineState, node: NodeId): readonly VmRecord[] {
+function guestsOn(state: ReplicatedState, node: NodeId): readonly VmRecord[] {
   const vms = [...(state.active.get(node) ?? [])].sort().flatMap((name) => state.vms.get(name) ?? []);
   return vms.filter((vm) => !hasNoProcess(vm));
 }

@@ -21,7 +21,7 @@ import {
 } from "../state-machine/model/networks/network-record.ts";
 import type { Nic, NodeId, VmRecord, VmSpec } from "../state-machine/model/records.ts";
 import { reservedSpecs } from "../state-machine/model/vms/vm-size.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { holders } from "../state-machine/state/views.ts";
 import {
   encryptedPort,
@@ -41,7 +41,7 @@ export function tunnelPort({ encrypted }: NetworkRecord): number {
 }
 
 /** Returns a plan for each network that the worker is in. */
-export function networkPlans(state: MachineState, self: NodeId): readonly NetworkPlan[] {
+export function networkPlans(state: ReplicatedState, self: NodeId): readonly NetworkPlan[] {
   return [...state.networkVms.keys()].sort().flatMap((name) => {
     const network = state.networks.get(name);
     return network === undefined || network.bridge !== undefined ? [] : (planFor(state, network, self) ?? []);
@@ -74,7 +74,7 @@ export const daemonPortError = "the daemon listens there";
  * without ports whose VMs are all stopped has none, so that it costs no processes.
  */
 export function membersOf(
-  state: MachineState,
+  state: ReplicatedState,
   network: NetworkRecord,
   vms = vmsIn(state, network.name),
 ): readonly NetworkMember[] {
@@ -91,11 +91,11 @@ export function membersOf(
   });
 }
 
-export function vmsIn(state: MachineState, network: string): readonly VmRecord[] {
+export function vmsIn(state: ReplicatedState, network: string): readonly VmRecord[] {
   return [...(state.networkVms.get(network) ?? [])].sort().flatMap((name) => state.vms.get(name) ?? []);
 }
 
-function planFor(state: MachineState, network: NetworkRecord, node: NodeId): NetworkPlan | null {
+function planFor(state: ReplicatedState, network: NetworkRecord, node: NodeId): NetworkPlan | null {
   const { name, number, range } = network;
   const vms = vmsIn(state, name);
   const members = membersOf(state, network, vms);

@@ -10,7 +10,7 @@ import {
 import { portNic, userNetworkPorts } from "../state-machine/model/networks/nic.ts";
 import type { NodeId, PublishedPort } from "../state-machine/model/records.ts";
 import { listVms } from "../state-machine/state/query.ts";
-import type { MachineState } from "../state-machine/state/state.ts";
+import type { ReplicatedState } from "../state-machine/state/state.ts";
 import { membersOf } from "./networks.ts";
 
 export interface WalledNode {
@@ -22,7 +22,7 @@ export interface WalledNode {
 
 const protocols: readonly Protocol[] = ["tcp", "udp"];
 
-export function wallPlan(state: MachineState, nodes: readonly WalledNode[], dateMs: number): WallPlan {
+export function wallPlan(state: ReplicatedState, nodes: readonly WalledNode[], dateMs: number): WallPlan {
   const { allowed = [], trialUntilMs = 0 } = guestAccessOf(state);
   const exceptions = allowed
     .flatMap((text) => exceptionIn(text) ?? [])
@@ -44,7 +44,7 @@ function addressesOf(nodes: readonly WalledNode[]): readonly string[] {
 }
 
 /** Only a port that is known to lead to a guest is open: otherwise, publishing port 22 would open the nodes' SSH. */
-function publishedOpenings(state: MachineState, nodes: readonly WalledNode[]): readonly Opening[] {
+function publishedOpenings(state: ReplicatedState, nodes: readonly WalledNode[]): readonly Opening[] {
   const publishing = listVms(state).filter(({ spec }) => spec.publish !== undefined);
   const onOwners = publishing.filter(({ observed, unconfirmed }) => observed === "running" && !unconfirmed);
   const inNetworks = state.networks.keys().flatMap((name) => {

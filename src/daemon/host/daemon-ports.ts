@@ -1,4 +1,4 @@
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { NodeId } from "../../core/raft/message.ts";
 import type { GroupMember } from "../../core/member/group-member.ts";
 import type { Clock } from "../../core/loops/ports.ts";
@@ -10,7 +10,7 @@ import type { Log } from "./log.ts";
 interface DaemonPorts {
   readonly self: NodeId;
   readonly groupMember: GroupMember;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly requests: Requests;
   readonly dialNode: DialNode;
   readonly clock: Clock;

@@ -16,7 +16,7 @@ import type { DaemonConfig } from "./config.ts";
 export async function loadGroup(storage: Storage, group: GroupId): Promise<LoadedGroup> {
   const loader = new StateLoader();
   const [stored] = await storage.load((_, rows) => loader.addPacked(rows), group);
-  return { stored, machine: loader.finish() };
+  return { stored, state: loader.finish() };
 }
 
 /** Creates the member of a group when the node starts. The initial state is in the trace when this returns. */

@@ -5,7 +5,7 @@ import { rightsInWords } from "../../core/state-machine/texts/rights-text.ts";
 import { projectsField } from "../../core/state-machine/model/access/project-rights.ts";
 import { nodeSubject } from "../../core/state-machine/model/access/credential-record.ts";
 import { getUser, listAuthorities } from "../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { isMember, members } from "../../core/raft/configuration.ts";
 import type { NodeId } from "../../core/raft/message.ts";
 import { configurationInForce } from "../../core/raft/state.ts";
@@ -21,13 +21,13 @@ import type { TlsSecurity } from "../../transport/access/security.ts";
 export type IntroducedKeys = Map<NodeId, readonly string[]>;
 
 /** Returns the keys that a state has. */
-export function keysIn(machine: () => MachineState, keys: NodeKeys): Omit<KnownKeys, "clusterId" | "isCurrent"> {
+export function keysIn(state: () => ReplicatedState, keys: NodeKeys): Omit<KnownKeys, "clusterId" | "isCurrent"> {
   return {
-    keysOf: (node) => machine().credentials.get(nodeSubject(node))?.keys,
-    userOf: (name) => userIn(machine(), name),
-    isFormer: (node) => machine().former.has(node),
+    keysOf: (node) => state().credentials.get(nodeSubject(node))?.keys,
+    userOf: (name) => userIn(state(), name),
+    isFormer: (node) => state().former.has(node),
     get authorities() {
-      return [...keys.authorities, ...listAuthorities(machine()).map(({ certificate }) => parsed(certificate))];
+      return [...keys.authorities, ...listAuthorities(state()).map(({ certificate }) => parsed(certificate))];
     },
   };
 }
@@ -40,14 +40,14 @@ export function nodeSecurity(
   introduced: IntroducedKeys = new Map(),
 ): TlsSecurity {
   const logged = new LoggedKeys(groupMember);
-  const applied = keysIn(() => groupMember.machine, keys);
+  const applied = keysIn(() => groupMember.state, keys);
   const known: KnownKeys = {
     ...applied,
     get clusterId() {
       return clusterId();
     },
     get isCurrent() {
-      return groupMember.machine.credentials.size > 0 && groupMember.raft.leader !== null;
+      return groupMember.state.credentials.size > 0 && groupMember.raft.leader !== null;
     },
     keysOf: (node) => applied.keysOf(node) ?? logged.keysOf(node) ?? introduced.get(node),
     get authorities() {
@@ -71,17 +71,17 @@ export function nodeSecurity(
   };
 }
 
-function userIn(machine: MachineState, name: string): KnownUser | undefined {
-  const found = getUser(machine, name);
+function userIn(state: ReplicatedState, name: string): KnownUser | undefined {
+  const found = getUser(state, name);
   if (found === undefined) return undefined;
   const { role, number, projects } = found.user;
   return { keys: found.keys, role, number, ...projectsField(projects) };
 }
 
 function isRevoked(groupMember: GroupMember, caller: Caller): boolean {
-  if (caller.kind === "node") return groupMember.machine.former.has(caller.id);
+  if (caller.kind === "node") return groupMember.state.former.has(caller.id);
   if (caller.kind !== "user") return false;
-  const user = userIn(groupMember.machine, caller.name);
+  const user = userIn(groupMember.state, caller.name);
   return user?.number !== caller.number || rightsInWords(user) !== rightsInWords(caller);
 }
 

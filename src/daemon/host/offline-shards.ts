@@ -11,7 +11,7 @@ import {
 import { groupName, shardName } from "../../core/state-machine/model/kv/shard-layout.ts";
 import type { ShardRecord } from "../../core/state-machine/model/kv/shard-record.ts";
 import { getShard, holdersOf, layoutOf, listShards, shareOf } from "../../core/state-machine/state/shards.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { GroupId, NodeId } from "../../core/raft/message.ts";
 import { recoveryGap, type RecoveryState } from "../../core/member/recovery-state.ts";
 import type { Storage } from "../../log-store/storage.ts";
@@ -75,7 +75,7 @@ function groupsOf({ group, source }: ShardRecord): readonly GroupId[] {
   return [group, source].flatMap((id) => id || []);
 }
 
-export function groupEvidence(meta: MachineState, { nodeId, logs }: NodeDirectory): readonly GroupEvidence[] {
+export function groupEvidence(meta: ReplicatedState, { nodeId, logs }: NodeDirectory): readonly GroupEvidence[] {
   return logs.map((log) => {
     const group = groupName(log.id);
     const record = meta.shards.get(group);
@@ -103,15 +103,15 @@ export async function findShards(
 ): Promise<FoundShards | null> {
   const [best] = copiesOf(all, shardName(0));
   const latest = best === undefined || best.directory === all[0] ? meta : await read(best.directory, best.log.id);
-  if (meta.machine.layout.size + latest.machine.layout.size === 0) return null;
+  if (meta.state.layout.size + latest.state.layout.size === 0) return null;
   const nameOf = (node: NodeId): string => latest.members.find(({ id }) => id === node)?.name ?? node;
-  let { count } = layoutOf(latest.machine);
+  let { count } = layoutOf(latest.state);
   let lastIndex = latest.lastIndex;
   const shards: GroupState[] = [];
   const sources: ShardSource[] = [];
   // A shard that `meta` shows as being founded may have opened since, and its parent may have deleted the keys.
-  for (let shard = 1; shard <= Math.max(count, listShards(latest.machine).length); shard += 1) {
-    const record = getShard(latest.machine, shard);
+  for (let shard = 1; shard <= Math.max(count, listShards(latest.state).length); shard += 1) {
+    const record = getShard(latest.state, shard);
     const holders = record === undefined ? [] : holdersOf(record);
     const copies = (record === undefined ? [] : groupsOf(record)).flatMap((id) => copiesOf(all, id));
     const [copy] = copies;
@@ -124,14 +124,14 @@ export async function findShards(
       continue;
     }
     const found = await read(copy.directory, copy.log.id);
-    const share = present(shareOf(found.machine), "the rows of a shard say which keys it has");
+    const share = present(shareOf(found.state), "the rows of a shard say which keys it has");
     count = Math.max(count, shard, openShardsIn(share));
     shards.push(found);
     const state = copies.some(({ directory }) => holders.includes(directory.nodeId)) ? "found" : "outdated";
     const from = { dataDir: copy.directory.dataDir, ...copy.log };
     sources.push({ ...about, state, from, hasLaterBatch: hasLaterBatch(latest, share) });
   }
-  const layout = { ...layoutOf(latest.machine), count };
+  const layout = { ...layoutOf(latest.state), count };
   return { meta: { ...meta, lastIndex: Math.max(meta.lastIndex, lastIndex) }, latest, layout, shards, sources };
 }
 

@@ -122,9 +122,9 @@ export async function readEvidence(dataDir: string): Promise<Evidence> {
 export async function askOthers({ dataDir, nodeId, clusterId, epoch }: Evidence): Promise<readonly OtherMember[]> {
   const { recoverable } = await withStorage(dataDir, (storage) => readRecoveryState(dataDir, storage));
   const keys = await openKeys(dataDir, nodeId).catch(fallBack(null, "UserError"));
-  const security = keys?.own == null ? null : storedSecurity(clusterId, keys, recoverable.machine);
+  const security = keys?.own == null ? null : storedSecurity(clusterId, keys, recoverable.state);
   const others = recoverable.members.filter(({ id }) => id !== nodeId);
-  const hasKey = (member: string): boolean => recoverable.machine.credentials.has(nodeSubject(member));
+  const hasKey = (member: string): boolean => recoverable.state.credentials.has(nodeSubject(member));
   return Promise.all(others.map((member) => askMember(member, { clusterId, epoch, security, hasKey })));
 }
 
@@ -161,12 +161,12 @@ export async function recoverIn(dataDir: string, nowMs: number, choice: ShardCho
 
 /** Returns the state of `meta` with all keys. */
 function withoutShards(meta: RecoveryState, groups: GroupStates): readonly [RecoveryState, Merged] {
-  const { machine, lastIndex: highest, raisedLimitMib } = mergedShards(groups);
+  const { state, lastIndex: highest, raisedLimitMib } = mergedShards(groups);
   // The index must not decrease modulo `recoveryGap` either, because the trace checker leaves out these gaps.
   const lastIndex = highest + Math.max(0, (meta.lastIndex % recoveryGap) - (highest % recoveryGap));
   return [
-    { ...meta, machine, lastIndex },
-    { shards: groups.layout.count, keys: machine.kv.size, metaIndex: meta.lastIndex, raisedLimitMib },
+    { ...meta, state, lastIndex },
+    { shards: groups.layout.count, keys: state.kv.size, metaIndex: meta.lastIndex, raisedLimitMib },
   ];
 }
 
@@ -205,7 +205,7 @@ export async function restoreIn(
     rows,
   });
   const [recoverable, merged] =
-    meta.machine.layout.size === 0 ? [meta] : withoutShards(meta, groupsOfBackup(meta, head, shardRows));
+    meta.state.layout.size === 0 ? [meta] : withoutShards(meta, groupsOfBackup(meta, head, shardRows));
   if (await hasDatabase(dataDir)) {
     throw new UserError("DATA_DIR_FOREIGN", `${dataDir} holds the data of a node already`, {
       next: "Name an empty or a new directory.",
@@ -215,7 +215,7 @@ export async function restoreIn(
   try {
     const identity: StoredIdentity = { nodeId: randomUUID(), name, clusterId, incarnation: 0, epoch };
     await storage.load();
-    await storage.setFormat(formatOf(levelOf(recoverable.machine)));
+    await storage.setFormat(formatOf(levelOf(recoverable.state)));
     if (needsKeys(recoverable, address)) await (await openKeys(dataDir, identity.nodeId)).requireFounderKeys();
     const self = { id: identity.nodeId, name, address };
     const restored = { ...recoverable, isRestored: true };
@@ -230,19 +230,19 @@ export async function restoreIn(
  * A node without keys opens no port for other machines. With the keys of a founder, it creates a certificate authority
  * when it starts. A cluster without one stays so while it is on loopback.
  */
-function needsKeys({ machine }: RecoveryState, address: string): boolean {
-  return machine.authorities.size > 0 || !isLoopback(parseAddress(address).host);
+function needsKeys({ state }: RecoveryState, address: string): boolean {
+  return state.authorities.size > 0 || !isLoopback(parseAddress(address).host);
 }
 
 /** Throws if the backup lacks a shard that its `meta` names. */
 function groupsOfBackup(meta: RecoveryState, head: BackupHead, shardRows: readonly (readonly Row[])[]): GroupStates {
-  const layout = layoutOf(meta.machine);
+  const layout = layoutOf(meta.state);
   const shards = Array.from({ length: layout.count }, (_, at) => {
     const name = shardName(at + 1);
     const named = head.shards?.[at];
     const rows = shardRows[at];
-    if (named !== undefined && rows !== undefined && named.group === meta.machine.shards.get(name)?.group)
-      return { machine: stateFromRows(rows), lastIndex: named.index };
+    if (named !== undefined && rows !== undefined && named.group === meta.state.shards.get(name)?.group)
+      return { state: stateFromRows(rows), lastIndex: named.index };
     throw new UserError("BACKUP_DAMAGED", `the backup cannot be restored: it lacks the keys of ${name}`, {
       next: "Nothing was changed. Use another backup.",
     });
@@ -288,23 +288,23 @@ async function found(
   await storage.write([{ group, replace: true, stagedSnapshot: token, hardState, applied }]);
   await storage.setIdentity(identity);
   const { nodeId, name, clusterId } = identity;
-  const { machine } = recoverable;
+  const { state } = recoverable;
   const { index, term } = applied;
-  const former = listWorkers(machine)
+  const former = listWorkers(state)
     .filter(({ worker }) => worker.node !== nodeId)
     .map(({ worker }) => worker);
   const byWorker = (vmsOf: (node: string) => readonly string[]): Founded["bound"] =>
     former.map(({ name: worker, node }) => ({ worker, vms: vmsOf(node) })).filter(({ vms }) => vms.length > 0);
-  const bound = byWorker((node) => pinnedTo(machine, node));
+  const bound = byWorker((node) => pinnedTo(state, node));
   const disks = byWorker((node) =>
-    listVms(machine, node)
-      .filter((vm) => mayHaveData(vm) && !isOnCephPool(machine, vm))
+    listVms(state, node)
+      .filter((vm) => mayHaveData(vm) && !isOnCephPool(state, vm))
       .map(({ spec }) => spec.name),
   );
   const formerWorkers = former.map((worker) => worker.name).sort();
-  const unconfirmedPools = listCephPools(machine).map((pool) => pool.name);
+  const unconfirmedPools = listCephPools(state).map((pool) => pool.name);
   const done = { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers, disks };
-  const lacking = lackingCredentials(machine);
+  const lacking = lackingCredentials(state);
   return {
     ...done,
     ...(unconfirmedPools.length > 0 && { unconfirmedPools }),
@@ -397,8 +397,8 @@ async function readDirectory(dataDir: string, storage: Storage): Promise<MemberD
 }
 
 async function readGroup(storage: Storage, id: string): Promise<RecoveryState> {
-  const { stored, machine } = await loadGroup(storage, id);
-  return recoveryStateOf(present(stored, "a group that has a log is stored"), machine);
+  const { stored, state } = await loadGroup(storage, id);
+  return recoveryStateOf(present(stored, "a group that has a log is stored"), state);
 }
 
 export async function readRecoveryState(dataDir: string, storage: Storage): Promise<OwnDirectory> {
@@ -428,7 +428,7 @@ async function readShards(own: OwnDirectory, storage: Storage, from: readonly st
 function evidenceOf(own: OwnDirectory): Evidence {
   const { dataDir, identity, recoverable } = own;
   const { name, nodeId, clusterId, epoch = 1, unfinished = false } = identity;
-  const { group, currentTerm, lastIndex, lastTerm, appliedIndex, doubtful, configurationIndex, members, machine } =
+  const { group, currentTerm, lastIndex, lastTerm, appliedIndex, doubtful, configurationIndex, members, state } =
     recoverable;
   const rest = {
     group,
@@ -439,9 +439,9 @@ function evidenceOf(own: OwnDirectory): Evidence {
     doubtful,
     configurationIndex,
     members,
-    digest: digest(machine),
-    groups: groupEvidence(machine, own),
-    isSharded: machine.layout.size > 0,
+    digest: digest(state),
+    groups: groupEvidence(state, own),
+    isSharded: state.layout.size > 0,
     isUnfinished: unfinished,
     isVoting: identity.retired === undefined && members.some(({ id, role }) => id === nodeId && role === "voter"),
     isOld: identity.retired?.cause === "rolled-back" || identity.retired?.cause === "duplicate",

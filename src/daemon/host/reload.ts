@@ -55,7 +55,7 @@ export class Reload {
   async #run(): Promise<Reloaded> {
     const { inForce, keys, groupMember, trace, notices, log, readOptions } = this.#parts;
     const next = parseConfig(await readOptions());
-    const known = groupMember.machine.credentials.get(nodeSubject(groupMember.raft.self))?.keys ?? [];
+    const known = groupMember.state.credentials.get(nodeSubject(groupMember.raft.self))?.keys ?? [];
     const changes = changesBetween(inForce.config, next);
     const config = takenOver(inForce.config, next);
     const { rotateBytes, mostBytes } = traceSizesOf(config);

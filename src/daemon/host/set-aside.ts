@@ -64,27 +64,27 @@ export async function finishSettingAside(dataDir: string): Promise<void> {
 }
 
 async function describe({ dataDir, identity, recoverable }: OwnDirectory): Promise<Brought> {
-  const { machine } = recoverable;
+  const { state } = recoverable;
   const runs = openRunDirectories({ dataDir });
   const earlier = (await readBrought(dataDir))?.vms ?? [];
   const vms = (await runs.list()).flatMap((dir) => {
     const uuid = uuidOf(dir);
-    const vm = getVmByUuid(machine, uuid) ?? earlier.find((one) => one.uuid === uuid);
+    const vm = getVmByUuid(state, uuid) ?? earlier.find((one) => one.uuid === uuid);
     return vm !== undefined && (poolOf(dir) !== null || existsSync(volumePath(dir)))
       ? [{ uuid, spec: vm.spec, generation: vm.generation }]
       : [];
   });
-  const withDisk = listVms(machine).filter(({ disk }) => disk !== undefined);
+  const withDisk = listVms(state).filter(({ disk }) => disk !== undefined);
   const { cause = "superseded" } = identity.retired ?? {};
   return {
     former: { node: identity.nodeId, name: parseName(identity.name, "node name") },
     clusterId: identity.clusterId ?? "",
     epoch: identity.formerEpoch ?? identity.epoch ?? 1,
     isOld: cause !== "superseded",
-    worker: machine.workers.get(identity.nodeId) ?? null,
-    workers: listWorkers(machine).map(({ worker: { node, name } }) => ({ node, name })),
-    views: Object.fromEntries(withDisk.map((vm) => [vm.uuid, viewOf(machine, vm, recoverable)])),
+    worker: state.workers.get(identity.nodeId) ?? null,
+    workers: listWorkers(state).map(({ worker: { node, name } }) => ({ node, name })),
+    views: Object.fromEntries(withDisk.map((vm) => [vm.uuid, viewOf(state, vm, recoverable)])),
     vms,
-    images: listImages(machine),
+    images: listImages(state),
   };
 }

@@ -59,7 +59,7 @@ export class Leases {
     this.worker = new LeaseLoop({
       self,
       terms: config.lease,
-      machine: () => groupMember.machine,
+      state: () => groupMember.state,
       requests,
       trace,
       timers,

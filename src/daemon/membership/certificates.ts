@@ -129,7 +129,7 @@ export class Certificates {
     const refuse = (message: string, next: string): never => {
       throw new UserError("WRONG_STATE", message, { node: self, next });
     };
-    const [known] = listAuthorities(groupMember.machine);
+    const [known] = listAuthorities(groupMember.state);
     if (known === undefined) return refuse("the nodes of this cluster have no keys", "Run `blixard cluster secure`.");
     const [signing, former] = await this.#currentAuthorities(known);
     // If no voter has the seal key, the authority cannot sign any more and must be replaced in any case.
@@ -142,13 +142,13 @@ export class Certificates {
   }
 
   async #removeFormer(): Promise<void> {
-    const [, ...former] = listAuthorities(this.#options.groupMember.machine);
+    const [, ...former] = listAuthorities(this.#options.groupMember.state);
     for (const { pin } of former) await this.#execute({ kind: "authority-remove", pin });
   }
 
   /** Whether this node can sign certificates of the latest authority. Null: it knows none. */
   get canSign(): boolean | null {
-    const [signing] = listAuthorities(this.#options.groupMember.machine);
+    const [signing] = listAuthorities(this.#options.groupMember.state);
     return signing === undefined ? null : this.#signingKey(signing) !== null;
   }
 
@@ -206,17 +206,17 @@ export class Certificates {
 
   get #isUncertified(): boolean {
     const { groupMember, keys } = this.#options;
-    const [signing] = listAuthorities(groupMember.machine);
+    const [signing] = listAuthorities(groupMember.state);
     return signing === undefined ? keys.sealKey !== null : !this.#isCertified(signing);
   }
 
   /** Returns the next step toward the keys and certificates that the replicated state requires. */
   #missing(): (() => Promise<void>) | null {
     const { groupMember, keys, self } = this.#options;
-    const { raft, machine } = groupMember;
-    if (clusterOf(machine) === undefined) return null;
+    const { raft, state } = groupMember;
+    if (clusterOf(state) === undefined) return null;
     const { configuration } = committedConfiguration(raft);
-    const [signing] = listAuthorities(machine);
+    const [signing] = listAuthorities(state);
     const isLeader = raft.role === "Leader";
     if (signing === undefined) return isLeader && keys.sealKey !== null ? () => this.#addAuthority() : null;
     if (keys.own !== null && !this.#isTrustComplete && this.#membersWithoutKey().length === 0)
@@ -241,7 +241,7 @@ export class Certificates {
     const pin = hashOfKey(pair.publicKey);
     const certificate = certifyAuthority(identity.clusterId, pair, Date.now()).raw.toString("base64");
     const sealedKey = seal(pair.privateKey, pin, sealKey);
-    const after = signingPin(groupMember.machine);
+    const after = signingPin(groupMember.state);
     await Promise.all([
       this.#execute({ kind: "authority-add", pin, certificate, sealedKey, after }),
       this.#execute({ kind: "credential-set", subject: nodeSubject(self), publicKey: own.hash }),
@@ -260,7 +260,7 @@ export class Certificates {
    */
   async #trustAuthorities(): Promise<void> {
     const { groupMember, keys, transport } = this.#options;
-    await keys.trust(listAuthorities(groupMember.machine).map(certificateOf), true);
+    await keys.trust(listAuthorities(groupMember.state).map(certificateOf), true);
     transport().refuseAgain();
   }
 
@@ -269,7 +269,7 @@ export class Certificates {
     const { leader, role } = groupMember.raft;
     const { pair } = await keys.requireOwn();
     // From now on, others may connect by TLS. So remember the authority, also for the time after a crash.
-    const [present] = listAuthorities(groupMember.machine).map(certificateOf);
+    const [present] = listAuthorities(groupMember.state).map(certificateOf);
     if (keys.authorities.length === 0 && present !== undefined && this.#hasOthers) await keys.trust([present], false);
     const publicKey = pair.publicKey.export({ type: "spki", format: "der" }).toString("base64");
     const { chain, authorities } =
@@ -295,9 +295,9 @@ export class Certificates {
   /** On the leader: certifies a key that the cluster knows. */
   async #certify(node: NodeId, publicKey: KeyObject): Promise<Certified> {
     const { groupMember, identity } = this.#options;
-    const { machine, raft } = groupMember;
+    const { state, raft } = groupMember;
     const { configuration } = committedConfiguration(raft);
-    const known = machine.credentials.get(nodeSubject(node))?.keys;
+    const known = state.credentials.get(nodeSubject(node))?.keys;
     const hash = hashOfKey(publicKey);
     // A member without a key is one of a cluster that is being secured.
     if (known === undefined && isMember(configuration, node))
@@ -315,7 +315,7 @@ export class Certificates {
     const isClosed = this.#membersWithoutKey().length === 0;
     return {
       chain: certificate.toString() + issuer.certificate.toString(),
-      authorities: isClosed ? listAuthorities(machine).map((authority) => certificateOf(authority).toString()) : [],
+      authorities: isClosed ? listAuthorities(state).map((authority) => certificateOf(authority).toString()) : [],
     };
   }
 
@@ -324,9 +324,9 @@ export class Certificates {
   }
 
   #membersWithoutKey(): readonly Member[] {
-    const { machine, raft } = this.#options.groupMember;
+    const { state, raft } = this.#options.groupMember;
     const { configuration } = committedConfiguration(raft);
-    return members(configuration).filter(({ id }) => !machine.credentials.has(nodeSubject(id)));
+    return members(configuration).filter(({ id }) => !state.credentials.has(nodeSubject(id)));
   }
 
   async #fetchSealKey(signing: Authority): Promise<void> {
@@ -373,7 +373,7 @@ export class Certificates {
     // This authority is there already, so the entry changes nothing. A read would not wait for uncommitted entries.
     await this.#execute({ kind: "authority-add", pin, certificate, sealedKey, after: pin });
     await requests.linearize(ownCommitMs);
-    const [signing = known, ...former] = listAuthorities(groupMember.machine);
+    const [signing = known, ...former] = listAuthorities(groupMember.state);
     return [signing, ...former];
   }
 
@@ -394,7 +394,7 @@ export class Certificates {
   /** Returns whether this node trusts the authorities in the replicated state, and no others. */
   get #isTrustComplete(): boolean {
     const { keys, groupMember } = this.#options;
-    const { authorities } = groupMember.machine;
+    const { authorities } = groupMember.state;
     return keys.isClosed && keys.pins.length === authorities.size && keys.pins.every((pin) => authorities.has(pin));
   }
 
@@ -408,7 +408,7 @@ export class Certificates {
   }
 
   #issuer(): Issuer {
-    const [signing] = listAuthorities(this.#options.groupMember.machine);
+    const [signing] = listAuthorities(this.#options.groupMember.state);
     const privateKey = signing === undefined ? null : this.#signingKey(signing);
     if (signing === undefined || privateKey === null) throw this.#noSealKey(signing);
     return { certificate: certificateOf(signing), privateKey };

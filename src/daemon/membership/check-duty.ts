@@ -71,9 +71,9 @@ export class CheckDuty {
     if (this.#stopped.signal.aborted) return;
     this.archive.maintain();
     const violation = this.status?.violation ?? null;
-    if (violation !== null && isAcknowledged(groupMember.machine, violation)) this.#check?.goOn();
+    if (violation !== null && isAcknowledged(groupMember.state, violation)) this.#check?.goOn();
     if (config.traceCheck !== null) return;
-    if (!isCheckOn(groupMember.machine)) return this.#end();
+    if (!isCheckOn(groupMember.state)) return this.#end();
     if (this.#isLooking || clock() < this.#nextLookMs) return;
     this.#isLooking = true;
     void this.#look()
@@ -111,7 +111,7 @@ export class CheckDuty {
     await this.#ending;
     if (action === "run") this.#soughtHash = "";
     await this.#fetchCheckpoint([...candidates, ...allVoters(configuration).map(({ id }) => id)]);
-    if (action === "run" && config.checkCommand !== null && isCheckOn(groupMember.machine))
+    if (action === "run" && config.checkCommand !== null && isCheckOn(groupMember.state))
       this.#run(config.checkCommand);
   }
 
@@ -131,7 +131,7 @@ export class CheckDuty {
    */
   async #fetchCheckpoint(holders: readonly NodeId[]): Promise<void> {
     const { self, groupMember, checkpointStore } = this.#options;
-    const hash = listCheckpoints(groupMember.machine).at(-1)?.hash;
+    const hash = listCheckpoints(groupMember.state).at(-1)?.hash;
     if (hash === undefined || hash === this.#soughtHash) return;
     this.#soughtHash = hash;
     const { signal } = this.#stopped;

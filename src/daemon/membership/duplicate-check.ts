@@ -78,7 +78,7 @@ export class DuplicateCheck {
     const subject = memberName(this.#parts, node);
     this.#seenMs.set(node, clock());
     log.error("a second daemon runs with a copy of the data directory of a node", { member: subject, from });
-    if (groupMember.machine.targets.size === 0 || levelOf(groupMember.machine) < workingLevel) return;
+    if (groupMember.state.targets.size === 0 || levelOf(groupMember.state) < workingLevel) return;
     const begun = [{ kind: "node-duplicated", about: node, subject, detail: from && `from ${from}` } as const];
     requests
       .execute(oneTimeEnvelope({ kind: "notify-report", begun }), ownCommitMs)

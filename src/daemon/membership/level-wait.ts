@@ -49,7 +49,7 @@ export class LevelWait {
   }
 
   get #isBelowLevel(): boolean {
-    return levelOf(this.#options.groupMember.machine) < workingLevel;
+    return levelOf(this.#options.groupMember.state) < workingLevel;
   }
 
   /** Returns a part that neither starts nor is maintained during the wait. It must be able to end without a start. */
@@ -93,7 +93,7 @@ export class LevelWait {
 
   #refusal(): UserError {
     const { self, groupMember, transport } = this.#options;
-    const { raft, machine } = groupMember;
+    const { raft, state } = groupMember;
     const { configuration } = configurationInForce(raft);
     const others = members(configuration).filter(({ id }) => id !== self);
     const isBehind = others.some(({ id }) => (transport().contact(id).program?.level ?? 1) >= workingLevel);
@@ -106,7 +106,7 @@ export class LevelWait {
         node: self,
         next: "Check that a majority of the voters is running. See `blixard cluster status`.",
       });
-    return new UserError("WRONG_STATE", `the cluster is at level ${levelOf(machine)}, and ${needs}: ${obstacle}`, {
+    return new UserError("WRONG_STATE", `the cluster is at level ${levelOf(state)}, and ${needs}: ${obstacle}`, {
       node: self,
       next: "No VM starts until then. See `blixard cluster upgrade`.",
     });

@@ -7,7 +7,7 @@
 import { buildText } from "../../base/os/build-info.ts";
 import { UserError } from "../../base/errors.ts";
 import { actionTraceLevel, levelOf, levels, workingLevel } from "../../core/state-machine/model/level.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { members } from "../../core/raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../core/raft/message.ts";
 import { configurationInForce } from "../../core/raft/state.ts";
@@ -48,7 +48,7 @@ export class Levels {
 
   constructor(options: LevelsOptions) {
     this.#options = options;
-    this.#level = levelOf(options.groupMember.machine);
+    this.#level = levelOf(options.groupMember.state);
     options.trace.useSchema(schemaOf(this.#level), this.#level >= actionTraceLevel);
     this.raise = new LevelRaise({
       ...options,
@@ -68,7 +68,7 @@ export class Levels {
       least: workingLevel,
       most: config.newestLevel,
       version: buildText(build),
-      level: levelOf(groupMember.machine),
+      level: levelOf(groupMember.state),
       sinceMs: program?.sinceMs ?? 0,
       held: heldLevel,
     };
@@ -81,7 +81,7 @@ export class Levels {
    */
   targetLevel(without: readonly NodeId[]): number {
     const { config, groupMember, self, transport } = this.#options;
-    const level = levelOf(groupMember.machine);
+    const level = levelOf(groupMember.state);
     const others = members(configurationInForce(groupMember.raft).configuration)
       .filter(({ id }) => id !== self)
       .map(({ id }) => ({ id, most: transport().contact(id).program?.most ?? 1 }));
@@ -93,8 +93,8 @@ export class Levels {
   /** The next level. Throws `UserError` if this program or the leader's does not support it. */
   next(): number {
     const { config, groupMember, self, transport } = this.#options;
-    const { raft, machine } = groupMember;
-    const level = Math.max(levelOf(machine) + 1, workingLevel);
+    const { raft, state } = groupMember;
+    const level = Math.max(levelOf(state) + 1, workingLevel);
     if (level > config.newestLevel) {
       throw new UserError(
         "WRONG_STATE",
@@ -112,13 +112,13 @@ export class Levels {
 
   /** What the next level adds; empty if the program supports no next one. */
   get nextSummary(): string {
-    const next = levelOf(this.#options.groupMember.machine) + 1;
+    const next = levelOf(this.#options.groupMember.state) + 1;
     return next > this.#options.config.newestLevel ? "" : (levels[next]?.summary ?? "");
   }
 
   /** Returns the reason why a node whose program supports levels up to `most` is refused, or null to accept it. */
   refusalOf(most: number): string | null {
-    return levelRefusal(this.#options.groupMember.machine, most, build.version);
+    return levelRefusal(this.#options.groupMember.state, most, build.version);
   }
 
   /**
@@ -151,7 +151,7 @@ export class Levels {
   maintain(): void {
     const { config, groupMember, transport, trace, log } = this.#options;
     if (this.#refusesOlderMembers()) return;
-    const level = levelOf(groupMember.machine);
+    const level = levelOf(groupMember.state);
     if (level !== this.#level) {
       this.#level = level;
       log.info("the level of the cluster was raised", { clusterLevel: level });
@@ -226,12 +226,12 @@ function schemaOf(level: number): TraceSchema {
  * Message for a refused program. An old program prints only this text, since it has no levels itself. `version` is a
  * version that supports the level.
  */
-function levelRefusal(machine: MachineState, most: number, version: string): string | null {
-  const level = levelOf(machine);
+function levelRefusal(state: ReplicatedState, most: number, version: string): string | null {
+  const level = levelOf(state);
   if (most >= level) return null;
   let raisedMs: number | null = null;
-  for (const key of machine.eventKeys.from("")) {
-    const event = machine.events.get(key);
+  for (const key of state.eventKeys.from("")) {
+    const event = state.events.get(key);
     if (event?.what === "level-raised") raisedMs = event.timeMs;
   }
   const since =

@@ -134,14 +134,14 @@ export class MemberChanges {
       });
     }
     const checkWorker = keepsDisks ? requireFailed : refuseOccupied;
-    checkWorker(groupMember.machine, { id, name });
+    checkWorker(groupMember.state, { id, name });
     // This may take seconds, so it comes before the guards, whose answers must be fresh.
     await archive?.beforeRemoval([id], [], deadline - clock());
-    checkWorker(groupMember.machine, { id, name });
+    checkWorker(groupMember.state, { id, name });
     await this.#guardQuorum({ kind: "remove", id }, deadline);
     if (!keepsDisks) await this.#guardCopies([id], deadline);
     await leaveShards(this.#options, [{ id, name }], deadline);
-    if (!keepsDisks && getWorker(groupMember.machine, id) !== undefined) {
+    if (!keepsDisks && getWorker(groupMember.state, id) !== undefined) {
       const command: Command = { kind: "worker-remove", node: id };
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }
@@ -178,7 +178,7 @@ export class MemberChanges {
     if (staysVoter(this.#inForce.configuration, id))
       throw new UserError("ALREADY_EXISTS", `${name} is already a voter`, { node: id });
     await this.#guardQuorum({ kind: "promote", id }, deadline);
-    const { count, isHeld } = wantedVoters(groupMember.machine);
+    const { count, isHeld } = wantedVoters(groupMember.state);
     if (hasEnoughVoters(groupMember)) await setVoters(requests, { count: count + 1, isHeld }, deadline - clock());
     const attempt = async (left: number): Promise<Changed | undefined> => {
       const { configuration, index } = this.#committed;
@@ -297,7 +297,7 @@ export class MemberChanges {
     }
     const next = nextConfiguration(configuration, change, () => 0, 0);
     if ("code" in next) throw new UserError(next.code, named(next.message), { next: "See `blixard cluster members`." });
-    for (const id of change.leaving) refuseOccupied(groupMember.machine, resolve(id));
+    for (const id of change.leaving) refuseOccupied(groupMember.state, resolve(id));
   }
 
   /** Repeats `attempt` until it returns a result. Ignores temporary errors until the deadline. */

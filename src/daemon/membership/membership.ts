@@ -128,7 +128,7 @@ export class Membership {
     const { self, groupMember, requests, clusterId, setClusterId, bootstrap, levels, clock } = this.#options;
     const { certificates, keys, openPort } = this.#options;
     const deadline = clock() + timeoutMs;
-    if (clusterOf(groupMember.machine) !== undefined) throw this.#alreadyMember();
+    if (clusterOf(groupMember.state) !== undefined) throw this.#alreadyMember();
     const joining = clusterId() !== "" && groupMember.raft.log.lastIndex === 0 && groupMember.raft.currentTerm > 0;
     if (joining) throw this.#alreadyMember();
     // A new cluster starts at the newest level, so no older program may open its data.
@@ -168,7 +168,7 @@ export class Membership {
     // The joining node verifies this one by the pin, so wait until it has a certificate.
     await certificates.settle(timeoutMs);
     const addresses = this.#seedAddresses();
-    const { token, command } = newToken(name, ttlMs, signingPin(groupMember.machine), addresses);
+    const { token, command } = newToken(name, ttlMs, signingPin(groupMember.state), addresses);
     const first = envelope(command);
     const { value } = await requests.execute<TokenCreated>(first, timeoutMs);
     if (token.startsWith(value.tokenId)) return { token, addresses, expiresAtMs: value.expiresAtMs };
@@ -316,9 +316,7 @@ export class Membership {
     }
     const { configuration } = committedConfiguration(groupMember.raft);
     const stage = isVoter(configuration, joiner.id) ? "voter" : "learner";
-    const authorities = listAuthorities(groupMember.machine).map(({ certificate }) =>
-      Buffer.from(certificate, "base64"),
-    );
+    const authorities = listAuthorities(groupMember.state).map(({ certificate }) => Buffer.from(certificate, "base64"));
     return { clusterId: clusterId(), stage, hasEnoughVoters: hasEnoughVoters(groupMember), configuration, authorities };
   }
 
@@ -328,14 +326,14 @@ export class Membership {
     const command = useOfToken(token, joiner, publicKey);
     // Check the token before it is proposed, so that invalid tokens cannot fill the log. Time 0 means the time of the
     // log, so a fast local clock refuses no valid token.
-    const refusal = validateCommand(groupMember.machine, command, 0);
+    const refusal = validateCommand(groupMember.state, command, 0);
     if (refusal !== undefined)
       throw new UserError(refusal.code, refusal.message, {
         node: self.id,
         group: groupMember.raft.group,
         next: `The cluster refuses this token. Make another with \`blixard cluster token ${joiner.name}\` on a member, and join again.`,
       });
-    if (publicKey === undefined && signingPin(groupMember.machine) !== null)
+    if (publicKey === undefined && signingPin(groupMember.state) !== null)
       throw new UserError("CONFLICT", "a node joins this cluster by an encrypted connection only", {
         node: self.id,
         next: "Join with a new token, and with the version of blixard that the members run.",
@@ -347,7 +345,7 @@ export class Membership {
   #keyOf({ id }: Member, caller: Caller): string | undefined {
     if (caller.kind === "stranger") return caller.publicKey;
     const isJoiner = caller.kind === "node" && caller.id === id;
-    return isJoiner ? this.#options.groupMember.machine.credentials.get(nodeSubject(id))?.keys[0] : undefined;
+    return isJoiner ? this.#options.groupMember.state.credentials.get(nodeSubject(id))?.keys[0] : undefined;
   }
 
   /** Verifies that the joiner answers at its address. Otherwise nothing is proposed (row M7). */
@@ -386,7 +384,7 @@ export class Membership {
     const { groupMember, requests, log } = this.#options;
     const { configuration } = committedConfiguration(groupMember.raft);
     if (this.#forgetting || groupMember.raft.role !== "Leader" || isJoint(configuration)) return;
-    const gone = listWorkers(groupMember.machine).find(
+    const gone = listWorkers(groupMember.state).find(
       ({ worker, usage }) => usage.vms === 0 && !isMember(configuration, worker.node),
     );
     if (gone === undefined) return;

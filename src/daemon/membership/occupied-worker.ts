@@ -7,7 +7,7 @@ import { UserError } from "../../base/errors.ts";
 import { flag, withFlags } from "../../base/flagged-text.ts";
 import { levelOf } from "../../core/state-machine/model/level.ts";
 import type { NodeId } from "../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { remainingWorkloads } from "../../core/state-machine/decisions/cluster/worker.ts";
 import { textOf } from "../../core/state-machine/texts/wording.ts";
 import { isExpired } from "../../core/state-machine/decisions/failover/lease.ts";
@@ -15,11 +15,11 @@ import { snapshotObstacle, storedSnapshots } from "../../core/state-machine/deci
 
 /** Throws `WRONG_STATE` if the worker still has VMs, services or tasks, or snapshots that could be saved. */
 export function refuseOccupied(
-  machine: MachineState,
+  state: ReplicatedState,
   { id, name }: { readonly id: NodeId; readonly name: string },
 ): void {
-  const has = textOf(remainingWorkloads(machine, id), levelOf(machine));
-  if (has === "") return refuseSnapshotLoss(machine, { id, name });
+  const has = textOf(remainingWorkloads(state, id), levelOf(state));
+  if (has === "") return refuseSnapshotLoss(state, { id, name });
   const drain = `blixard worker drain ${name}`;
   throw new UserError("WRONG_STATE", `${name} holds ${has}`, {
     node: id,
@@ -29,10 +29,10 @@ export function refuseOccupied(
 
 /** Throws `WRONG_STATE` if the worker has a lease: a removal would end its VMs. */
 export function requireFailed(
-  machine: MachineState,
+  state: ReplicatedState,
   { id, name }: { readonly id: NodeId; readonly name: string },
 ): void {
-  if (!machine.workers.has(id) || isExpired(machine, id)) return;
+  if (!state.workers.has(id) || isExpired(state, id)) return;
   throw new UserError(
     "WRONG_STATE",
     withFlags`${flag("keep-disks")} is for a failed worker, and ${name} still has its lease`,
@@ -45,14 +45,14 @@ export function requireFailed(
 
 /** Throws `WRONG_STATE` if the worker stores snapshots of VMs that have left it. A failed worker can be removed. */
 export function refuseSnapshotLoss(
-  machine: MachineState,
+  state: ReplicatedState,
   { id, name }: { readonly id: NodeId; readonly name: string },
 ): void {
-  if (isExpired(machine, id) || machine.former.has(id)) return;
-  const [first, ...others] = storedSnapshots(machine, id).filter(({ vm }) => vm.owner !== id);
+  if (isExpired(state, id) || state.former.has(id)) return;
+  const [first, ...others] = storedSnapshots(state, id).filter(({ vm }) => vm.owner !== id);
   if (first === undefined) return;
   const more = others.length === 0 ? "" : ` and ${others.length} more`;
-  const obstacle = snapshotObstacle(machine, first);
+  const obstacle = snapshotObstacle(state, first);
   const drain = `blixard worker drain ${name}`;
   const move = `\`${drain} --monitor\` moves each snapshot to the worker of its VM`;
   throw new UserError("WRONG_STATE", `${name} stores snapshot ${first.name} of VM ${first.vm.spec.name}${more}`, {

@@ -19,12 +19,12 @@ export async function leaveShards(
   leaving: readonly Pick<Member, "id" | "name">[],
   deadline: number,
 ): Promise<void> {
-  if (groupMember.machine.layout.size === 0) return;
+  if (groupMember.state.layout.size === 0) return;
   for (const { id: node } of leaving)
     await requests.execute(oneTimeEnvelope({ kind: "shard-retire", node, isRetiring: true }), deadline - clock());
   for (const { id, name } of leaving) {
     for (; ; await requests.nextChange(deadline - clock())) {
-      const [hosted] = listShards(groupMember.machine).filter((shard) => holdersOf(shard).includes(id));
+      const [hosted] = listShards(groupMember.state).filter((shard) => holdersOf(shard).includes(id));
       if (hosted === undefined) break;
       if (clock() < deadline) continue;
       const group = shardName(hosted.shard);

@@ -60,7 +60,7 @@ export class TraceArchive {
       fetch: (...what) => this.#keepLastLines(...what),
     });
     this.#nextRoundMs = options.clock() + options.config.checkAfterMs;
-    this.#former = options.groupMember.machine.former.size;
+    this.#former = options.groupMember.state.former.size;
   }
 
   /** Must be called periodically. */
@@ -68,7 +68,7 @@ export class TraceArchive {
     const { self, config, groupMember, clock } = this.#options;
     if (this.#watch.isBusy || this.#round !== undefined || this.#stopped.signal.aborted) return;
     const isDue = clock() >= this.#nextRoundMs;
-    const former = groupMember.machine.former.size;
+    const former = groupMember.state.former.size;
     if (!isDue && former === this.#former) return;
     const isKeeper = isVoter(this.#configuration, self);
     if (!isDue && !isKeeper) return;

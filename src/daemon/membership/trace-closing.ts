@@ -32,7 +32,7 @@ export class TraceClosing {
 
   /** The specification may not allow the closing line at a lower level. */
   get isPossible(): boolean {
-    return levelOf(this.#options.groupMember.machine) >= workingLevel;
+    return levelOf(this.#options.groupMember.state) >= workingLevel;
   }
 
   /** Answers the call of a voter: at once, and again when the trace is closed. */

@@ -9,14 +9,14 @@ import { ownCommitMs } from "../../base/time-limits.ts";
 import type { Name } from "../../core/state-machine/model/records.ts";
 import { keptCheckpoints } from "../../core/state-machine/model/cluster/checkpoint-record.ts";
 import { listCheckpoints } from "../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
 import type { Ports } from "../host/daemon-ports.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../core/loops/own-session.ts";
 
-export interface TraceKeepingOptions extends Ports<"self" | "machine" | "requests" | "clock"> {
+export interface TraceKeepingOptions extends Ports<"self" | "state" | "requests" | "clock"> {
   readonly name: Name;
   readonly notices: TraceNotices;
   readonly trace: Pick<EpochTrace, "rotate">;
@@ -36,13 +36,13 @@ export class TraceKeeping {
   constructor(options: TraceKeepingOptions) {
     this.#options = options;
     this.#session = new OwnSession(options.requests, randomUUID());
-    this.#acknowledged = lastAcknowledgement(options.machine());
+    this.#acknowledged = lastAcknowledgement(options.state());
   }
 
   /** Must be called periodically. */
   maintain(): void {
-    const { self, machine, notices, trace, clock } = this.#options;
-    const state = machine();
+    const { self, state: replicated, notices, trace, clock } = this.#options;
+    const state = replicated();
     if (state.cluster.size === 0) return;
     const acknowledged = lastAcknowledgement(state);
     if (acknowledged !== this.#acknowledged) trace.rotate();
@@ -70,6 +70,6 @@ export class TraceKeeping {
   }
 }
 
-function lastAcknowledgement({ acknowledgements }: MachineState): string | undefined {
+function lastAcknowledgement({ acknowledgements }: ReplicatedState): string | undefined {
   return [...acknowledgements.keys()].sort().at(-1);
 }

@@ -55,7 +55,7 @@ export class VoterKeeping {
     const { configuration } = committedConfiguration(groupMember.raft);
     const { length } = configuration.voters;
     // A replacement temporarily adds a voter, so record the wanted count first. An older cluster keeps its count.
-    if (change.kind !== "prefer" && hasEnoughVoters(groupMember) && voterSettingOf(groupMember.machine) === null)
+    if (change.kind !== "prefer" && hasEnoughVoters(groupMember) && voterSettingOf(groupMember.state) === null)
       return setVoters(requests, { count: length, isHeld: false }, ownCommitMs);
     if (!(await this.#isConfirmed(change))) return;
     await requests.change(change, ownCommitMs);
@@ -83,19 +83,19 @@ export class VoterKeeping {
 
   #next(): VoterChange | null {
     const { self, groupMember } = this.#options;
-    const { raft, machine } = groupMember;
+    const { raft, state } = groupMember;
     const { configuration, index } = configurationInForce(raft);
     if (index > raft.commitIndex || !isVoter(configuration, self.id)) return null;
     const options: VoterOptions = {
       configuration,
       self: self.id,
-      ...wantedVoters(machine),
+      ...wantedVoters(state),
       silentMs: (id) => this.#silentMs(id),
       hasCaughtUp: (id) => lagOf(raft, id) <= raft.options.maxPromoteLag,
-      zoneOf: (id) => zoneOf(machine, id),
+      zoneOf: (id) => zoneOf(state, id),
     };
-    const region = preferredRegionOf(machine);
-    const preferred = region === "" ? null : nextPreferred(options, (id) => regionOf(machine, id) === region);
+    const region = preferredRegionOf(state);
+    const preferred = region === "" ? null : nextPreferred(options, (id) => regionOf(state, id) === region);
     return nextVoterChange(options) ?? (preferred === null ? null : { kind: "prefer", id: preferred });
   }
 }
@@ -106,7 +106,7 @@ export async function setVoters(requests: Requests, setting: VoterSetting, timeo
 }
 
 /** Returns true if another learner would not be promoted now. */
-export function hasEnoughVoters({ raft, machine }: GroupMember): boolean {
+export function hasEnoughVoters({ raft, state }: GroupMember): boolean {
   const { voters } = committedConfiguration(raft).configuration;
-  return voters.length >= wantedVoters(machine).count;
+  return voters.length >= wantedVoters(state).count;
 }

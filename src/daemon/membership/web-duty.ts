@@ -91,7 +91,7 @@ export class WebDuty {
   /** Must be called periodically. */
   maintain(): void {
     const { groupMember, clock, log } = this.#parts;
-    const web = groupMember.machine.web.get(webKey);
+    const web = groupMember.state.web.get(webKey);
     const network = this.#network;
     if (web === undefined || network === null || this.#look !== null) return;
     if (clock() < this.#lookAtMs && web.settingsIndex === this.#settingsIndex) return;

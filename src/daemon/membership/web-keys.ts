@@ -64,7 +64,7 @@ export class WebKeys {
     const { groupMember, requests, keys, identity, wallClock } = this.#parts;
     const { sealKey } = keys;
     if (sealKey === null) return;
-    const before = groupMember.machine.web.get(webKey)?.authority;
+    const before = groupMember.state.web.get(webKey)?.authority;
     const names = authorityNames(configuration, settings, before?.names ?? []);
     const known = before === undefined ? null : this.#open(before);
     const isFit = before !== undefined && known !== null && String(before.names) === String(names);
@@ -83,7 +83,7 @@ export class WebKeys {
   /** Returns keys that the authority has certified; null while it does not cover this node, or cannot sign here. */
   issued(self: Member, settings: WebSettings): TlsKeys | null {
     const { groupMember, wallClock } = this.#parts;
-    const authority = groupMember.machine.web.get(webKey)?.authority;
+    const authority = groupMember.state.web.get(webKey)?.authority;
     const hosts = hostsOf([self], settings);
     if (authority === undefined || !hosts.every((host) => authority.names.includes(host))) return null;
     // The certificate stays when only the names of the authority change, because browsers may have an exception for it.

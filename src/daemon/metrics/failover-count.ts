@@ -5,7 +5,7 @@
 
 import { type Histogram, Registry } from "../../monitoring/metrics/registry.ts";
 import type { NodeId } from "../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 
 interface Move {
   readonly from: NodeId;
@@ -34,9 +34,9 @@ export class FailoverCount {
   }
 
   /** Must be called periodically. */
-  passTime(machine: MachineState, nowMs: number): void {
+  passTime(state: ReplicatedState, nowMs: number): void {
     for (const [name, { from, lostMs }] of this.#moves) {
-      const vm = machine.vms.get(name);
+      const vm = state.vms.get(name);
       const runs = vm?.observed === "running" && vm.observedGeneration === vm.generation && vm.owner !== from;
       if (runs) this.#duration.observe((nowMs - lostMs) / 1000);
       if (runs || vm?.desired !== "running") this.#moves.delete(name);

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { Command, Envelope } from "../../core/state-machine/model/commands.ts";
 import { eventLogLevel, levelOf } from "../../core/state-machine/model/level.ts";
 import { requestOrigin } from "../../core/state-machine/model/access/request-origin.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { Caller } from "../../transport/access/caller.ts";
 import { clientIdOf } from "./client-id.ts";
 import { oneTimeEnvelope } from "./one-time-envelope.ts";
@@ -17,7 +17,7 @@ interface Sender {
 }
 
 /** Adds the origin and the projects of the sender, if the level of the cluster allows it. Nodes have neither. */
-export function withOrigin(state: MachineState, envelope: Envelope, sender: Sender | Caller): Envelope {
+export function withOrigin(state: ReplicatedState, envelope: Envelope, sender: Sender | Caller): Envelope {
   if (levelOf(state) < eventLogLevel || envelope.command.kind.startsWith("kv-")) return envelope;
   const { credential, source, projects } = sender as Sender;
   const origin = requestOrigin(credential, source);
@@ -25,6 +25,6 @@ export function withOrigin(state: MachineState, envelope: Envelope, sender: Send
 }
 
 /** Returns an envelope with a session of its own, for a command that `caller` has caused. */
-export function clientEnvelope(state: MachineState, command: Command, caller: Caller): Envelope {
+export function clientEnvelope(state: ReplicatedState, command: Command, caller: Caller): Envelope {
   return withOrigin(state, oneTimeEnvelope(command, clientIdOf(caller, randomUUID())), caller);
 }

@@ -146,9 +146,9 @@ export class Requests {
     envelope: Envelope,
     timeoutMs: number,
   ): Promise<{ readonly index: number; readonly value: Value }> {
-    const { machine } = this.#groupMember;
-    const early = diskChangeRefusal(machine, envelope.command);
-    if (early !== null) throw this.#error(early.code, textOf(early.message, levelOf(machine)), early.message);
+    const { state } = this.#groupMember;
+    const early = diskChangeRefusal(state, envelope.command);
+    if (early !== null) throw this.#error(early.code, textOf(early.message, levelOf(state)), early.message);
     const reply = await this.submit(envelope, timeoutMs);
     if (!reply.ok) throw this.errorOf(reply);
     return { index: reply.index, value: reply.value as Value };

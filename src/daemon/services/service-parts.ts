@@ -69,12 +69,11 @@ export async function executeAsked<Value>(parts: ServiceParts, asked: Asked, com
 async function withExpectation(parts: ServiceParts, envelope: Envelope, asked: Asked, context: CallContext) {
   const expected = expectationOf(asked);
   if (expected === undefined) return envelope;
-  if (levelOf(parts.groupMember.machine) >= expectationLevel) return { ...envelope, expected };
+  if (levelOf(parts.groupMember.state) >= expectationLevel) return { ...envelope, expected };
   // The log cannot check it yet. This check misses only a change between now and the entry.
   await parts.requests.linearize(timeoutOf(context));
-  const { machine } = parts.groupMember;
-  if (findReply(machine, envelope, 0) === undefined)
-    throwRefusal(expectationRefusal(machine, envelope.command, expected));
+  const { state } = parts.groupMember;
+  if (findReply(state, envelope, 0) === undefined) throwRefusal(expectationRefusal(state, envelope.command, expected));
   return envelope;
 }
 
@@ -92,12 +91,12 @@ function expectationOf({ expected }: Asked): Expectation | undefined {
 
 /** For work outside the log: throws if the workload with this name has another uuid. An empty one allows each. */
 export function requireUuid({ groupMember }: Pick<ServiceParts, "groupMember">, name: string, uuid = ""): void {
-  throwRefusal(otherWorkloadRefusal(groupMember.machine, name, uuid || undefined));
+  throwRefusal(otherWorkloadRefusal(groupMember.state, name, uuid || undefined));
 }
 
 /** The same for the version of an object. */
 export function requireVersion({ groupMember }: ServiceParts, kind: ObjectKind, name: string, asked: Asked): void {
-  throwRefusal(otherVersionRefusal(groupMember.machine, kind, name, expectationOf(asked)?.version));
+  throwRefusal(otherVersionRefusal(groupMember.state, kind, name, expectationOf(asked)?.version));
 }
 
 function throwRefusal(refusal: Refused | null): void {
@@ -116,7 +115,7 @@ export function hashedEnvelope(
   command: Command,
   { caller }: Pick<CallContext, "caller">,
 ): Envelope {
-  const envelope = withOrigin(groupMember.machine, envelopeOf(request, command, caller), caller);
+  const envelope = withOrigin(groupMember.state, envelopeOf(request, command, caller), caller);
   const subject = "spec" in command ? command.spec.name : "name" in command ? command.name : "";
   return { ...envelope, request: hashRequest(`${command.kind} ${subject} ${messageText(asked)}`) };
 }
@@ -148,7 +147,7 @@ export function requireCluster(parts: ServiceParts): void {
 /** Throws if the cluster is at an older level. `what` says what it can do from this level on. */
 export function requireLevel(parts: ServiceParts, level: number, what: string): void {
   requireCluster(parts);
-  const now = levelOf(parts.groupMember.machine);
+  const now = levelOf(parts.groupMember.state);
   if (now < level) throw levelTooLow(now, level, what, { node: parts.groupMember.raft.self });
 }
 

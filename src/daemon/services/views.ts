@@ -18,7 +18,7 @@ import type { VmHere } from "../peers.ts";
 import type { WorkerQemu } from "../../core/state-machine/model/vms/qemu-record.ts";
 import type { VmRecord } from "../../core/state-machine/model/records.ts";
 import type { ReservationRecord } from "../../core/state-machine/model/placement/reservation.ts";
-import { digest, type MachineState } from "../../core/state-machine/state/state.ts";
+import { digest, type ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { vmInWords } from "../../core/state-machine/model/vms/vm-text.ts";
 import { phrase, standardText, textOf, worded } from "../../core/state-machine/texts/wording.ts";
 import {
@@ -80,13 +80,13 @@ function memberRole(configuration: Configuration, { id, standby }: Member): stri
 
 /** Status of a Raft group. The members come only from the committed configuration (row M9). */
 export function groupStatus(groupMember: GroupMember): Init<GroupStatus> {
-  const { raft, machine } = groupMember;
+  const { raft, state } = groupMember;
   const { configuration, index } = committedConfiguration(raft);
   const all = members(configuration);
   return {
     group: groupName(raft.group),
     id: raft.group === groupName(raft.group) ? "" : raft.group,
-    tree: treeSizeOf(machine),
+    tree: treeSizeOf(state),
     role: roleOf(raft),
     term: raft.currentTerm,
     leaderId: raft.leader ?? "",
@@ -95,12 +95,12 @@ export function groupStatus(groupMember: GroupMember): Init<GroupStatus> {
     firstLogIndex: raft.log.startIndex + 1,
     commitIndex: raft.commitIndex,
     appliedIndex: groupMember.appliedIndex,
-    digest: digest(machine),
+    digest: digest(state),
     configurationIndex: index,
     joint: isJoint(configuration),
     lagMs: lagOf(groupMember),
     electionTimeoutMs: raft.options.electionTimeoutMs,
-    preferredRegion: preferredRegionOf(machine),
+    preferredRegion: preferredRegionOf(state),
     members: all.map((member) => {
       const progress = raft.progress.get(member.id);
       const known =
@@ -118,7 +118,7 @@ export function groupStatus(groupMember: GroupMember): Init<GroupStatus> {
         address,
         role: memberRole(configuration, member),
         preferred,
-        region: regionOf(machine, id),
+        region: regionOf(state, id),
         ...known,
       };
     }),
@@ -126,9 +126,9 @@ export function groupStatus(groupMember: GroupMember): Init<GroupStatus> {
 }
 
 /** Returns the size of the keys in these groups together, and the limit for each group. */
-export function treeSizeOf(machine: MachineState, ...others: readonly MachineState[]): TreeSize {
-  const sum = (field: "size" | "bytes"): number => others.reduce((all, { kv }) => all + kv[field], machine.kv[field]);
-  return { keys: sum("size"), bytes: sum("bytes"), limitBytes: treeLimitOf(machine) };
+export function treeSizeOf(state: ReplicatedState, ...others: readonly ReplicatedState[]): TreeSize {
+  const sum = (field: "size" | "bytes"): number => others.reduce((all, { kv }) => all + kv[field], state.kv[field]);
+  return { keys: sum("size"), bytes: sum("bytes"), limitBytes: treeLimitOf(state) };
 }
 
 /** Why the last report about a VM may be outdated. */
@@ -156,16 +156,16 @@ interface ShownState {
   readonly poolLack: string | null;
 }
 
-function shownState(machine: MachineState, vm: VmRecord, ownerName: string, here: Process): ShownState {
+function shownState(state: ReplicatedState, vm: VmRecord, ownerName: string, here: Process): ShownState {
   // What the leader knows about a guest may be a second older than the record.
   const blocked = liveStates.has(vm.observed) ? here.blocked : undefined;
-  const wait = volumeWait(machine, vm) ?? workerWait(machine, vm);
-  const unseen = unseenText(machine, vm);
-  const poolLack = poolWait(machine, vm) ?? here.poolWait ?? null;
+  const wait = volumeWait(state, vm) ?? workerWait(state, vm);
+  const unseen = unseenText(state, vm);
+  const poolLack = poolWait(state, vm) ?? here.poolWait ?? null;
   const awaitsPool = poolLack !== null && vm.observedGeneration !== vm.generation && vm.desired === "running";
   const reported = unseen !== null ? "unreachable" : awaitsPool ? "waiting" : observedState(vm, wait, blocked);
   const doubt = doubtAbout(reported, ownerName, here);
-  const obstacle = unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : waitText(machine, vm, wait));
+  const obstacle = unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : waitText(state, vm, wait));
   return {
     observed: doubt?.observed ?? reported,
     obstacle: obstacle ?? vm.waiting?.reason,
@@ -176,19 +176,19 @@ function shownState(machine: MachineState, vm: VmRecord, ownerName: string, here
 }
 
 /** Says how a VM is. It is well if the list is empty. */
-export function findingsOfVm(machine: MachineState, vm: VmRecord, ownerName: string, here: Process) {
-  return findingsIn(machine, vm, shownState(machine, vm, ownerName, here), here, replicaView(machine, vm));
+export function findingsOfVm(state: ReplicatedState, vm: VmRecord, ownerName: string, here: Process) {
+  return findingsIn(state, vm, shownState(state, vm, ownerName, here), here, replicaView(state, vm));
 }
 
 function findingsIn(
-  machine: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   { observed, obstacle, poolLack }: ShownState,
   { diskStall, lateBoot, cutOff, firewallProblem, accessProblem, reachedNodes, wrongClock }: Process,
   secondCopy: VmFacts["secondCopy"],
 ): readonly Finding[] {
   if (kindOf(vm.spec.name) === "task") return [];
-  const level = levelOf(machine);
+  const level = levelOf(state);
   return findingsBy(vmTroubleTable, {
     observed,
     desired: vm.desired,
@@ -197,7 +197,7 @@ function findingsIn(
     health: healthOf(vm),
     healthDetail: vm.health?.detail,
     diskStall,
-    lateBoot: lateBoot !== undefined && outlivesBootDeadline(machine, vm.spec) ? lateBoot : undefined,
+    lateBoot: lateBoot !== undefined && outlivesBootDeadline(state, vm.spec) ? lateBoot : undefined,
     cutOff,
     firewallProblem,
     reachedNodes,
@@ -206,9 +206,9 @@ function findingsIn(
     poolProblem: poolLack ?? undefined,
     hasData: mayHaveData(vm),
     secondCopy,
-    unwantedPin: unwantedPin(machine, vm),
-    damages: vm.damages && damageViews(machine, vm),
-    backupProblem: backupProblemOf(machine, vm),
+    unwantedPin: unwantedPin(state, vm),
+    damages: vm.damages && damageViews(state, vm),
+    backupProblem: backupProblemOf(state, vm),
     ...(obstacle !== undefined && worded("waiting", obstacle, level)),
   });
 }
@@ -217,14 +217,14 @@ export function notInForceIn(vm: VmRecord, accessProblem?: string): readonly Not
   return notInForceOf(vm, !hasNoProcess(vm), accessProblem);
 }
 
-function backupProblemOf({ schedules, backups }: MachineState, { uuid }: VmRecord): VmFacts["backupProblem"] {
+function backupProblemOf({ schedules, backups }: ReplicatedState, { uuid }: VmRecord): VmFacts["backupProblem"] {
   const problems = schedules.keys().flatMap((schedule) => backups.peek(backupKey(schedule, uuid))?.problem ?? []);
   return problems[0]?.kind;
 }
 
 /** `here`: what the worker of the VM has said, if it was asked. `isTyped`: see `VmListRequest.typed`. */
 export function vmView(
-  machine: MachineState,
+  state: ReplicatedState,
   record: VmRecord,
   ownerName: string,
   here: Pick<
@@ -244,13 +244,13 @@ export function vmView(
   isTyped = true,
 ): Init<VmView> {
   const { pid, isolated, unconfined } = here;
-  const level = levelOf(machine);
+  const level = levelOf(state);
   const vm = vmInWords(record, level);
   const { spec, uuid, owner, desired, generation, failure, exit, placement, changedIndex } = vm;
   const { name, driver, cpus, memoryMib } = spec;
   const image = spec.boot === undefined ? spec.image : "";
-  const shown = shownState(machine, record, ownerName, here);
-  const secondCopy = replicaView(machine, record);
+  const shown = shownState(state, record, ownerName, here);
+  const secondCopy = replicaView(state, record);
   const details: ViewDetails = Object.assign(
     detailsOf(vm, shown.obstacle, level),
     shown.isOutdated ? doubtedDetails(vm, shown.doubt) : {},
@@ -260,10 +260,10 @@ export function vmView(
     here.bridgeWarnings === undefined ? {} : { bridgeWarnings: here.bridgeWarnings },
     here.firewall === undefined ? {} : { firewall: here.firewall.networks },
     here.qemuWarnings?.length ? { qemuWarnings: here.qemuWarnings } : {},
-    record.damages === undefined ? {} : { damages: damageViews(machine, record) },
+    record.damages === undefined ? {} : { damages: damageViews(state, record) },
     vm.storedIn === undefined ? {} : { storedIn: vm.storedIn.pool, storageFailure: here.storageFailure },
-    isOnCephPool(machine, vm) ? { sharedPool: presentPoolOf(vm) } : {},
-    moveDetails(machine, vm),
+    isOnCephPool(state, vm) ? { sharedPool: presentPoolOf(vm) } : {},
+    moveDetails(state, vm),
   );
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.
   return {
@@ -279,7 +279,7 @@ export function vmView(
     desired,
     observed: shown.observed,
     notInForce: notInForceIn(record, here.accessProblem),
-    troubles: troublesFrom(vmTroubleTable, findingsIn(machine, record, shown, here, secondCopy)),
+    troubles: troublesFrom(vmTroubleTable, findingsIn(state, record, shown, here, secondCopy)),
     generation,
     failure: textOf(failure ?? "", level),
     failurePhrase: phraseField(record.failure),
@@ -332,23 +332,23 @@ function doubtedDetails({ spec }: VmRecord, doubt: Doubt | undefined): ViewDetai
   };
 }
 
-function moveDetails(machine: MachineState, { migration }: VmRecord): ViewDetails {
+function moveDetails(state: ReplicatedState, { migration }: VmRecord): ViewDetails {
   if (migration === undefined) return {};
   const node = migration.disk?.to ?? migration.to;
-  const to = node === null ? null : (machine.workers.get(node)?.name ?? node);
+  const to = node === null ? null : (state.workers.get(node)?.name ?? node);
   return { moving: true, move: { to, live: migration.live === true } };
 }
 
 /** Returns the state of a VM as users see it, without what only its worker knows. */
-export function stateInWords(machine: MachineState, vm: VmRecord): string {
-  if (unseenText(machine, vm) !== null) return "unreachable";
-  return observedState(vm, volumeWait(machine, vm) ?? workerWait(machine, vm), undefined);
+export function stateInWords(state: ReplicatedState, vm: VmRecord): string {
+  if (unseenText(state, vm) !== null) return "unreachable";
+  return observedState(vm, volumeWait(state, vm) ?? workerWait(state, vm), undefined);
 }
 
 /** Returns why the state of a pinned VM is unknown, or null. A VM whose end was reported keeps its state. */
-function unseenText(machine: MachineState, vm: VmRecord): string | null {
-  if (!mayRunUnseen(machine, vm) || hasNoProcess(vm)) return null;
-  const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;
+function unseenText(state: ReplicatedState, vm: VmRecord): string | null {
+  if (!mayRunUnseen(state, vm) || hasNoProcess(vm)) return null;
+  const worker = state.workers.get(vm.owner)?.name ?? vm.owner;
   return `worker ${worker} does not answer and may still run it; its last report was: ${vm.observed}`;
 }
 
@@ -453,11 +453,11 @@ export function reservationView(reservation: ReservationRecord, nodeName: string
 }
 
 /** Returns the names of workers by node id. */
-export function workerNames(machine: MachineState): ReadonlyMap<string, string> {
-  return new Map(listWorkers(machine).map(({ worker }) => [worker.node, worker.name]));
+export function workerNames(state: ReplicatedState): ReadonlyMap<string, string> {
+  return new Map(listWorkers(state).map(({ worker }) => [worker.node, worker.name]));
 }
 
-function waitText(machine: MachineState, vm: VmRecord, wait: string): Text {
-  const outage = cephPoolOutage(machine, vm);
+function waitText(state: ReplicatedState, vm: VmRecord, wait: string): Text {
+  const outage = cephPoolOutage(state, vm);
   return phrase("waits-for", outage === null ? wait : `${wait}; ${outage}`);
 }

@@ -8,7 +8,7 @@ import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { isInOneDirectory, parentOf, shardsUnder } from "../../core/state-machine/model/kv/shard-layout.ts";
 import type { KeyChange } from "../../core/state-machine/state/watch-cache.ts";
 import { getShard, layoutOf, listShards, wantedLayout } from "../../core/state-machine/state/shards.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { Clock } from "../../core/loops/ports.ts";
 import type { KeyGroups } from "../../core/loops/shards/key-groups.ts";
 import { parsePosition, positionText } from "../../core/loops/shards/position.ts";
@@ -29,7 +29,7 @@ export interface Watched {
 
 export interface ShardWatch {
   readonly keys: KeyGroups;
-  readonly meta: () => MachineState;
+  readonly meta: () => ReplicatedState;
   readonly clock: Clock;
   readonly prefix: string;
   readonly follow: boolean;
@@ -44,14 +44,14 @@ const markerMs = 1_000;
 const markerEntries = 4_096;
 
 /** Returns whether the index or the position may be of a shard that this node does not know to be open. */
-export function isAhead(meta: MachineState, since: number | null, position: string): boolean {
+export function isAhead(meta: ReplicatedState, since: number | null, position: string): boolean {
   const { count } = layoutOf(meta);
   if (position !== "") return Math.max(...parsePosition(position).keys()) > count;
   return since !== null && count < 2 && wantedLayout(meta).count >= 2;
 }
 
 /** Returns where a watch begins. Throws if `since` or `position` cannot say that. */
-export function firstCursors(meta: MachineState, prefix: string, since: number | null, position: string): Cursors {
+export function firstCursors(meta: ReplicatedState, prefix: string, since: number | null, position: string): Cursors {
   const layout = layoutOf(meta);
   if (position !== "") return cursorsAt(meta, prefix, position);
   if (since === null) return new Map(shardsUnder(prefix, layout).map((shard) => [shard, null]));
@@ -74,7 +74,7 @@ export function firstCursors(meta: MachineState, prefix: string, since: number |
 }
 
 /** Returns a cursor for each shard of the prefix. A shard that `position` lacks is read from its nearest ancestor. */
-function cursorsAt(meta: MachineState, prefix: string, position: string): Cursors {
+function cursorsAt(meta: ReplicatedState, prefix: string, position: string): Cursors {
   const indexes = parsePosition(position);
   const holderOf = (shard: number): number => (shard === 0 || indexes.has(shard) ? shard : holderOf(parentOf(shard)));
   const holders = shardsUnder(prefix, layoutOf(meta)).map(holderOf);

@@ -73,7 +73,7 @@ export class Shards {
   async #progress(id: GroupId, isConsistent: boolean, timeoutMs: number): Promise<ShardProgress> {
     const group = this.groups.get(id);
     if (isConsistent) await group?.requests.linearize(0.9 * timeoutMs);
-    const share = group && shareOf(group.groupMember.machine);
+    const share = group && shareOf(group.groupMember.state);
     if (group !== undefined && share !== undefined) return { index: group.groupMember.appliedIndex, share };
     throw new UserError("UNREACHABLE", `node ${this.#parts.self} does not have it`, { group: groupName(id) });
   }

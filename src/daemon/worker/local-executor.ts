@@ -112,10 +112,10 @@ export class LocalExecutor {
 
   #newExecutor(): Executor {
     const { self, drivers, bootDeadlineMs, stopGraceMs, trace, group, vmCount } = this.#options;
-    const { machine, requests, log, mayRun, fail } = this.#options;
+    const { state, requests, log, mayRun, fail } = this.#options;
     const moves = moveLimits(this.#options.slowestWriteMs);
     return new Executor({
-      machine,
+      state,
       requests,
       log,
       fail,
@@ -217,7 +217,7 @@ export class LocalExecutor {
     if (!this.#vms.hasJob(uuid, "adopt", "start", "run")) return this.deletedDisks.free(uuid).then(() => null);
     const grant = await this.#vms.beginJob(uuid, "resize", client);
     try {
-      const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;
+      const spec = getVmByUuid(this.#options.state(), uuid)?.spec;
       if (grant.handle === undefined || spec === undefined) return null;
       await this.#options.cephVolumes.storeOf(uuid)?.requireLayout?.(spec);
       if (spec.disks !== undefined) await this.#vms.disks.requireLayout(uuid, () => false);
@@ -289,7 +289,7 @@ export class LocalExecutor {
       this.links.doingFor(uuid);
     const blocked = handle?.blocked ?? null;
     const guest = handle?.guest;
-    const vm = getVmByUuid(this.#options.machine(), uuid);
+    const vm = getVmByUuid(this.#options.state(), uuid);
     const obstacle = vm && this.#executor.moveObstacle(vm);
     const leaseLoss = vm && this.#executor.leaseLossOf(vm);
     return {
@@ -390,7 +390,7 @@ export class LocalExecutor {
 
   /** The file may have been damaged while a live migration sent it. */
   async #requireIntact(uuid: string): Promise<void> {
-    if (getVmByUuid(this.#options.machine(), uuid)?.disk === "made") await this.#vms.disks.requireIntact(uuid);
+    if (getVmByUuid(this.#options.state(), uuid)?.disk === "made") await this.#vms.disks.requireIntact(uuid);
   }
 
   async #mirror(question: MemoryQuestion, signal: AbortSignal): Promise<void> {

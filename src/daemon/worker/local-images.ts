@@ -23,7 +23,7 @@ import type { BlobState, ImageStore } from "../../drivers/images/image-store.ts"
 import type { Ports } from "../host/daemon-ports.ts";
 import { streamAndClose } from "../host/member-call.ts";
 
-export interface LocalImageOptions extends Ports<"self" | "machine" | "requests" | "dialNode" | "log"> {
+export interface LocalImageOptions extends Ports<"self" | "state" | "requests" | "dialNode" | "log"> {
   readonly store: ImageStore;
 }
 
@@ -103,7 +103,7 @@ export class LocalImages {
    */
   recordOf(spec: VmSpec): ImageRecord | null {
     if (spec.driver !== "qemu" || spec.image === builtInImage) return null;
-    const image = findImage(this.#options.machine(), spec.image, spec.imageDigest);
+    const image = findImage(this.#options.state(), spec.image, spec.imageDigest);
     if (image !== undefined) return image;
     const digest = spec.imageDigest === undefined ? "" : ` (sha256:${spec.imageDigest})`;
     const message = `VM ${spec.name}: its image ${spec.image}${digest} was removed from the catalogue`;
@@ -115,7 +115,7 @@ export class LocalImages {
 
   /** Returns the ISO image of this name; undefined if it was removed, or replaced by another kind of image. */
   cdOf(name: string | undefined): ImageRecord | undefined {
-    const image = name === undefined ? undefined : getImage(this.#options.machine(), name);
+    const image = name === undefined ? undefined : getImage(this.#options.state(), name);
     return image?.manifest.iso === undefined ? undefined : image;
   }
 
@@ -215,8 +215,8 @@ export class LocalImages {
 
   /** Updates the catalogue if this node has got or lost the image. A failure is only logged. */
   async #reportHolder({ name, digest }: ImageRecord, held: boolean): Promise<void> {
-    const { self, machine, requests, log } = this.#options;
-    const now = getImage(machine(), name);
+    const { self, state, requests, log } = this.#options;
+    const now = getImage(state(), name);
     if (now?.digest !== digest || now.holders.includes(self) === held) return;
     const command: Command = { kind: "image-hold", name, digest, node: self, held };
     const sequence = ++this.#sequence;
@@ -254,7 +254,7 @@ export class LocalImages {
   }
 
   #filesByDigest(): Map<string, readonly string[]> {
-    const images = listImages(this.#options.machine());
+    const images = listImages(this.#options.state());
     return new Map(
       images.map(({ digest, manifest }) => [digest, imageParts.flatMap((part) => manifest[part]?.sha256 ?? [])]),
     );

@@ -18,7 +18,7 @@ import type { Ports } from "../host/daemon-ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../core/loops/own-session.ts";
 
-export interface LocalQemuOptions extends Ports<"self" | "machine" | "requests" | "clock" | "log"> {
+export interface LocalQemuOptions extends Ports<"self" | "state" | "requests" | "clock" | "log"> {
   /** Quick unless QEMU has changed. Throws `UserError` if it does not answer. */
   readonly describe: () => Promise<WorkerQemu>;
   /** Returns why the kernel cannot enforce firewall rules, or null. */
@@ -54,24 +54,24 @@ export class LocalQemu {
 
   /** Returns the extras that a process may have. The target of a live migration (`waits`) gets those of the source. */
   extrasFor(spec: VmSpec, isIncoming: boolean): readonly MachineExtra[] {
-    return isIncoming ? (getVm(this.#options.machine(), spec.name)?.migration?.extras ?? []) : machineExtras;
+    return isIncoming ? (getVm(this.#options.state(), spec.name)?.migration?.extras ?? []) : machineExtras;
   }
 
   /** Returns the processor model for a process. The target of a live migration (`waits`) gets that of the source. */
   async modelFor(spec: VmSpec, isIncoming: boolean): Promise<string> {
-    const { machine, self } = this.#options;
-    if (isIncoming) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;
-    if (getsHostModel(machine(), spec)) return hostModel;
+    const { state, self } = this.#options;
+    if (isIncoming) return getVm(state(), spec.name)?.migration?.model ?? hostModel;
+    if (getsHostModel(state(), spec)) return hostModel;
     // If QEMU cannot be queried, start the guest with the host model, even though it then cannot migrate live.
     const own = await this.#options.describe().catch((error: unknown) => void this.#warn(error));
-    return own === undefined ? hostModel : commonModel(machine(), self, own);
+    return own === undefined ? hostModel : commonModel(state(), self, own);
   }
 
   /** Must be called periodically. The record is missing after an upgrade, and wrong after a change of the machine. */
   maintain(): void {
-    const { machine, self, clock } = this.#options;
+    const { state, self, clock } = this.#options;
     if (clock() < this.#notBeforeMs) return;
-    if (machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
+    if (state().workers.get(self)?.drivers.includes("qemu") !== true) return;
     this.#notBeforeMs = Infinity;
     this.#report().then(
       () => (this.#notBeforeMs = clock() + pauseMs),
@@ -83,9 +83,9 @@ export class LocalQemu {
   }
 
   async #report(): Promise<void> {
-    const { machine, self: node, clock } = this.#options;
+    const { state, self: node, clock } = this.#options;
     const qemu = await this.describe();
-    if (qemu === undefined || isSameQemu(machine().workers.get(node)?.qemu, qemu)) return;
+    if (qemu === undefined || isSameQemu(state().workers.get(node)?.qemu, qemu)) return;
     if (this.#refusals.isPaused(node, clock())) return;
     const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, qemu }, briefMs));
     if (!reply.ok) this.#refusals.begin(node, clock());

@@ -250,8 +250,8 @@ export class LocalVms {
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
   async filesOf(uuid: string): Promise<Partial<VmHere>> {
-    const { machine, runs } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, runs } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     // Report an unreachable volume as absent, so that nobody relies on it and deletes the last other copy.
@@ -292,7 +292,7 @@ export class LocalVms {
 
   /** Returns why a running guest reaches no other machine, unless the operator has asked for that. */
   async cutOffOf(uuid: string): Promise<string | undefined> {
-    const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;
+    const spec = getVmByUuid(this.#options.state(), uuid)?.spec;
     if (spec === undefined || !this.#handles.has(uuid)) return undefined;
     const isolated = readIsolation(this.#options.runs.of(uuid));
     if (isolated !== null && isolated !== wantedIsolation) return isolated;
@@ -334,8 +334,8 @@ export class LocalVms {
 
   /** Other workers rely on this before they give up a copy. */
   async #checkOwnFile(vm: VmRecord): Promise<Pick<VmHere, "ownFile" | "ownStamp" | "isChecking">> {
-    const { machine, self, runs } = this.#options;
-    if (vm.owner !== self || vm.disk !== "made" || listCopies(machine(), vm.uuid).length === 0) return {};
+    const { state, self, runs } = this.#options;
+    if (vm.owner !== self || vm.disk !== "made" || listCopies(state(), vm.uuid).length === 0) return {};
     if (this.hasJob(vm.uuid, "adopt", "restore")) return { isChecking: true };
     const check = unlessStalled(runs.of(vm.uuid), () => this.disks.ownFileOf(vm), "stamps").catch(
       fallBack(null, "UserError"),
@@ -570,8 +570,8 @@ export class LocalVms {
 
   #watch(handle: VmHandle): void {
     const { name, uuid, pid } = handle.identity;
-    const { runs, log, machine } = this.#options;
-    const spec = getVmByUuid(machine(), uuid)?.spec;
+    const { runs, log, state } = this.#options;
+    const spec = getVmByUuid(state(), uuid)?.spec;
     // This begins the check, so that the first status has its result.
     if (spec !== undefined) this.#bridges.obstacleOf(spec);
     handle.observe?.((observation) => {
@@ -609,10 +609,10 @@ export class LocalVms {
 
   /** Returns how a health check gets to a port of the guest, also to one that its firewall rules close. */
   #reachOf(spec: VmSpec, handle: VmHandle): Reach {
-    const { machine, networks } = this.#options;
+    const { state, networks } = this.#options;
     const { uuid } = handle.identity;
     return async (port, signal) => {
-      const allow = getVmByUuid(machine(), uuid)?.spec.allow;
+      const allow = getVmByUuid(state(), uuid)?.spec.allow;
       if (portNic(spec) !== undefined) return networks.reach({ ...spec, ...(allow && { allow }) }, port, signal);
       if (handle.connectUserPort === undefined || this.firewalls.isForwarded(uuid, port))
         return publishedReach(spec)(port, signal);

@@ -57,12 +57,12 @@ export class UsageKeeper {
 
   /** Must be called several times a second. */
   maintain(): void {
-    const { machine, self } = this.#parts;
+    const { state, self } = this.#parts;
     if (this.#isStopped) return;
     // A node that was a worker may still have samples.
     this.#whenDue("tidy", () => this.#tidy());
     this.#whenDue("save", () => this.#save());
-    if (!machine().workers.has(self)) return;
+    if (!state().workers.has(self)) return;
     this.#whenDue("news", () => Promise.all([this.sampler.sampleNew(), this.#annotateMoves()]));
     this.#whenDue("sample", () => this.sampler.sampleAll());
   }
@@ -94,11 +94,11 @@ export class UsageKeeper {
   }
 
   async #annotateMoves(): Promise<void> {
-    const { machine, self } = this.#parts;
+    const { state: replicated, self } = this.#parts;
     // After a restart, skip the migrations that the former daemon has already marked in the worker's graphs.
     const sinceMs =
       this.#seenIndex === null ? await this.files.use(workerId, ({ marks }) => marks.at(-1)?.timeMs ?? 0) : 0;
-    const state = machine();
+    const state = replicated();
     const { events, reached } = eventsAfter(state, this.#seenIndex ?? 0, Infinity);
     this.#seenIndex = reached;
     const moves = this.#moves
@@ -110,8 +110,8 @@ export class UsageKeeper {
   }
 
   async #annotate({ index, timeMs, kind, vm: name, from, to }: Move, vm: VmRecord | undefined): Promise<void> {
-    const { machine, self } = this.#parts;
-    const nameOf = (node: string): string => machine().workers.get(node)?.name ?? node;
+    const { state, self } = this.#parts;
+    const nameOf = (node: string): string => state().workers.get(node)?.name ?? node;
     const annotation = { index, timeMs, kind, vm: name, from: nameOf(from), to: nameOf(to), isComplete: true };
     if (vm !== undefined)
       await this.files.use(vm.uuid, (timeSeries) =>
@@ -122,8 +122,8 @@ export class UsageKeeper {
 
   /** Sends the samples of VMs that have left to their owners, and deletes those of deleted VMs. */
   async #tidy(): Promise<void> {
-    const { machine, self, requests } = this.#parts;
-    const ownerOf = (uuid: string) => getVmByUuid(machine(), uuid)?.owner;
+    const { state, self, requests } = this.#parts;
+    const ownerOf = (uuid: string) => getVmByUuid(state(), uuid)?.owner;
     const foreign = (await this.files.list()).filter((id) => isUuid(id) && ownerOf(id) !== self);
     if (foreign.length === 0) return;
     // After a restart, the state of this node may lack a VM that exists.
@@ -134,10 +134,10 @@ export class UsageKeeper {
   }
 
   async #passOn(uuids: readonly string[]): Promise<void> {
-    const { machine, self } = this.#parts;
+    const { state, self } = this.#parts;
     const silent = new Set<string>();
     for (const uuid of uuids) {
-      const owner = getVmByUuid(machine(), uuid)?.owner;
+      const owner = getVmByUuid(state(), uuid)?.owner;
       if (this.#isStopped) return;
       if (owner === undefined) await this.files.remove(uuid);
       else if (owner !== self && !silent.has(owner)) {

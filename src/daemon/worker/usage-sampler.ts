@@ -6,7 +6,7 @@ import { guestNics } from "../../core/state-machine/model/vms/guest-identity.ts"
 import { isOnUserNetwork } from "../../core/state-machine/model/networks/nic.ts";
 import type { NodeId, VmRecord } from "../../core/state-machine/model/records.ts";
 import { getVmByUuid } from "../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import type { TimeSeriesFiles } from "../../monitoring/usage/time-series-files.ts";
 import { readInterfaces, readMachine } from "../../monitoring/usage/machine-counters.ts";
@@ -18,7 +18,7 @@ export const workerId = "worker";
 
 export interface SamplerParts {
   readonly self: NodeId;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   readonly executor: { handles(): ReadonlyMap<string, WatchedVm> };
   /** Returns a process in the network namespace of each private network. */
   readonly networks: { pids(): readonly number[] };
@@ -56,7 +56,7 @@ export class UsageSampler {
   /** Returns the VMs of this worker that have a process. */
   running(): readonly { readonly vm: VmRecord; readonly measured: Measured }[] {
     return [...this.#parts.executor.handles().keys()].flatMap((uuid) => {
-      const vm = getVmByUuid(this.#parts.machine(), uuid);
+      const vm = getVmByUuid(this.#parts.state(), uuid);
       const measured = this.measuredOf(uuid);
       return vm?.owner === this.#parts.self && measured !== undefined ? [{ vm, measured }] : [];
     });
@@ -107,7 +107,7 @@ export class UsageSampler {
     for (const [at, handle] of handles.entries()) {
       // Yield regularly, so that sampling many VMs does not delay heartbeats.
       if (at > 0 && at % vmsAtOnce === 0) await nextTurn();
-      const vm = getVmByUuid(this.#parts.machine(), handle.identity.uuid);
+      const vm = getVmByUuid(this.#parts.state(), handle.identity.uuid);
       if (vm === undefined || kindOf(vm.spec.name) !== "vm") continue;
       const measured = this.#vms.get(handle) ?? newMeasured();
       this.#vms.set(handle, measured);

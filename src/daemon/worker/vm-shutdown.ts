@@ -10,7 +10,7 @@ import { noteStopTimeout } from "../../drivers/run-directory.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms, VmGrant, WatchedVm } from "./local-vms.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "machine" | "runs" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "state" | "runs" | "log">;
 
 /** How long the shutdown waits for the start of a VM. */
 const startWaitMs = 60_000;
@@ -39,9 +39,9 @@ export class VmShutdown {
 
   /** Must be called when the applied state has changed. `node end-vms` and a retired node read these notes. */
   noteStopTimeouts(): void {
-    const { machine, runs, log } = this.#options;
+    const { state, runs, log } = this.#options;
     for (const [uuid, handle] of this.#vms.handles()) {
-      const stopTimeoutMs = getVmByUuid(machine(), uuid)?.spec.stopTimeoutMs;
+      const stopTimeoutMs = getVmByUuid(state(), uuid)?.spec.stopTimeoutMs;
       if (this.#noted.has(handle) && this.#noted.get(handle) === stopTimeoutMs) continue;
       this.#noted.set(handle, stopTimeoutMs);
       this.#notes
@@ -63,13 +63,13 @@ export class VmShutdown {
   /** Gives each guest its stop timeout, or else `usualMs`. */
   async endVms(usualMs: number, { mostMs = Infinity, onEnd }: EndOptions = {}): Promise<void> {
     this.begin();
-    const { self, machine } = this.#options;
-    const own = (await this.#vms.directories()).filter((uuid) => getVmByUuid(machine(), uuid)?.owner === self);
+    const { self, state } = this.#options;
+    const own = (await this.#vms.directories()).filter((uuid) => getVmByUuid(state(), uuid)?.owner === self);
     const uuids = new Set([...own.filter((uuid) => this.#vms.hasJob(uuid, "adopt")), ...this.#vms.launched()]);
     const end = async (uuid: string, grant: VmGrant<"shutdown">): Promise<void> => {
       const { handle } = grant;
       if (handle === undefined) return;
-      const graceMs = Math.min(mostMs, getVmByUuid(machine(), uuid)?.spec.stopTimeoutMs ?? usualMs);
+      const graceMs = Math.min(mostMs, getVmByUuid(state(), uuid)?.spec.stopTimeoutMs ?? usualMs);
       const force = !(await within(Math.min(mostMs, usualMs) + 2 * briefMs, this.#mayContinue(handle), false));
       const exit = await this.#vms.shutDown(grant, { graceMs, force });
       if (!force) await onEnd?.(uuid, exit.how === "host-kill" ? graceMs : null);
@@ -91,20 +91,20 @@ export class VmShutdown {
   /** Returns whether a graceful stop may resume the guest. One suspended for a live migration may run elsewhere. */
   async #mayContinue(handle: WatchedVm): Promise<boolean> {
     const isOwn = (): boolean => {
-      const vm = getVmByUuid(this.#options.machine(), handle.identity.uuid);
+      const vm = getVmByUuid(this.#options.state(), handle.identity.uuid);
       return vm?.owner === this.#options.self && !isMigratingLive(vm);
     };
     if (!isOwn() || handle.freezer?.isFrozen === true) return false;
-    const { desired } = getVmByUuid(this.#options.machine(), handle.identity.uuid) ?? {};
+    const { desired } = getVmByUuid(this.#options.state(), handle.identity.uuid) ?? {};
     const isSent = (await handle.memory?.sent()) != null;
     return !isSent && (desired === "paused" || (await handle.status(briefMs)) !== "paused") && isOwn();
   }
 
   /** Breaks the links to local replicas, or their guests would hang for seconds when this machine goes offline. */
   async breakCopyLinks(): Promise<void> {
-    const { self, machine, runs } = this.#options;
+    const { self, state, runs } = this.#options;
     if (!this.#worker().isEnding) return;
-    const own = [...machine().replicaHolders].filter(([, node]) => node === self);
+    const own = [...state().replicaHolders].filter(([, node]) => node === self);
     await Promise.allSettled(own.map(([uuid]) => new CopyServer(runs.of(uuid)).breakLink()));
   }
 }

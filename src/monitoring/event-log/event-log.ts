@@ -18,7 +18,7 @@ import {
   type ShownEvent,
   withPhrase,
 } from "../../core/state-machine/state/events.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { ignore, logUnexpected } from "../../base/os/expected-errors.ts";
 import { EventLogDirectory, type Listing, type SegmentFile } from "./event-log-directory.ts";
 import { mayHave } from "./key-filter.ts";
@@ -59,7 +59,7 @@ export class EventLog {
   #savedNotes: Notes;
 
   /** `state` is the replicated state at the start of the daemon. */
-  static async open(options: EventLogOptions, state: MachineState): Promise<EventLog> {
+  static async open(options: EventLogOptions, state: ReplicatedState): Promise<EventLog> {
     const directory = new EventLogDirectory(options.path);
     const listing = await directory.list();
     const recoveries = eventsAfter(state, 0, Infinity).events.filter((event) => epochBegunBy(event) !== null);
@@ -112,7 +112,7 @@ export class EventLog {
   }
 
   /** Takes the new events from the state, which has applied all entries up to `appliedIndex`. */
-  record(state: MachineState, appliedIndex: number): void {
+  record(state: ReplicatedState, appliedIndex: number): void {
     if (appliedIndex <= this.#tail.upTo) return;
     const floor = eventFloor(state);
     if (floor > this.#tail.upTo) {

@@ -250,7 +250,7 @@ export class Client {
   #pickSettled(): Name | undefined {
     const node = this.#chance.pick([...this.#world.nodes.values()]);
     if (node.groupMember === null) return undefined;
-    const settled = listVms(node.groupMember.machine).filter(
+    const settled = listVms(node.groupMember.state).filter(
       (vm) => vm.observed === "running" && vm.desired === "running" && vm.observedGeneration === vm.generation,
     );
     return settled.length === 0 ? undefined : this.#chance.pick(settled).spec.name;
@@ -258,7 +258,7 @@ export class Client {
 
   #keptCopy(): CopyRecord | undefined {
     const node = this.#chance.pick([...this.#world.nodes.values()]);
-    return node.groupMember === null ? undefined : listCopies(node.groupMember.machine)[0];
+    return node.groupMember === null ? undefined : listCopies(node.groupMember.state)[0];
   }
 
   /** Submits a command to the log. All attempts have the same sequence number. */
@@ -294,7 +294,7 @@ export class Client {
         node.whenApplied(attempt.index, () => {
           if (node.groupMember !== null)
             seen = {
-              record: kvGet(node.groupMember.machine, key) ?? null,
+              record: kvGet(node.groupMember.state, key) ?? null,
               appliedIndex: node.groupMember.appliedIndex,
             };
           answer(attempt);

@@ -28,9 +28,9 @@ export function networkProblems(nodes: readonly SimulatedNode[]): readonly strin
 
 function guestsOn({ id, groupMember, host }: SimulatedNode): readonly Guest[] {
   if (groupMember === null) return [];
-  const plans = networkPlans(groupMember.machine, id);
+  const plans = networkPlans(groupMember.state, id);
   const running = new Set([...host.running()].map(({ uuid }) => uuid));
-  return listVms(groupMember.machine)
+  return listVms(groupMember.state)
     .filter(({ uuid }) => running.has(uuid))
     .flatMap((vm) =>
       (vm.spec.nics ?? []).flatMap((nic, index) => {

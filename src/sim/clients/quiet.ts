@@ -3,7 +3,7 @@
  * R2).
  */
 
-import { digest, type MachineState } from "../../core/state-machine/state/state.ts";
+import { digest, type ReplicatedState } from "../../core/state-machine/state/state.ts";
 import { copyInSync, getVm, kvGet, listReservations, listVms } from "../../core/state-machine/state/query.ts";
 import { isGivingWay, mayHaveData, staysAtWorker } from "../../core/state-machine/decisions/disks/local-volume.ts";
 import { isFree, pendingMigrations } from "../../core/state-machine/decisions/migrations/migration.ts";
@@ -151,7 +151,7 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
   if (!operator.idle) return "the operator has not completed its tasks";
   if (world.upgrade?.unfinished !== undefined) return world.upgrade.unfinished;
   if (clients.some((client) => !client.idle)) return "a client still waits for an answer";
-  const moving = [...leader.machine.migrating].find((name) => !cannotMove(world, leader.machine, name));
+  const moving = [...leader.state.migrating].find((name) => !cannotMove(world, leader.state, name));
   if (moving !== undefined) return `the move of ${moving} has not come to an end`;
   for (const node of memberNodes(world)) {
     const { groupMember, member } = node;
@@ -160,21 +160,21 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
     if (groupMember == null) return `member ${member.name} is ${node.state}`;
     if (groupMember.appliedIndex !== leader.raft.log.lastIndex)
       return `${member.name} has applied ${groupMember.appliedIndex} of ${leader.raft.log.lastIndex}`;
-    const waiting = listVms(groupMember.machine, node.id).find(
+    const waiting = listVms(groupMember.state, node.id).find(
       (vm) =>
-        requiredAction(vm) !== null || hasUnreportedEnd(node, vm.uuid, vm.observed) || isKept(groupMember.machine, vm),
+        requiredAction(vm) !== null || hasUnreportedEnd(node, vm.uuid, vm.observed) || isKept(groupMember.state, vm),
     );
-    const open = listVms(groupMember.machine, node.id).find((vm) => isTask(vm) && !isOver(vm));
+    const open = listVms(groupMember.state, node.id).find((vm) => isTask(vm) && !isOver(vm));
     if (open !== undefined) return `${open.spec.name} at ${member.name} has not come to its end`;
     if (waiting !== undefined)
       return `${member.name} has not finished ${waiting.spec.name}: desired ${waiting.desired}, observed ${waiting.observed}`;
-    for (const vm of listVms(groupMember.machine, node.id)) {
+    for (const vm of listVms(groupMember.state, node.id)) {
       const has = node.host.processes.get(vm.uuid)?.disks;
       if (runsAsDesired(vm) && has !== undefined && has !== disksFor(vm.spec))
         return `the guest of VM ${vm.spec.name} has the disks ${has}, not ${disksFor(vm.spec)}`;
     }
   }
-  const step = world.leases === null ? undefined : pendingMigrations(leader.machine)[0];
+  const step = world.leases === null ? undefined : pendingMigrations(leader.state)[0];
   if (step !== undefined) return `the leader has not proposed ${JSON.stringify(step)}`;
   for (const id of operator.removed) {
     const node = world.nodes.get(id) as SimulatedNode;
@@ -189,12 +189,12 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
  * preempted, and the worker with its disk has no capacity; or the owner was removed before it had a lease that could
  * expire. The last case occurs only here, because daemons register as workers only when they have a lease.
  */
-function cannotMove(world: World, machine: MachineState, name: string): boolean {
-  const vm = getVm(machine, name);
+function cannotMove(world: World, state: ReplicatedState, name: string): boolean {
+  const vm = getVm(state, name);
   if (vm === undefined) return false;
-  if (machine.former.has(vm.owner) && !machine.leases.has(vm.owner)) return true;
-  if (isFree(vm) && isGivingWay(vm) && staysAtWorker(vm)) return startProblem(machine, vm) !== null;
-  if (isGivingWay(vm) && mayHaveData(vm) && copyInSync(machine, vm) === undefined) return machine.former.has(vm.owner);
+  if (state.former.has(vm.owner) && !state.leases.has(vm.owner)) return true;
+  if (isFree(vm) && isGivingWay(vm) && staysAtWorker(vm)) return startProblem(state, vm) !== null;
+  if (isGivingWay(vm) && mayHaveData(vm) && copyInSync(state, vm) === undefined) return state.former.has(vm.owner);
   const disk = vm.migration?.disk;
   const holders = disk === undefined ? [] : disk.state === "complete" ? [vm.owner, disk.to] : [vm.owner];
   return holders.length > 0 && !memberNodes(world).some(({ id }) => holders.includes(id));
@@ -211,8 +211,8 @@ function knowsAny({ groupMember }: SimulatedNode, others: readonly SimulatedNode
 }
 
 /** Whether the VM has ended but keeps its reserved capacity, because its policy will restart it. */
-function isKept(machine: MachineState, { spec, desired }: VmRecord): boolean {
-  return desired === "running" && machine.reservations.get(spec.name)?.state === "kept";
+function isKept(state: ReplicatedState, { spec, desired }: VmRecord): boolean {
+  return desired === "running" && state.reservations.get(spec.name)?.state === "kept";
 }
 
 function hasProcess(observed: string): boolean {
@@ -240,19 +240,19 @@ function checkState(world: World, history: History): void {
         `${node.member.name} and ${first.member.name} tell watchers other changes at index ${difference}`,
       );
     if (node.groupMember.appliedIndex !== groupMember.appliedIndex) continue;
-    if (digest(node.groupMember.machine) === digest(groupMember.machine)) continue;
+    if (digest(node.groupMember.state) === digest(groupMember.state)) continue;
     recordProblem(world, `${node.member.name} and ${first.member.name} differ at index ${groupMember.appliedIndex}`);
   }
   const ids = new Set(memberNodes(world).map(({ id }) => id));
-  for (const { vm, state, node } of listReservations(groupMember.machine)) {
+  for (const { vm, state, node } of listReservations(groupMember.state)) {
     if (state !== "confirmed" && ids.has(node)) recordProblem(world, `the reservation of ${vm} is still ${state}`);
   }
-  for (const problem of history.problems((key) => kvGet(groupMember.machine, key))) recordProblem(world, problem);
-  checkProcesses(world, groupMember.machine);
+  for (const problem of history.problems((key) => kvGet(groupMember.state, key))) recordProblem(world, problem);
+  checkProcesses(world, groupMember.state);
   for (const problem of networkProblems(memberNodes(world))) recordProblem(world, problem);
 }
 
-function checkProcesses(world: World, machine: Parameters<typeof listVms>[0]): void {
+function checkProcesses(world: World, state: Parameters<typeof listVms>[0]): void {
   const owners = new Map<string, string>();
   for (const node of world.nodes.values()) {
     for (const { uuid } of node.host.running()) {
@@ -261,7 +261,7 @@ function checkProcesses(world: World, machine: Parameters<typeof listVms>[0]): v
       owners.set(uuid, node.member.name);
     }
   }
-  for (const vm of listVms(machine)) {
+  for (const vm of listVms(state)) {
     const owner = world.nodes.get(vm.owner);
     owner?.host.volumes.check(vm.uuid, vm.spec.name);
     if (owner?.state !== "up" || requiredAction(vm) !== null) continue;

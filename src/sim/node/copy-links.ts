@@ -300,8 +300,8 @@ export class CopyLinks {
       const records = host.volumes.sync(uuid);
       step((_, volume) => {
         other.host.volumes.install(uuid, { records, durable: records, sinceMs: null, origin: volume.origin });
-        const machine = this.#node.groupMember?.machine;
-        const former = "isSuccessor" in request ? machine && replicaOf(machine, uuid)?.sinceIndex : undefined;
+        const state = this.#node.groupMember?.state;
+        const former = "isSuccessor" in request ? state && replicaOf(state, uuid)?.sinceIndex : undefined;
         volume.formerEqualSince = this.#takeMarker(uuid).includes(former) ? former : undefined;
         volume.equalSince = request.since;
         done(true);
@@ -323,10 +323,10 @@ export class CopyLinks {
     const other = nodes.get(to);
     node.later(node.chance.between(fillMs.least, fillMs.most), () => {
       if (!isOpen()) return;
-      const machine = other?.state === "up" && other.groupMember?.machine;
-      if (!other || !machine || network.isCut(node.id, to)) return failed("no answer");
+      const state = other?.state === "up" && other.groupMember?.state;
+      if (!other || !state || network.isCut(node.id, to)) return failed("no answer");
       const isAllowed = kind === "watch-link" ? mayReopen : kind === "join-copy" ? joinedVm : mayFill;
-      return isAllowed(machine, to, { uuid, owner: node.id, since }) ? then(other) : failed("refused");
+      return isAllowed(state, to, { uuid, owner: node.id, since }) ? then(other) : failed("refused");
     });
   }
 

@@ -183,7 +183,7 @@ export class Host {
     if (command.kind !== "vm-report" || command.observed === "starting" || command.observed === "running") return;
     if (command.interrupted === true) return;
     const { uuid, name, generation } = command;
-    const vm = this.#node.groupMember?.machine.vms.get(name);
+    const vm = this.#node.groupMember?.state.vms.get(name);
     const last = this.processes.get(uuid) ?? this.#ended.get(uuid);
     if (last?.afterPowerCut == null || last.generation !== generation || kindOf(name) === "task") return;
     // A VM whose memory was lost after the hand-over of a live migration fails; it is never booted instead.
@@ -193,9 +193,9 @@ export class Host {
 
   /** Whether this node's state records a copy on this host, and the VM of that copy still exists. */
   #isVm(uuid: string): boolean {
-    const machine = this.#node.groupMember?.machine;
-    const copy = machine?.copies.get(copyKey(uuid, this.#node.id));
-    return copy !== undefined && machine?.vms.get(copy.vm)?.uuid === uuid;
+    const state = this.#node.groupMember?.state;
+    const copy = state?.copies.get(copyKey(uuid, this.#node.id));
+    return copy !== undefined && state?.vms.get(copy.vm)?.uuid === uuid;
   }
 
   #launchedMs(process: Process): number {

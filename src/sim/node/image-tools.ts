@@ -32,14 +32,14 @@ export class ImageTools {
 
   site({ image, pool }: CephVolumeRecord): ImageSite {
     const node = this.#node;
-    const { machine } = present(node.groupMember ?? undefined, "a worker has a replica");
+    const { state } = present(node.groupMember ?? undefined, "a worker has a replica");
     return {
       ceph: imagePort(node.world.ceph, image, this.#link),
       image,
       pool,
       self: node.id,
       epoch: node.trace.epoch,
-      machine: () => node.groupMember?.machine ?? machine,
+      state: () => node.groupMember?.state ?? state,
       catchUp: () => new VirtualRequests(node).linearize(catchUpMs),
       clock: () => node.clock.localMs(),
       wallClock: () => node.clock.wallMs(),

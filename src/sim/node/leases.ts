@@ -57,7 +57,7 @@ export class Leases {
       terms,
       times,
       trace,
-      machine: () => groupMember.machine,
+      state: () => groupMember.state,
       vms: node.world.planted?.outlivesLease ? { ...vms, endAll: () => {} } : vms,
     });
     this.#duties = new DutyLoop({
@@ -70,7 +70,7 @@ export class Leases {
     });
     this.#departures = new DepartureLoop({
       ...shellPorts(node, "departures"),
-      machine: () => groupMember.machine,
+      state: () => groupMember.state,
       mayRun: () => this.mayRun(),
       // Simulated workers have no processors that could differ, and no connections.
       guestOf: () => undefined,

@@ -80,7 +80,7 @@ export class LinkStamps {
       ? successorStamp(this.#stamps, uuid)
       : this.#stamps.own.offer(uuid, kind === "link-copy");
     function* atCopy(other: SimulatedNode): Task<FoundCopy | null> {
-      if (other.groupMember === null || !mayFill(other.groupMember.machine, to, asked))
+      if (other.groupMember === null || !mayFill(other.groupMember.state, to, asked))
         throw new UserError("CONFLICT", "refused");
       return yield* beforeFill(other, uuid, given?.confirmed);
     }
@@ -104,9 +104,9 @@ export class LinkStamps {
     const uuid = this.#uuid;
     const { copies } = this.#stamps;
     function* check(): Task<void> {
-      const machine = node.groupMember?.machine;
-      if (machine === undefined || getVmByUuid(machine, uuid)?.stamps === undefined) return;
-      if (copyInSync(machine, { uuid })?.node === node.id) yield* requireMatch(copies.check(uuid));
+      const state = node.groupMember?.state;
+      if (state === undefined || getVmByUuid(state, uuid)?.stamps === undefined) return;
+      if (copyInSync(state, { uuid })?.node === node.id) yield* requireMatch(copies.check(uuid));
       yield* wait(
         call(node, to, (_, other) => requireMatch((other.isOwner(uuid) ? other.own : other.copies).check(uuid))),
       );

@@ -324,7 +324,7 @@ export class SimulatedNode extends SimulatedProcess {
 
   /** Whether the trace must say that this cluster has no leases. A daemon starts no VM without one. */
   get #lacksLeases(): boolean {
-    return this.world.leases === null && this.groupMember !== null && tracesEvidence(this.groupMember.machine);
+    return this.world.leases === null && this.groupMember !== null && tracesEvidence(this.groupMember.state);
   }
 
   flush(): void {

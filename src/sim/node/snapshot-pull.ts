@@ -18,7 +18,7 @@ export interface PulledSnapshot extends FetchedSnapshot {
 }
 
 export function pulledSnapshot(snapshot: Snapshot, rows: readonly Row[], token: string): PulledSnapshot {
-  return { snapshot, rows, machine: () => stateFromRows(rows), token };
+  return { snapshot, rows, state: () => stateFromRows(rows), token };
 }
 
 export class SnapshotPull {

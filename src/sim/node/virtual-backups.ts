@@ -108,8 +108,7 @@ class VirtualSlot implements RunningBackup {
     const { requests, groupMember } = this.#parts;
     const { key, turn } = this.#job;
     yield* wait(requests.linearize(confirmMs));
-    if (groupMember.machine.backups.peek(key)?.turn?.index !== turn)
-      throw new UserError("CONFLICT", "its turn is lost");
+    if (groupMember.state.backups.peek(key)?.turn?.index !== turn) throw new UserError("CONFLICT", "its turn is lost");
   }
 
   /** An access that has begun reaches the target also if its process ends meanwhile. */

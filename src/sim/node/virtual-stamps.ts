@@ -38,7 +38,7 @@ export function virtualStamps(node: SimulatedNode, groupMember: GroupMember): St
   }
   const ports: StampPorts = {
     self,
-    machine: () => groupMember.machine,
+    state: () => groupMember.state,
     restoredIndex: groupMember.raft.log.lastIndex,
     lastingIndex: () => lastingIndex(groupMember.raft),
     pathOf: (uuid) => `${node.member.name}/${uuid}`,
@@ -56,7 +56,7 @@ export function virtualStamps(node: SimulatedNode, groupMember: GroupMember): St
     sample: ({ uuid, node: to }) => call(node, to, (other) => sample(node, other, uuid)),
     ask: (to, uuid, question) => call(node, to, (_, stamps) => stamps.answer(uuid, self, question)),
     report(uuid, damage, effects) {
-      const vm = getVmByUuid(groupMember.machine, uuid);
+      const vm = getVmByUuid(groupMember.state, uuid);
       const isNew = vm !== undefined && (Object.keys(effects).length > 0 || !hasDamage(vm.damages, self, damage));
       const report = { kind: "volume-damage", uuid, node: self, damage, ...effects } as const;
       return after(submit(isNew ? { ...report, name: vm.spec.name } : undefined));
@@ -103,7 +103,7 @@ export function* requireMatch(check: Task<Damage | null>): Task<void> {
 export function* beforeFill(node: SimulatedNode, uuid: string, confirmed?: Stamp): Task<FoundCopy | null> {
   const { parts, host, id } = node;
   if (parts === null) throw noAnswer;
-  if (passedOverAt(parts.groupMember.machine, uuid, id) !== 0) host.volumes.keep(uuid);
+  if (passedOverAt(parts.groupMember.state, uuid, id) !== 0) host.volumes.keep(uuid);
   return (yield* parts.vms.stamps.copies.beforeFill(uuid, confirmed)).found;
 }
 

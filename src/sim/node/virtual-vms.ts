@@ -52,7 +52,7 @@ export class VirtualVms implements MachineVms {
       ...shellPorts(node, "executor"),
       worker: { self: node.id, drivers, ...times },
       vms: this,
-      machine: () => groupMember.machine,
+      state: () => groupMember.state,
       trace: (line) => node.record(line),
       noteRequest: (request) => void (request.kind === "submit" && node.host.checkReport(request.command)),
       clock: () => planted?.workerClockMs?.(node) ?? node.clock.localMs(),

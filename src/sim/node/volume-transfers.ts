@@ -82,7 +82,7 @@ function throwError(error: unknown): never {
 /** Returns the content of a disk that is not in use, or why it cannot be sent. */
 function* send({ id, host, parts, world }: SimulatedNode, { name, uuid, move }: CopyRequest): Task<Sent> {
   const isSendable = (): boolean => {
-    const vm = parts === null ? undefined : getVm(parts.groupMember.machine, name);
+    const vm = parts === null ? undefined : getVm(parts.groupMember.state, name);
     const isOpen = vm?.uuid === uuid && vm.owner === id && vm.migration?.sinceIndex === move && isFree(vm);
     return isOpen && !host.processes.has(uuid) && host.volumes.has(uuid);
   };

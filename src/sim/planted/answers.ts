@@ -9,7 +9,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 function guessedReply(groupMember: GroupMember, id: number, payload: Uint8Array): Output[] {
   const envelope = decodeEnvelope(payload);
   if ("refused" in envelope || envelope.command.kind !== "kv-put") return [];
-  const version = (kvGet(groupMember.machine, envelope.command.key)?.version ?? 0) + 1;
+  const version = (kvGet(groupMember.state, envelope.command.key)?.version ?? 0) + 1;
   return [{ kind: "replied", id, reply: { ok: true, index: groupMember.raft.log.lastIndex, value: { version } } }];
 }
 

@@ -47,7 +47,7 @@ function launchForeign(node: SimulatedNode): void {
   const vm =
     node.groupMember === null || node.parts?.executor.leased.known() !== true
       ? undefined
-      : listVms(node.groupMember.machine).find((one) => one.owner !== node.id && requiredAction(one) === "start");
+      : listVms(node.groupMember.state).find((one) => one.owner !== node.id && requiredAction(one) === "start");
   if (vm === undefined || node.host.processes.has(vm.uuid)) return;
   node.record({ event: "LaunchVm", vm: vm.spec.name, uuid: vm.uuid, generation: vm.generation });
   node.host.start(vm.uuid, vm.spec.name, vm.generation);
@@ -65,7 +65,7 @@ function startingSilently(node: SimulatedNode, effects: readonly VmEffect[]): re
 }
 
 function recordOf(node: SimulatedNode, name: string): VmRecord | undefined {
-  return node.groupMember === null ? undefined : getVm(node.groupMember.machine, name);
+  return node.groupMember === null ? undefined : getVm(node.groupMember.state, name);
 }
 
 export const plantedExecutors: readonly (() => PlantedBug)[] = [
@@ -101,7 +101,7 @@ export const plantedExecutors: readonly (() => PlantedBug)[] = [
       record(event);
       const vm = event.event === "VmReady" ? recordOf(node, event.vm) : undefined;
       if (vm === undefined || node.groupMember === null) return;
-      const store = node.groupMember.machine as Store;
+      const store = node.groupMember.state as Store;
       const written: VmRecord = { ...vm, observed: "running", observedGeneration: vm.generation };
       viewVm(store, vm, written);
       store.vms.set(vm.spec.name, written);

@@ -2,7 +2,7 @@
 
 import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
 import { apply } from "../../core/state-machine/apply.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { leaderOf } from "../world/operator.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
@@ -83,7 +83,7 @@ const plantedLateSnapshots: readonly (() => PlantedBug)[] = [
  * Returns the keys in the order of their Map: the order of insertion, and after a restart the order of names, in which
  * the disk returns them.
  */
-function keysAsTheyCome(state: MachineState): readonly string[] {
+function keysAsTheyCome(state: ReplicatedState): readonly string[] {
   return [...(state.kv as unknown as { rows: Map<string, unknown> }).rows.keys()];
 }
 

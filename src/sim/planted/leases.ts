@@ -16,7 +16,7 @@ function reassignRunning(node: SimulatedNode): void {
   node.later(reassignEveryMs, () => reassignRunning(node));
   const { groupMember } = node;
   const vm =
-    groupMember === null ? undefined : listVms(groupMember.machine).find(({ observed }) => observed === "running");
+    groupMember === null ? undefined : listVms(groupMember.state).find(({ observed }) => observed === "running");
   if (groupMember?.raft.role !== "Leader" || vm === undefined) return;
   const { spec, uuid, owner: from, generation } = vm;
   submit(node, { kind: "vm-reassign", name: spec.name, uuid, from, generation });
@@ -34,7 +34,7 @@ function expireTooEarly(node: SimulatedNode): void {
   node.later(reassignEveryMs, () => expireTooEarly(node));
   const { groupMember, world } = node;
   if (groupMember?.raft.role !== "Leader" || world.leases === null) return;
-  const { leases } = groupMember.machine as Store;
+  const { leases } = groupMember.state as Store;
   const lease = leases
     .keys()
     .map((worker) => leases.get(worker))
@@ -59,7 +59,7 @@ function expireTooEarly(node: SimulatedNode): void {
 function restartWithVms(node: SimulatedNode): void {
   node.later(checkIntervalMs, () => restartWithVms(node));
   const { groupMember, host, world } = node;
-  const lease = (groupMember?.machine as Store | undefined)?.leases.get(node.id);
+  const lease = (groupMember?.state as Store | undefined)?.leases.get(node.id);
   if (lease?.held !== false || host.running().length === 0) return;
   node.crash("kept");
   world.scheduler.after(checkIntervalMs, () => node.start());

@@ -5,12 +5,12 @@ import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelop
 import type { Command, Envelope } from "../../core/state-machine/model/commands.ts";
 import type { Name, VmRecord } from "../../core/state-machine/model/records.ts";
 import { findReply } from "../../core/state-machine/state/session.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 interface Context {
-  readonly state: MachineState;
+  readonly state: ReplicatedState;
   readonly node: SimulatedNode;
   readonly index: number;
 }
@@ -94,7 +94,7 @@ const plantedDivergence: readonly (() => PlantedBug)[] = [
     ),
   }),
   () => {
-    const seen = new WeakMap<MachineState, Map<string, number>>();
+    const seen = new WeakMap<ReplicatedState, Map<string, number>>();
     return {
       name: "session-expired-by-local-time",
       caughtBy: ["Apply"],
@@ -178,4 +178,4 @@ const plantedRules: readonly (() => PlantedBug)[] = [
   }),
 ];
 
-export const plantedMachine = [...plantedDivergence, ...plantedRules];
+export const plantedStateMachine = [...plantedDivergence, ...plantedRules];

@@ -160,7 +160,7 @@ function hideFormerMembers(node: SimulatedNode): void {
   if (groupMember === null) return;
   const handle = groupMember.handle.bind(groupMember);
   groupMember.handle = (event, nowMs) => {
-    const { former } = groupMember.machine as Store;
+    const { former } = groupMember.state as Store;
     const id = event.kind === "change" && event.change.kind === "add-learner" ? event.change.member.id : "";
     const record = former.get(id);
     if (record === undefined) return handle(event, nowMs);

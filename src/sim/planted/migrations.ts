@@ -5,7 +5,7 @@ import { decodeEnvelope } from "../../core/state-machine/envelope.ts";
 import type { Command } from "../../core/state-machine/model/commands.ts";
 import { getVm, listVms } from "../../core/state-machine/state/query.ts";
 import type { VmRecord } from "../../core/state-machine/model/records.ts";
-import type { MachineState, Store } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState, Store } from "../../core/state-machine/state/state.ts";
 import { viewVm } from "../../core/state-machine/state/views.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { recording } from "./executors.ts";
@@ -15,7 +15,7 @@ type Move = Extract<Command, { kind: "vm-migrate" | "vm-switch" }>;
 
 /** Lets `change` apply `vm-migrate` and `vm-switch` entries. `vm` is the record before the entry. */
 function moving(
-  change: (move: Move, vm: VmRecord, state: MachineState, entry: AppliedEntry) => Applied,
+  change: (move: Move, vm: VmRecord, state: ReplicatedState, entry: AppliedEntry) => Applied,
 ): Required<Pick<PlantedBug, "apply">> {
   return {
     apply: () => (state, entry) => {
@@ -29,7 +29,7 @@ function moving(
 }
 
 /** Applies the entry as if the VM had this record. */
-function applyWith(vm: VmRecord, state: MachineState, entry: AppliedEntry): Applied {
+function applyWith(vm: VmRecord, state: ReplicatedState, entry: AppliedEntry): Applied {
   const store = state as Store;
   const { name } = vm.spec;
   const real = getVm(state, name);
@@ -53,7 +53,7 @@ function repeat(
   node.later(everyMs, () => {
     repeat(node, everyMs, act);
     if (node.groupMember !== null && node.parts?.executor.leased.known() === true)
-      act(node, listVms(node.groupMember.machine));
+      act(node, listVms(node.groupMember.state));
   });
 }
 

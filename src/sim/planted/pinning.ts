@@ -24,7 +24,7 @@ export const plantedPinning: readonly (() => PlantedBug)[] = [
       if (parts?.leases == null) return;
       const mayRun = parts.leases.mayRun.bind(parts.leases);
       const mustStart = (): boolean =>
-        listVms(parts.groupMember.machine, id).some((vm) => isPinned(vm) && vm.observed !== "starting");
+        listVms(parts.groupMember.state, id).some((vm) => isPinned(vm) && vm.observed !== "starting");
       parts.leases.mayRun = () => mayRun() || mustStart();
     }),
   }),
@@ -80,7 +80,7 @@ export const plantedPinning: readonly (() => PlantedBug)[] = [
     ...recording(({ groupMember, host }, event, record) => {
       record(event);
       if (event.event !== "AdoptVm" || host.processes.get(event.uuid)?.untilMs === noDeadlineMs) return;
-      const vm = groupMember?.machine.vms.get(event.vm);
+      const vm = groupMember?.state.vms.get(event.vm);
       if (vm === undefined || pinningOf(vm) !== "never") return;
       record({ ...event, event: "FreeVm" });
       host.renew(event.uuid, noDeadlineMs);

@@ -10,7 +10,7 @@ import { plantedElections } from "./elections.ts";
 import { plantedExecutors } from "./executors.ts";
 import { plantedLate } from "./late.ts";
 import { plantedLeases } from "./leases.ts";
-import { plantedMachine } from "./machine.ts";
+import { plantedStateMachine } from "./machine.ts";
 import { plantedIds, plantedJoint, plantedMembership } from "./membership.ts";
 import { plantedMigrations } from "./migrations.ts";
 import { plantedNetwork } from "./network.ts";
@@ -32,7 +32,7 @@ export const plantedAreas: Readonly<Record<string, readonly (() => PlantedBug)[]
   snapshots: [...plantedSnapshots, ...plantedLate.snapshots],
   storage: plantedDisks,
   transport: plantedNetwork,
-  machine: [...plantedMachine, ...plantedLate.parts],
+  machine: [...plantedStateMachine, ...plantedLate.parts],
   upgrades: plantedUpgrades,
   answers: plantedAnswers,
   reads: plantedReads,

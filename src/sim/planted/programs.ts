@@ -20,9 +20,7 @@ function retryTooEarly(node: SimulatedNode): void {
   node.later(retryEveryMs, () => retryTooEarly(node));
   const { groupMember } = node;
   const task =
-    groupMember === null
-      ? undefined
-      : listVms(groupMember.machine).find((vm) => isTask(vm) && vm.observed === "running");
+    groupMember === null ? undefined : listVms(groupMember.state).find((vm) => isTask(vm) && vm.observed === "running");
   if (groupMember?.raft.role !== "Leader" || task === undefined) return;
   const command = { kind: "vm-retry", name: task.spec.name, uuid: task.uuid, generation: task.generation } as const;
   node.ask(

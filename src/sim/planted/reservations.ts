@@ -8,7 +8,7 @@ import type { Command } from "../../core/state-machine/model/commands.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../core/state-machine/envelope.ts";
 import type { RowChange } from "../../core/state-machine/tables/row-change.ts";
 import type { ReservationRecord } from "../../core/state-machine/model/placement/reservation.ts";
-import type { MachineState, Store } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState, Store } from "../../core/state-machine/state/state.ts";
 import { viewReservation } from "../../core/state-machine/state/views.ts";
 import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import type { SimulatedNode } from "../node/node.ts";
@@ -39,7 +39,7 @@ function withReservation(
 }
 
 /** Runs `work` as if workers had ten times their processors. */
-function withMoreProcessors(state: MachineState, work: () => Applied): Applied {
+function withMoreProcessors(state: ReplicatedState, work: () => Applied): Applied {
   const { workers } = state as Store;
   const before = workers.keys().map((node) => [node, workers.get(node)] as const);
   for (const [node, worker] of before)
@@ -53,7 +53,7 @@ const everyMs = 400;
 
 /** Calls `then` periodically on the leader. */
 export function periodicallyOnLeader(
-  then: (node: SimulatedNode, state: MachineState, submit: (command: Command) => void) => void,
+  then: (node: SimulatedNode, state: ReplicatedState, submit: (command: Command) => void) => void,
 ): Required<Pick<PlantedBug, "changeNode">> {
   return afterStart((node) => {
     const again = (): void => {
@@ -64,7 +64,7 @@ export function periodicallyOnLeader(
         sequence: Math.ceil(node.clock.localMs()),
         acknowledged: 1,
       };
-      then(node, node.groupMember.machine, (command) =>
+      then(node, node.groupMember.state, (command) =>
         node.ask({ kind: "submit", envelope: { ...envelope, command } }, () => {}),
       );
     };
@@ -72,7 +72,7 @@ export function periodicallyOnLeader(
   });
 }
 
-function unconfirmed(state: MachineState): ReservationRecord | undefined {
+function unconfirmed(state: ReplicatedState): ReservationRecord | undefined {
   return [...state.unconfirmed]
     .sort()
     .map((name) => state.reservations.get(name))
@@ -188,10 +188,10 @@ export const plantedReservations: readonly (() => PlantedBug)[] = [
     ...afterStart((node) => {
       const again = (): void => {
         node.later(everyMs, again);
-        const machine = node.groupMember?.machine;
-        const waiting = [...(machine?.queued ?? [])]
+        const state = node.groupMember?.state;
+        const waiting = [...(state?.queued ?? [])]
           .sort()
-          .map((name) => machine?.vms.get(name))
+          .map((name) => state?.vms.get(name))
           .find((vm) => vm?.owner === node.id);
         if (waiting === undefined || node.host.processes.has(waiting.uuid) || node.parts?.leases?.mayRun() !== true)
           return;

@@ -2,7 +2,7 @@
 
 import { apply, type AppliedEntry } from "../../core/state-machine/apply.ts";
 import { workingLevel } from "../../core/state-machine/model/level.ts";
-import type { MachineState } from "../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
@@ -12,7 +12,7 @@ function programOf({ id, world }: SimulatedNode): { readonly most: number; reado
 }
 
 /** Calls `run` while the state appears to be at `level`. */
-function withLevel<T>({ scalars }: MachineState, level: number, run: () => T): T {
+function withLevel<T>({ scalars }: ReplicatedState, level: number, run: () => T): T {
   const table = scalars as { peek: typeof scalars.peek };
   const { peek } = table;
   table.peek = (key) => (key === "level" ? level : peek.call(scalars, key));

@@ -12,7 +12,7 @@ import { mostBatches } from "../../core/state-machine/model/kv/batch-record.ts";
 import type { Command, Envelope, KvOperation, Reply } from "../../core/state-machine/model/commands.ts";
 import { shardName, shardOf } from "../../core/state-machine/model/kv/shard-layout.ts";
 import { getShard, isOver, layoutOf, openGroupOf, ownsKey, shareOf } from "../../core/state-machine/state/shards.ts";
-import { emptyState, type MachineState } from "../../core/state-machine/state/state.ts";
+import { emptyState, type ReplicatedState } from "../../core/state-machine/state/state.ts";
 import type { GroupId } from "../../core/raft/message.ts";
 import { recordProblem } from "../world/world.ts";
 import {
@@ -42,7 +42,7 @@ type ModelWorld = Pick<ShardWorld, "scheduler" | "problems" | "shardStats" | "lo
 const nameOf = ({ client, sequence }: { client: string; sequence: number }): string =>
   `request ${sequence} of ${client}`;
 
-function stateIn(state: MachineState, key: string): KeyState {
+function stateIn(state: ReplicatedState, key: string): KeyState {
   const record = state.kv.peek(key);
   return { value: record?.value ?? null, version: record?.version ?? 0 };
 }
@@ -52,7 +52,7 @@ export class KeyModel {
   readonly #world: () => ModelWorld;
   readonly #requests = new Map<string, KeyRequest>();
   /** For each group, the state of the node that has applied most. */
-  readonly #latest = new Map<GroupId, { index: number; state: MachineState }>();
+  readonly #latest = new Map<GroupId, { index: number; state: ReplicatedState }>();
   /** For each shard, the last group that was opened. */
   readonly #opened = new Map<number, GroupId>([[0, "meta"]]);
   /** For each shard, the only group that may be opened. */
@@ -62,11 +62,11 @@ export class KeyModel {
     this.#world = world;
   }
 
-  get meta(): MachineState {
+  get meta(): ReplicatedState {
     return this.stateOf("meta");
   }
 
-  stateOf(group: GroupId): MachineState {
+  stateOf(group: GroupId): ReplicatedState {
     return this.#latest.get(group)?.state ?? emptyState();
   }
 
@@ -115,12 +115,12 @@ export class KeyModel {
   }
 
   /** Call it when a group starts at a node. The first one is its founder. */
-  observeStart(group: GroupId, state: MachineState, index: number): void {
+  observeStart(group: GroupId, state: ReplicatedState, index: number): void {
     if (index > 0 && !this.#latest.has(group)) this.#latest.set(group, { index, state });
   }
 
   /** Call it whenever a node has applied a command. */
-  observe(group: GroupId, state: MachineState, entry: AppliedEntry, { reply, changes }: Applied): void {
+  observe(group: GroupId, state: ReplicatedState, entry: AppliedEntry, { reply, changes }: Applied): void {
     const latest = this.#latest.get(group);
     if (latest !== undefined && entry.index <= latest.index) return;
     this.#latest.set(group, { index: entry.index, state });
@@ -244,7 +244,7 @@ export class KeyModel {
    * Resets the model's tree to the keys of a recovered shard. The shard may have lost writes, but not those of a batch
    * that `meta` still records.
    */
-  #acceptLosses(shard: number, state: MachineState, keys: ReadonlySet<string>): void {
+  #acceptLosses(shard: number, state: ReplicatedState, keys: ReadonlySet<string>): void {
     const doubtful = new Set<string>();
     for (const request of this.#requests.values()) {
       if (!request.isDirect || !request.operations.some(({ key }) => keys.has(key))) continue;

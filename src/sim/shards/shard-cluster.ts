@@ -128,7 +128,7 @@ export class ShardCluster {
     world.lost.set(group, survivor?.id ?? null);
     for (const node of this.nodes) if (node !== survivor) node.enter(() => node.close(group));
     function* recovery({ id, meta, duties }: ShardNode): Task<Command | undefined> {
-      const record = getShard(meta.groupMember.machine, shard);
+      const record = getShard(meta.groupMember.state, shard);
       if (record?.group !== group || record.founder !== null) return undefined;
       return recoveryOf(record, yield* duties.survivors(record, attemptMs), id, survivor === null);
     }
@@ -174,7 +174,7 @@ export class ShardCluster {
       if (foreign !== undefined) return `Bounded: ${group} has not deleted ${foreign}`;
       const digests = this.nodes
         .flatMap((node) => node.find(group) ?? [])
-        .map(({ groupMember }) => digest(groupMember.machine));
+        .map(({ groupMember }) => digest(groupMember.state));
       if (new Set(digests).size !== 1) return `Progress: the members of ${group} differ`;
     }
     return waiting && `Progress: ${waiting.name} has no answer`;

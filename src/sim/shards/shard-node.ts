@@ -147,7 +147,7 @@ export class ShardNode extends SimulatedProcess<ShardWorld> {
         return applied;
       },
     });
-    world.model.observeStart(group, groupMember.machine, groupMember.appliedIndex);
+    world.model.observeStart(group, groupMember.state, groupMember.appliedIndex);
     trace.flush();
     loop.add(groupMember);
     const wallClock = (): number => this.clock.wallMs();

@@ -82,5 +82,5 @@ export function* loadedGroup(node: ShardNode, id: GroupId): Task<LoadedGroup> {
 
 export function storedState({ disks }: ShardNode, id: GroupId): LoadedGroup {
   const stored = disks.of(id).load();
-  return { stored, machine: stateFromRows(stored?.rows ?? []) };
+  return { stored, state: stateFromRows(stored?.rows ?? []) };
 }

@@ -68,8 +68,8 @@ export class Upgrade {
   }
 
   get #level(): number {
-    const machine = leaderOf(this.#world)?.groupMember?.machine;
-    return machine === undefined ? oldLevel : Math.max(oldLevel, levelOf(machine));
+    const state = leaderOf(this.#world)?.groupMember?.state;
+    return state === undefined ? oldLevel : Math.max(oldLevel, levelOf(state));
   }
 
   /**

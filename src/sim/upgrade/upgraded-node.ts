@@ -45,7 +45,7 @@ export class UpgradedNode extends SimulatedNode {
     this.every(
       noticeEveryMs,
       noticeEveryMs,
-      () => (this.level = this.groupMember === null ? 1 : levelOf(this.groupMember.machine)),
+      () => (this.level = this.groupMember === null ? 1 : levelOf(this.groupMember.state)),
     );
   }
 
@@ -85,7 +85,7 @@ export class UpgradedNode extends SimulatedNode {
   }
 
   override install(fetched: PulledSnapshot): void {
-    const level = levelOf(fetched.machine());
+    const level = levelOf(fetched.state());
     if (this.world.planted?.raisesWithoutFence === true) return super.install(fetched);
     this.writeFence(level, () => super.install(fetched));
   }

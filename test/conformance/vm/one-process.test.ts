@@ -26,8 +26,8 @@ function carelessGrants(times: number): JobGrants {
 test.each(["is being launched", "runs"])("nothing starts or replaces a VM that %s", async (stage) => {
   const { uuid, dir, spec } = fixture.vm();
   const runs = { of: (uuid: string) => runDirectory(dirname(dir.path), uuid) };
-  const machine = () => stateFromRows([]);
-  const options = { drivers: new Map([["process", fixture.driver()]]), runs, machine } as unknown as ExecutorOptions;
+  const state = () => stateFromRows([]);
+  const options = { drivers: new Map([["process", fixture.driver()]]), runs, state } as unknown as ExecutorOptions;
   const vms = new LocalVms(options, () => ({ grants: carelessGrants(1) }) as VmWorker);
   const launch = { kind: "launch", uuid, spec, generation: 1, leaseUntilMs: undefined, incoming: "none" } as const;
   const launched = vms.perform(launch);

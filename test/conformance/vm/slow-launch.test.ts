@@ -27,7 +27,7 @@ test.each(["waits for its network", "is with the driver"])("a renewal reaches a 
     drivers: new Map([["process", fixture.driver()]]),
     runs,
     networks,
-    machine: () => stateFromRows([]),
+    state: () => stateFromRows([]),
   };
   const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined as never);
   const spec = stage === "is with the driver" ? vm.spec : ({ ...vm.spec, nics: [{ network: "lan" }] } as never);

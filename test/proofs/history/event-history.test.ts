@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { decodeSegment } from "../../../src/monitoring/event-log/segment-format.ts";
 import { eventFloor, eventLimit } from "../../../src/core/state-machine/state/events.ts";
 import { applyRecovery } from "../../../src/core/state-machine/state/group-events.ts";
-import { MachineLog } from "../../unit/core/state-machine/machine-log.ts";
+import { StateLog } from "../../unit/core/state-machine/machine-log.ts";
 import { keepAll, RecordedLog } from "../../unit/monitoring/event-log/recorded-log.ts";
 
 async function filled(count = 6_500): Promise<RecordedLog> {
@@ -182,7 +182,7 @@ test("a recovery is a gap between two epochs, also after the state has deleted i
 
 test("a file with entries that the recovery has lost is set aside", async () => {
   const before = await filled(1_500);
-  const one = new RecordedLog(MachineLog.restarted(before.log));
+  const one = new RecordedLog(StateLog.restarted(before.log));
   before.fill(1_000);
   await before.eventLog.save(keepAll);
   cpSync(before.path, one.path, { recursive: true });

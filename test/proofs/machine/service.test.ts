@@ -5,7 +5,7 @@ import { pendingMigrations } from "../../../src/core/state-machine/decisions/mig
 import { getVm, listVms } from "../../../src/core/state-machine/state/query.ts";
 import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
 import { serviceState, type ServiceState } from "../../../src/core/state-machine/model/vms/service-state.ts";
-import { create, MachineLog, name, report, worker } from "../../unit/core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../unit/core/state-machine/machine-log.ts";
 
 type Kinds = readonly VmCommand["kind"][];
 
@@ -28,8 +28,8 @@ const serviceSteps: Readonly<Record<ServiceState, Readonly<Partial<Record<Servic
 const run = { argv: ["sleep", "60"] };
 const service = (options: Partial<VmSpec> = {}): Command => create("service/web", { run, cpus: 0, ...options });
 
-function started(): MachineLog {
-  const log = MachineLog.started();
+function started(): StateLog {
+  const log = StateLog.started();
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node));
   return log;
 }
@@ -45,7 +45,7 @@ test("a service and a VM may have the same name, and refusals name the kind", ()
   );
   log.accept({ kind: "vm-stop", name: name("service/web"), force: false });
   expect(getVm(log.state, "web")?.desired).toBe("running");
-  expect(getVm(MachineLog.restarted(log).state, "service/web")).toEqual(getVm(log.state, "service/web"));
+  expect(getVm(StateLog.restarted(log).state, "service/web")).toEqual(getVm(log.state, "service/web"));
 });
 
 test.each<[string, Partial<VmSpec> & { readonly as?: string }]>([
@@ -138,7 +138,7 @@ test("a service changes its state exactly as the table of transitions allows", a
  * returns.
  */
 function commandOf(
-  log: MachineLog,
+  log: StateLog,
   kind: Command["kind"],
   observed: Extract<Command, { kind: "vm-report" }>["observed"],
 ): Command {

@@ -38,7 +38,7 @@ const goesOnMs = 8_000;
 /** Returns what the request does to a guest without a reason, or undefined. */
 function unaskedChange(node: SimulatedNode, request: MachineRequest, launched: Set<string>): string | undefined {
   if (!("uuid" in request) || node.groupMember === null) return undefined;
-  const record = getVmByUuid(node.groupMember.machine, request.uuid);
+  const record = getVmByUuid(node.groupMember.state, request.uuid);
   const vm = record?.owner === node.id ? record : undefined;
   const process = node.host.alive().find(({ uuid }) => uuid === request.uuid);
   if (request.kind === "launch" && request.incoming === "none") {
@@ -59,8 +59,7 @@ function unaskedChange(node: SimulatedNode, request: MachineRequest, launched: S
 /** Whether the guest is up, wanted and covered by a lease, and nothing is wrong with it. */
 function mustGoOn(node: SimulatedNode, vm: VmRecord, process: Process): boolean {
   const isWanted = vm.desired === vm.observed && vm.observedGeneration === vm.generation && vm.migration === undefined;
-  const hasLease =
-    (process.untilMs ?? Infinity) > node.clock.localMs() && !isExpired(node.groupMember!.machine, node.id);
+  const hasLease = (process.untilMs ?? Infinity) > node.clock.localMs() && !isExpired(node.groupMember!.state, node.id);
   const hasTrouble = node.host.trouble.probe !== undefined || node.host.volumes.fileOf(vm.uuid)?.fault !== undefined;
   const isUp = process.ready && !process.isSuspended && !isFrozen(process) && vm.desired !== "stopped";
   return isWanted && isUp && hasLease && !hasTrouble && !isTask(vm) && !isTestGuest(vm);

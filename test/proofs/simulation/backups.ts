@@ -1,7 +1,7 @@
 /** Runs of a schedule of backups in quick succession, while its VMs move and their workers fail. */
 
 import type { Name } from "../../../src/core/state-machine/model/records.ts";
-import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../src/core/state-machine/state/state.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import { recordProblem, type World } from "../../../src/sim/world/world.ts";
@@ -25,28 +25,28 @@ const settings = {
 /** Never more than two backups are written at a time, and no two by the same worker. */
 function* watchSlots({ world }: SimulationParts, taken: Set<number>): Steps {
   for (let before = new Map<string, number>(); ; yield 20) {
-    const machine = leaderOf(world)?.groupMember?.machine;
-    if (machine === undefined) continue;
-    const slots = new Map(machine.backups.keys().flatMap((key) => slotOf(machine, key)));
+    const state = leaderOf(world)?.groupMember?.state;
+    if (state === undefined) continue;
+    const slots = new Map(state.backups.keys().flatMap((key) => slotOf(state, key)));
     if (slots.size > 2) recordProblem(world, `${slots.size} backups have a turn`);
-    const workers = new Set([...slots.keys()].map((key) => machine.backups.peek(key)!.turn!.node));
+    const workers = new Set([...slots.keys()].map((key) => state.backups.peek(key)!.turn!.node));
     if (workers.size < slots.size) recordProblem(world, "a worker has two turns of one schedule");
     for (const [key, slot] of before)
-      if (slots.get(key) !== slot && machine.backups.peek(key)?.good?.file.startsWith(`${slot}.`) !== true)
+      if (slots.get(key) !== slot && state.backups.peek(key)?.good?.file.startsWith(`${slot}.`) !== true)
         taken.add(slot);
     before = slots;
   }
 }
 
-function slotOf({ backups }: MachineState, key: string): readonly [string, number][] {
+function slotOf({ backups }: ReplicatedState, key: string): readonly [string, number][] {
   const slot = backups.peek(key)?.turn;
   return slot === undefined ? [] : [[key, slot.index]];
 }
 
 /** The last run must have a whole backup of each VM, and leave the two latest with their chains, and no more. */
-function checkEnd(world: World, machine: MachineState): void {
-  for (const key of machine.backups.keys()) {
-    const { state, good } = machine.backups.peek(key)!;
+function checkEnd(world: World, replicated: ReplicatedState): void {
+  for (const key of replicated.backups.keys()) {
+    const { state, good } = replicated.backups.peek(key)!;
     const whole = world.backups!.list(key).filter((file) => world.backups!.chainLength(key, file.name) > 0);
     if (state !== "done" || !whole.some((file) => file.name === good?.file))
       recordProblem(world, `${key} is ${state} without a whole backup`);
@@ -75,10 +75,10 @@ export function runWithBackups(seed: number) {
     }
     yield 8_000;
     operator.give({ kind: "backup-run", name });
-    const isDone = ({ backups }: MachineState): boolean =>
+    const isDone = ({ backups }: ReplicatedState): boolean =>
       backups.keys().every((key) => backups.peek(key)?.state === "done");
-    for (let ms = 0; ms < 1_000 || (ms < 30_000 && !isDone(operator.machine!)); ms += 200) yield 200;
-    checkEnd(world, operator.machine!);
+    for (let ms = 0; ms < 1_000 || (ms < 30_000 && !isDone(operator.state!)); ms += 200) yield 200;
+    checkEnd(world, operator.state!);
     Object.assign(facts, world.backups!.stats, { isOver: true });
   }
   const script = (parts: SimulationParts): void => {

@@ -4,7 +4,7 @@ import { UserError } from "../../../src/base/errors.ts";
 import type { Name, VmSpec } from "../../../src/core/state-machine/model/records.ts";
 import type { CephVolumeRecord } from "../../../src/core/state-machine/model/disks/ceph-volume-record.ts";
 import { cephVolumeOf } from "../../../src/core/state-machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../src/core/state-machine/state/state.ts";
 import { claimNote } from "../../../src/core/loops/ceph/pool-notes.ts";
 import type { Grant } from "../../../src/core/loops/job-grants.ts";
 import { run, type Task, wait } from "../../../src/core/loops/task.ts";
@@ -38,8 +38,8 @@ export class CephOperator extends BondOperator {
     this.parts = parts;
   }
 
-  get machine(): MachineState | undefined {
-    return leaderOf(this.world)?.groupMember?.machine;
+  get state(): ReplicatedState | undefined {
+    return leaderOf(this.world)?.groupMember?.state;
   }
 
   get owner(): SimulatedNode | undefined {
@@ -47,7 +47,7 @@ export class CephOperator extends BondOperator {
   }
 
   get row(): CephVolumeRecord | undefined {
-    return this.machine && cephVolumeOf(this.machine, this.vm(name));
+    return this.state && cephVolumeOf(this.state, this.vm(name));
   }
 
   get image(): Image | undefined {

@@ -137,8 +137,8 @@ function* requireProgress(operator: CephOperator): Steps {
 /** The image of a deleted VM leaves Ceph and the state. */
 function* requireDeletion(operator: CephOperator, image: string): Steps {
   const { world } = operator;
-  const row = () => operator.machine?.cephVolumes.get(image);
-  const isGone = (): boolean => operator.machine !== undefined && row() === undefined && !world.ceph.images.has(image);
+  const row = () => operator.state?.cephVolumes.get(image);
+  const isGone = (): boolean => operator.state !== undefined && row() === undefined && !world.ceph.images.has(image);
   for (let tries = 0; tries < mostTries; tries++) {
     operator.give({ kind: "vm-delete", name });
     if (yield* operator.until(isGone, 10_000)) return;

@@ -31,7 +31,7 @@ export function* cephWriters(it: Stage): Steps {
   yield* operator.stop();
   yield* finish(it, operator.replace(operator.owner!, "a snapshot"));
   operator.give({ kind: "vm-delete", name });
-  yield* it.until(() => operator.machine?.cephVolumes.size === 0);
+  yield* it.until(() => operator.state?.cephVolumes.size === 0);
 }
 
 /** The disk moves into Ceph. The cluster is recovered without the owner, and the disk moves back to a local pool. */
@@ -54,5 +54,5 @@ export function* cephRecovery(it: Stage): Steps {
   yield* operator.stop();
   yield* operator.setStorage("default" as Name);
   yield* finish(it, operator.leaveCeph(it.leader));
-  yield* it.until(() => operator.machine?.cephVolumes.size === 0);
+  yield* it.until(() => operator.state?.cephVolumes.size === 0);
 }

@@ -52,9 +52,9 @@ test.each([10 * day, -10 * day])(
         at(10_000 + ttlMs + 500, () => ask(world, 4, useToken("early")));
         at(18_000, () => {
           const leader = leaderOf(world);
-          const machine = leader?.groupMember?.machine;
-          if (leader === null || leader === undefined || machine === undefined) return;
-          const created = eventsAfter(machine, 0, Infinity).events.filter(({ kind }) => kind === "token");
+          const state = leader?.groupMember?.state;
+          if (leader === null || leader === undefined || state === undefined) return;
+          const created = eventsAfter(state, 0, Infinity).events.filter(({ kind }) => kind === "token");
           // The first event has a time from the wrong clock.
           dates.push(...created.map(({ timeMs }) => Math.round((leader.clock.wallMs() - timeMs) / day)));
         });

@@ -3,7 +3,7 @@
 import { validateCommand } from "../../../src/core/state-machine/apply.ts";
 import type { Command, Reply } from "../../../src/core/state-machine/model/commands.ts";
 import type { VmRecord, VmSpec } from "../../../src/core/state-machine/model/records.ts";
-import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../src/core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts, type SimulationResult } from "../../../src/sim/simulate.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
@@ -18,7 +18,7 @@ export interface Cast {
   readonly owner: SimulatedNode;
   readonly target: SimulatedNode;
   readonly spec: VmSpec;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   /** Submits a command that must be accepted. */
   readonly give: (command: Command) => Play;
   readonly until: (holds: (vm: VmRecord) => boolean, vm?: string) => Play;
@@ -66,7 +66,7 @@ export function playCell(cell: Cell): Played {
 function* play({ world }: SimulationParts, { state, spec, variant }: Cell): Play<readonly string[]> {
   const leader = leaderOf(world)!;
   const [owner, target] = [...world.nodes.values()].filter((node) => node !== leader) as [SimulatedNode, SimulatedNode];
-  const machine = (): MachineState => leader.groupMember!.machine;
+  const replicated = (): ReplicatedState => leader.groupMember!.state;
   let sequence = 0;
   function* submit(command: Command): Play<Reply> {
     const replies: Reply[] = [];
@@ -80,7 +80,7 @@ function* play({ world }: SimulationParts, { state, spec, variant }: Cell): Play
     if (!reply.ok) throw new Error(`${command.kind} was refused: ${reply.message}`);
   }
   function* until(holds: (vm: VmRecord) => boolean, vm: string = name): Play {
-    while (!machine().vms.has(vm) || !holds(machine().vms.get(vm)!)) yield;
+    while (!replicated().vms.has(vm) || !holds(replicated().vms.get(vm)!)) yield;
   }
   function* pass(ms: number): Play {
     for (let at = 0; at < ms; at++) yield;
@@ -91,21 +91,21 @@ function* play({ world }: SimulationParts, { state, spec, variant }: Cell): Play
     yield* pass(5);
     node.start();
   }
-  const cast: Cast = { leader, owner, target, spec, machine, give, until };
+  const cast: Cast = { leader, owner, target, spec, state: replicated, give, until };
 
-  while (machine().leases.size < 3) yield;
+  while (replicated().leases.size < 3) yield;
   for (const command of images(cast)) yield* give(command);
   yield* state.reach(cast);
   yield* until((vm) => state.holds(vm, cast));
   if (state.isFleeting !== true) {
     yield* restart(owner);
     yield* pass(300);
-    if (!state.holds(machine().vms.get(name)!, cast)) throw new Error("the state has not outlasted the restart");
+    if (!state.holds(replicated().vms.get(name)!, cast)) throw new Error("the state has not outlasted the restart");
   }
 
   const variants = variantsOf(cast);
   const isAccepted = (one: Command | "assert-off"): boolean =>
-    one === "assert-off" ? owner.host.alive().length === 0 : validateCommand(machine(), one, 0) === undefined;
+    one === "assert-off" ? owner.host.alive().length === 0 : validateCommand(replicated(), one, 0) === undefined;
   // Operators assert only what is true.
   if (owner.host.alive().length > 0) variants.delete("lease-off");
   const accepted = [...variants].filter(([, one]) => isAccepted(one)).map(([title]) => title);

@@ -41,7 +41,7 @@ test("every command of the table was accepted in some state", () => {
   const all = variantsOf({
     owner: node,
     target: node,
-    machine: () => ({ leases: { get: () => ({}) } }),
+    state: () => ({ leases: { get: () => ({}) } }),
   } as unknown as Cast).keys();
   expect([...all].filter((variant) => !given.has(variant))).toEqual(["vm-create of the same name"]);
 });

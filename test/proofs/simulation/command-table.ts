@@ -126,8 +126,8 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   }),
   "worker-leave": ({ target }) => ({ "": { kind: "worker-leave", nodes: [target.id] } }),
   "lease-expire": () => ({ asserted: "assert-off" }),
-  "lease-off": ({ owner: { id: node }, machine }) => ({
-    "": { kind: "lease-off", node, epoch: machine().leases.get(node)!.epoch, asserted: "ada: powered off" },
+  "lease-off": ({ owner: { id: node }, state }) => ({
+    "": { kind: "lease-off", node, epoch: state().leases.get(node)!.epoch, asserted: "ada: powered off" },
   }),
   "image-add": ({ owner }) => ({
     "new version": {
@@ -352,19 +352,19 @@ export const states: Readonly<Record<string, VmState>> = {
   "running on a worker without a lease": {
     kinds: [withDisk],
     reach: running(({ owner }) => owner.crash("kept")),
-    holds: (vm, { machine }) => isExpired(machine(), vm.owner),
+    holds: (vm, { state }) => isExpired(state(), vm.owner),
     isFleeting: true,
   },
   "said to be off": {
     kinds: [withDisk],
     *reach(cast) {
-      const { owner, machine } = cast;
+      const { owner, state } = cast;
       yield* running(() => owner.crash("torn"))(cast);
-      yield* cast.until(() => isExpired(machine(), owner.id));
+      yield* cast.until(() => isExpired(state(), owner.id));
       yield* cast.give({
         kind: "lease-off",
         node: owner.id,
-        epoch: machine().leases.get(owner.id)!.epoch,
+        epoch: state().leases.get(owner.id)!.epoch,
         asserted: "ada",
       });
     },
@@ -374,7 +374,7 @@ export const states: Readonly<Record<string, VmState>> = {
   expired: {
     kinds: [diskless, withDisk, withIso, bound],
     reach: running((cast) => (cast.owner.crash("torn"), fullWorkers(cast))),
-    holds: (vm, { machine }) => isExpired(machine(), vm.owner),
+    holds: (vm, { state }) => isExpired(state(), vm.owner),
     isFleeting: true,
   },
 };

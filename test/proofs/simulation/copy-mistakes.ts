@@ -37,7 +37,7 @@ export const copyMistakes: Record<string, Mistake & { readonly rejectedAt?: stri
     rejectedAt: "UnlinkCopy",
     vmEffects: ({ id, groupMember }, effects) =>
       effects.map((it) =>
-        exclusionIn(it) && !isForStart(it) && !copyInSync(groupMember!.machine, { uuid }) ? withoutCommand(it, id) : it,
+        exclusionIn(it) && !isForStart(it) && !copyInSync(groupMember!.state, { uuid }) ? withoutCommand(it, id) : it,
       ),
   },
   "a late report counts": {

@@ -87,7 +87,7 @@ export async function expectExactRoom(runSeed: number): Promise<void> {
     what,
   ).toBe(true);
   for (const { groupMember, id } of world!.nodes.values()) {
-    const vms = listVms(groupMember!.machine);
+    const vms = listVms(groupMember!.state);
     expect(vms, what).toHaveLength(accepted);
     // A crash may cut the power. VMs that ended with it leave room for others.
     const present = vms.filter(({ observed }) => observed !== "failed");

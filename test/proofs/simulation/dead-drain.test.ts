@@ -51,7 +51,7 @@ function run(seed: number, gone: (parts: SimulationParts) => void, backMs: numbe
       world.scheduler.after(goneMs, () => gone(parts));
       world.scheduler.after(assertedMs, () => (seen.accepted = assertOff()));
       world.scheduler.after(lookedMs, () => {
-        const owner = byName("n1").groupMember?.machine.vms.get("lonely")?.owner;
+        const owner = byName("n1").groupMember?.state.vms.get("lonely")?.owner;
         seen.owner = ["n1", "n2", "n3"].find((name) => byName(name).id === owner) ?? "nobody";
       });
       world.scheduler.after(backMs, () => (world.network.heal(), byName("n3").start()));

@@ -44,7 +44,7 @@ function returningWorkers(order: readonly ["n4" | "n5", "n4" | "n5"]) {
   let parts!: SimulationParts;
   let waits: string | null = null;
   let advice = "";
-  const vm = () => present(getVm(present(parts.byName("n1").groupMember, "n1 runs").machine, "db"), "the VM is there");
+  const vm = () => present(getVm(present(parts.byName("n1").groupMember, "n1 runs").state, "db"), "the VM is there");
   const script = (these: SimulationParts): void => {
     parts = these;
     const { world, operator, byName } = these;
@@ -56,9 +56,9 @@ function returningWorkers(order: readonly ["n4" | "n5", "n4" | "n5"]) {
     at(8_000, () => order.forEach((node) => byName(node).crash("torn")));
     at(16_000, () => byName(order[0]).start());
     at(22_000, () => {
-      const { machine } = present(byName("n1").groupMember, "n1 runs");
-      waits = volumeWait(machine, vm());
-      advice = textOf(volumeAdvice(machine, vm()));
+      const { state } = present(byName("n1").groupMember, "n1 runs");
+      waits = volumeWait(state, vm());
+      advice = textOf(volumeAdvice(state, vm()));
     });
     at(23_000, () => byName(order[1]).start());
   };
@@ -113,7 +113,7 @@ function interruptedLiveMigration(victim: "n4" | "n5", afterMs: number): string 
   };
   const { problems } = simulate({ ...options, nodes: 5, seed: 1, seconds: 25, clients: 0, faults: [], script });
   expect(problems).toEqual([]);
-  const vm = present(getVm(present(parts.byName("n1").groupMember, "n1 runs").machine, "db"), "the VM is there");
+  const vm = present(getVm(present(parts.byName("n1").groupMember, "n1 runs").state, "db"), "the VM is there");
   expect(vm).toMatchObject({ observed: "running", disk: "made" });
   expect(vm.migration).toBeUndefined();
   return parts.world.nodes.get(vm.owner)?.member.name;

@@ -37,10 +37,10 @@ function* populate(ops: CopyOperator, chance: Chance): Steps {
     yield 50;
   }
   const isSettled = (): boolean =>
-    listVms(ops.machine!).every(
+    listVms(ops.state!).every(
       (vm) =>
         vm.desired !== "running" ||
-        (vm.observed === "running" && (vm.spec.replicas !== 2 || copyInSync(ops.machine!, vm) !== undefined)),
+        (vm.observed === "running" && (vm.spec.replicas !== 2 || copyInSync(ops.state!, vm) !== undefined)),
     );
   while (!isSettled()) yield 100;
 }
@@ -62,7 +62,7 @@ function compare(seed: number): readonly FailoverOutcome[] {
     function* story(): Steps {
       yield* populate(ops, chance);
       const lost = chance.pick([...ops.world.nodes.values()]);
-      plan = finish(planFailover(ops.machine!, lost.id)).result;
+      plan = finish(planFailover(ops.state!, lost.id)).result;
       lost.crash("lost");
       lost.host.losePower();
       yield 2 * awayMs;

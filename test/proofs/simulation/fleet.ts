@@ -93,9 +93,9 @@ export class Fleet {
 
   allRunWithin(ms: number): Steps {
     return this.#until("all VMs run", ms, () => {
-      const machine = leaderOf(this.world)?.groupMember?.machine;
-      if (machine === undefined || this.guests.length !== this.#vms) return false;
-      return listVms(machine).every(({ observed }) => observed === "running");
+      const state = leaderOf(this.world)?.groupMember?.state;
+      if (state === undefined || this.guests.length !== this.#vms) return false;
+      return listVms(state).every(({ observed }) => observed === "running");
     });
   }
 

@@ -59,7 +59,7 @@ test("after an outage of two minutes, a guest continues, and its replica is in s
     const { records } = owner.host.volumes.fileOf(uuid)!;
     yield* outage(ops, 120_000);
     yield 8_000;
-    expect(copyInSync(owner.groupMember!.machine, { uuid })).toBeDefined();
+    expect(copyInSync(owner.groupMember!.state, { uuid })).toBeDefined();
     // A record takes 10 ms, so the guest has written after the outage, and not during it.
     owner.host.volumes.advance(uuid);
     expect(owner.host.volumes.fileOf(uuid)!.records - records).toSatisfy((more: number) => more > 100 && more < 1_200);

@@ -13,7 +13,7 @@ import { Scheduler } from "../../../src/sim/world/scheduler.ts";
 import type { Result } from "../../../src/core/worker/vms/event.ts";
 import { type JobTable, type WantedKind, wantedKinds } from "../../../src/core/worker/vms/job-table.ts";
 import { step } from "../../../src/core/worker/vms/step.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../unit/core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../unit/core/state-machine/machine-log.ts";
 
 export const operations = [...wantedKinds, "kill", "lease-end", "crash"] as const;
 type Operation = (typeof operations)[number];
@@ -84,7 +84,7 @@ class PairPlay {
   readonly #pair: Pair;
   readonly #table: JobTable | undefined;
   readonly #scheduler = new Scheduler();
-  readonly #log = MachineLog.started(newestLevel);
+  readonly #log = StateLog.started(newestLevel);
   readonly #problems: string[] = [];
   /** The operations of clients that have no outcome yet. */
   readonly #open = new Set<{ readonly kind: WantedKind }>();
@@ -159,7 +159,7 @@ class PairPlay {
     const ports = {
       worker: { self: "n1", drivers: new Set(["qemu"]), ...limits, jobTable: this.#table },
       vms: { perform: this.#perform, settled: ignore, release: ignore, answerMemory: ignore, stop: ignore },
-      machine: () => this.#log.state,
+      state: () => this.#log.state,
       requests: {
         appliedIndex: Infinity,
         linearize: () => this.#pending(stepMs, ignore),

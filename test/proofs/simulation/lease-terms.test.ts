@@ -75,7 +75,7 @@ test("a VM runs on while its lease becomes longer and shorter, and then fails ov
       [6_000, 4_000],
     ] as const) {
       ops.give({ kind: "failover-set", afterMs });
-      while (leaderOf(world)?.groupMember?.machine.leases.get(owner.id)?.leaseMs !== leaseMs) yield 50;
+      while (leaderOf(world)?.groupMember?.state.leases.get(owner.id)?.leaseMs !== leaseMs) yield 50;
       yield 2_000;
     }
     expect(ops.vm(name)).toMatchObject({ generation, observed: "running" });

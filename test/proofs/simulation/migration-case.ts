@@ -164,16 +164,16 @@ function outcomeOf({ parts: { world }, source, target, record }: Stage): string 
 
 function leftBehind({ parts: { world } }: Stage): readonly string[] {
   return [...world.nodes.values()].flatMap((node) => {
-    const machine = node.groupMember?.machine;
-    if (machine === undefined) return [`${node.member.name} is ${node.state}`];
+    const state = node.groupMember?.state;
+    if (state === undefined) return [`${node.member.name} is ${node.state}`];
     const left: string[] = [];
-    if (machine.migrating.size > 0 || getVm(machine, vmName)?.migration !== undefined)
+    if (state.migrating.size > 0 || getVm(state, vmName)?.migration !== undefined)
       left.push(`a move in the rows of ${node.member.name}`);
-    for (const worker of machine.workers.keys()) {
-      const own = listVms(machine, worker);
+    for (const worker of state.workers.keys()) {
+      const own = listVms(state, worker);
       // In a final state, only running VMs may occupy resources.
       const running = own.filter(({ desired, observed }) => desired === "running" && observed === "running");
-      const { vms, memoryMib, cpus } = machine.usage.get(worker) ?? noUsage;
+      const { vms, memoryMib, cpus } = state.usage.get(worker) ?? noUsage;
       const asked = running.reduce((sum, { spec: { memoryMib: one } }) => sum + one, 0);
       if (vms !== own.length || memoryMib !== asked || cpus !== running.length)
         left.push(`room of ${worker} at ${node.member.name}: ${memoryMib} MiB for ${asked}`);

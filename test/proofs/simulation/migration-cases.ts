@@ -259,6 +259,6 @@ export const faults: Readonly<Record<string, (stage: Stage, phase: Phase) => voi
 
 /** Returns the record of the VM according to the leader. */
 export function recordOf(parts: SimulationParts): VmRecord | undefined {
-  const machine = leaderOf(parts.world)?.groupMember?.machine;
-  return machine === undefined ? undefined : getVm(machine, vmName);
+  const state = leaderOf(parts.world)?.groupMember?.state;
+  return state === undefined ? undefined : getVm(state, vmName);
 }

@@ -101,7 +101,7 @@ export class OutageWatch {
 
   #check(leader: SimulatedNode): void {
     const { nowMs } = this.#world.scheduler;
-    const { leases, workers } = leader.groupMember!.machine;
+    const { leases, workers } = leader.groupMember!.state;
     const held = workers.keys().flatMap((node) => (leases.get(node)?.held === true ? leases.get(node)! : []));
     const isOverdue = (lease: LeaseRecord, marginMs: number): boolean =>
       nowMs - this.#silenceOf(lease).sinceMs >= usualLeaseMs(lease) * overdueShare + marginMs;

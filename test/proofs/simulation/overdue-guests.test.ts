@@ -122,7 +122,7 @@ describe("a process that hangs in the kernel", () => {
     yield awayMs;
     repair();
     yield 2_000;
-    expect(owner.groupMember!.machine.vms.get(vm.name)).toMatchObject({ observed: "running", generation: 2 });
+    expect(owner.groupMember!.state.vms.get(vm.name)).toMatchObject({ observed: "running", generation: 2 });
     yield* meanwhile();
     owner.host.hangsInKernel = false;
   }

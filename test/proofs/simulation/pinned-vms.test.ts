@@ -47,7 +47,7 @@ function play(diskMib: number, steps: (stage: Stage) => Steps): SimulationResult
 }
 
 const eventsOf = ({ world }: Stage) =>
-  eventsAfter(leaderOf(world)!.groupMember!.machine, 0, 1_000).events.map(({ what, text }) => `${what}: ${text}`);
+  eventsAfter(leaderOf(world)!.groupMember!.state, 0, 1_000).events.map(({ what, text }) => `${what}: ${text}`);
 const runners = ({ world }: Stage) => [...world.nodes.values()].filter(({ host }) => host.running().length > 0);
 
 const outages: Record<string, (stage: Stage) => () => void> = {
@@ -246,7 +246,7 @@ test.each(["its daemon is dead", "its worker is cut off"])(
       world.written.delete(uuid);
       expect(runners(stage)).toEqual([ops.ownerOf(name)]);
       expect(owner.host.volumes.has(uuid)).toBe(true);
-      expect(listCopies(owner.groupMember!.machine)).toMatchObject([{ node: owner.id, isOnly: true }]);
+      expect(listCopies(owner.groupMember!.state)).toMatchObject([{ node: owner.id, isOnly: true }]);
       expect(eventsOf(stage).filter((text) => text.startsWith("ended-twice"))).toEqual([
         `ended-twice: ${owner.member.name} still ran db and has ended it; its machine was not off, as said by ada: powered off`,
       ]);
@@ -268,7 +268,7 @@ test("a worker is removed only after its pinned VM has left", async () => {
     function* isRemoved(): Steps<boolean> {
       ops.give({ kind: "worker-remove", node: owner.id });
       yield 500;
-      return !leaderOf(world)!.groupMember!.machine.workers.has(owner.id);
+      return !leaderOf(world)!.groupMember!.state.workers.has(owner.id);
     }
     expect(yield* isRemoved()).toBe(false);
     owner.crash("torn");
@@ -364,7 +364,7 @@ test.each(Object.keys(recoveries))("`%s` drops an assertion, because the machine
     yield awayMs;
     ops.assertOff(owner);
     yield 500;
-    expect(member.groupMember!.machine.leases.get(owner.id)?.off).toBeDefined();
+    expect(member.groupMember!.state.leases.get(owner.id)?.off).toBeDefined();
     const beginEpoch = recoveries[recovery]!(stage, member);
     owner.start();
     yield 4_000;

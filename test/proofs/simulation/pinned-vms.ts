@@ -28,7 +28,7 @@ export class BondOperator {
   }
 
   vm(name: string): VmRecord | undefined {
-    return leaderOf(this.#parts.world)?.groupMember?.machine.vms.get(name);
+    return leaderOf(this.#parts.world)?.groupMember?.state.vms.get(name);
   }
 
   ownerOf(name: string): SimulatedNode | undefined {
@@ -53,7 +53,7 @@ export class BondOperator {
   }
 
   assertOff({ id: node }: SimulatedNode): void {
-    const epoch = leaderOf(this.#parts.world)?.groupMember?.machine.leases.get(node)?.epoch ?? 1;
+    const epoch = leaderOf(this.#parts.world)?.groupMember?.state.leases.get(node)?.epoch ?? 1;
     this.give({ kind: "lease-off", node, epoch, asserted: "ada: powered off" });
   }
 

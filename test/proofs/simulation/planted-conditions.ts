@@ -175,7 +175,7 @@ function newestCommands(parts: SimulationParts): void {
 function goBackOnceRaised({ world }: SimulationParts): void {
   const isRaised = (): boolean =>
     [...world.nodes.values()].some(
-      ({ groupMember }) => groupMember !== null && levelOf(groupMember.machine) > workingLevel,
+      ({ groupMember }) => groupMember !== null && levelOf(groupMember.state) > workingLevel,
     );
   const check = (): void => {
     if (isRaised()) world.upgrade?.goBack();

@@ -10,10 +10,10 @@ const epoch = 2;
 
 /** Returns what `cluster restore` reads from a backup of the present state of this node. */
 export function backupOf(node: SimulatedNode): StoredGroup {
-  const { machine } = node.groupMember!;
+  const { state } = node.groupMember!;
   const applied = node.groupMember!.appliedState();
   const { index, term } = applied;
-  const rows = [...rowsOf(machine)].flatMap(({ table, key, value }) => (value === null ? [] : [{ table, key, value }]));
+  const rows = [...rowsOf(state)].flatMap(({ table, key, value }) => (value === null ? [] : [{ table, key, value }]));
   const hardState = { currentTerm: term, votedFor: null };
   return { group, hardState, applied, logStart: { index, term }, entries: [], rows };
 }

@@ -13,7 +13,7 @@ import { expectValidResult, verifyResult } from "./valid-result.ts";
 
 const admin = (ops: CopyOperator, { id: node }: SimulatedNode, to: "draining" | "active"): void =>
   ops.give({ kind: "worker-admin", node, admin: to });
-const inSyncOn = (ops: CopyOperator): string | undefined => ops.machine && copyInSync(ops.machine, { uuid })?.node;
+const inSyncOn = (ops: CopyOperator): string | undefined => ops.state && copyInSync(ops.state, { uuid })?.node;
 const isHeld = (owner: SimulatedNode): boolean => owner.host.volumes.fileOf(uuid)?.link?.isHeld === true;
 
 /** Drains the worker of the replica, and returns the three workers when the successor is placed. */
@@ -21,14 +21,14 @@ function* beginDrain(ops: CopyOperator): Steps<Record<"owner" | "old" | "next", 
   const owner = ops.ownerOf(name)!;
   const old = ops.keeper!;
   admin(ops, old, "draining");
-  while (successorOf(ops.machine!, uuid) === undefined) yield 1;
-  return { owner, old, next: ops.world.nodes.get(successorOf(ops.machine!, uuid)!.node)! };
+  while (successorOf(ops.state!, uuid) === undefined) yield 1;
+  return { owner, old, next: ops.world.nodes.get(successorOf(ops.state!, uuid)!.node)! };
 }
 
 /** Fails if the VM is without a copy in sync before the drain ends. */
 function* endDrain(ops: CopyOperator, old: SimulatedNode): Steps {
-  while (ops.machine?.workers.get(old.id)?.admin !== "drained") {
-    if (ops.machine !== undefined) expect(inSyncOn(ops)).toBeDefined();
+  while (ops.state?.workers.get(old.id)?.admin !== "drained") {
+    if (ops.state !== undefined) expect(inSyncOn(ops)).toBeDefined();
     yield 2;
   }
   expect(inSyncOn(ops)).not.toBeOneOf([old.id, undefined]);
@@ -53,7 +53,7 @@ const meanwhile: Record<string, (ops: CopyOperator) => Steps> = {
     ops.give({ kind: "vm-start", name });
   },
   *"migrates live to the successor"(ops) {
-    ops.give({ kind: "vm-carry", name, disk: true, to: successorOf(ops.machine!, uuid)!.node });
+    ops.give({ kind: "vm-carry", name, disk: true, to: successorOf(ops.state!, uuid)!.node });
     yield 1;
   },
 };
@@ -63,10 +63,10 @@ test.each(Object.keys(meanwhile))("a VM that %s during the drain always has a co
     const { old } = yield* beginDrain(ops);
     yield* meanwhile[what]!(ops);
     yield* endDrain(ops, old);
-    const copy = copyInSync(ops.machine!, { uuid });
+    const copy = copyInSync(ops.state!, { uuid });
     ops.give({ kind: what === "is paused" ? "vm-resume" : "vm-start", name });
     yield 3_000;
-    expect([ops.vm(name)?.observed, copyInSync(ops.machine!, { uuid })]).toEqual(["running", copy]);
+    expect([ops.vm(name)?.observed, copyInSync(ops.state!, { uuid })]).toEqual(["running", copy]);
     // The former replica is filled again, and its stamp raises no alarm.
     admin(ops, old, "active");
     const second = ops.keeper!;
@@ -84,7 +84,7 @@ test.each(["its fill", "its last round"])("the drained worker has all if the own
     if (step === "its last round") while (!isHeld(owner)) yield 1;
     yield* lose(owner);
     expect(inSyncOn(ops)).toBe(old.id);
-    expect(drainObstacles(ops.machine!, old.id, 9).at(-1)?.reason).toMatch(/has its newest data here.*worker undrain/);
+    expect(drainObstacles(ops.state!, old.id, 9).at(-1)?.reason).toMatch(/has its newest data here.*worker undrain/);
     admin(ops, old, "active");
     yield awayMs;
     expect([ops.ownerOf(name), ops.vm(name)?.observed]).toEqual([old, "running"]);
@@ -96,11 +96,11 @@ test.each(["its fill", "its last round"])("the drained worker has all if the own
 test.each(["its fill", "its last round"])("a successor that dies during %s costs nothing", async (step) => {
   const result = play(function* (ops) {
     const { owner, old, next } = yield* beginDrain(ops);
-    const before = copyInSync(ops.machine!, { uuid });
+    const before = copyInSync(ops.state!, { uuid });
     if (step === "its last round") while (!isHeld(owner)) yield 1;
     yield* lose(next);
-    expect([copyInSync(ops.machine!, { uuid }), owner.host.pauseOf(uuid)?.isStopped]).toEqual([before, false]);
-    expect(drainObstacles(ops.machine!, old.id, 9)).toMatchObject([
+    expect([copyInSync(ops.state!, { uuid }), owner.host.pauseOf(uuid)?.isStopped]).toEqual([before, false]);
+    expect(drainObstacles(ops.state!, old.id, 9)).toMatchObject([
       { reason: expect.stringMatching(/on n., which has failed, and stays in sync here until then$/) },
     ]);
     next.start();
@@ -132,23 +132,23 @@ test("the successor becomes the replica at once if the drained worker dies", asy
 
 test("a drain of the successor's worker gives up the successor, and the replica stays in sync", async () => {
   const result = play(function* (ops) {
-    const before = copyInSync(ops.machine!, { uuid });
+    const before = copyInSync(ops.state!, { uuid });
     const { next } = yield* beginDrain(ops);
     admin(ops, next, "draining");
-    while (ops.machine!.workers.get(next.id)?.admin !== "drained") yield 20;
+    while (ops.state!.workers.get(next.id)?.admin !== "drained") yield 20;
     yield 1_000;
-    expect(listCopies(ops.machine!, uuid)).toEqual([before]);
+    expect(listCopies(ops.state!, uuid)).toEqual([before]);
   });
   await expectValidResult(result);
 });
 
 test("an undrain gives up the successor, and leaves the replica as it is", async () => {
   const result = play(function* (ops) {
-    const before = copyInSync(ops.machine!, { uuid });
+    const before = copyInSync(ops.state!, { uuid });
     const { old } = yield* beginDrain(ops);
     admin(ops, old, "active");
     yield 3_000;
-    expect(listCopies(ops.machine!, uuid)).toEqual([before]);
+    expect(listCopies(ops.state!, uuid)).toEqual([before]);
   });
   await expectValidResult(result);
 });

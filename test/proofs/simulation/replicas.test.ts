@@ -93,7 +93,7 @@ test.each(["its copy", "a third worker"])("a VM migrates live to %s, and its cop
     const memory = owner.host.processes.get(uuid)?.memory;
     ops.give({ kind: "vm-carry", name, disk: true, ...(to === "its copy" ? {} : { to: third.id }) });
     for (let ms = 0; ms < 6_000; ms += 2) {
-      expect(copyInSync(ops.machine!, { uuid })).toBeDefined();
+      expect(copyInSync(ops.state!, { uuid })).toBeDefined();
       yield 2;
     }
     expect([ops.ownerOf(name)?.id, ops.keeper?.id]).toEqual(
@@ -134,11 +134,11 @@ test.each(["runs", "is stopped"])("a drain ends when the copy of a VM that %s is
     const { id: node } = ops.keeper!;
     const reasons = new Set<string>();
     ops.give({ kind: "worker-admin", node, admin: "draining" });
-    while (ops.machine!.workers.get(node)?.admin !== "drained") {
-      for (const { reason } of drainObstacles(ops.machine!, node, 1)) reasons.add(reason);
+    while (ops.state!.workers.get(node)?.admin !== "drained") {
+      for (const { reason } of drainObstacles(ops.state!, node, 1)) reasons.add(reason);
       yield 2;
     }
-    expect(copyInSync(ops.machine!, { uuid })?.node).not.toBeOneOf([node, undefined]);
+    expect(copyInSync(ops.state!, { uuid })?.node).not.toBeOneOf([node, undefined]);
     expect([...reasons].at(-1)).toMatch(/the replica of VM db is not in sync on n. yet/);
   }
   await expectValidResult(play(steps));
@@ -148,19 +148,19 @@ test("a copy that has no other place does not hold up a drain", () => {
   play(function* (ops) {
     const { id: node } = ops.keeper!;
     ops.give({ kind: "worker-admin", node, admin: "draining" });
-    while (ops.machine!.workers.get(node)?.admin !== "drained") yield 20;
-    expect(copyInSync(ops.machine!, { uuid })?.node).toBe(node);
+    while (ops.state!.workers.get(node)?.admin !== "drained") yield 20;
+    expect(copyInSync(ops.state!, { uuid })?.node).toBe(node);
   }, 2);
 });
 
 test("a copy stays in sync through a stop and a start, and then takes over", async () => {
   const result = play(function* (ops) {
     const owner = ops.ownerOf(name)!;
-    const before = copyInSync(ops.machine!, { uuid })!;
+    const before = copyInSync(ops.state!, { uuid })!;
     yield* stop(ops);
     ops.give({ kind: "vm-start", name });
     yield 3_000;
-    expect([ops.vm(name)?.observed, copyInSync(ops.machine!, { uuid })]).toEqual(["running", before]);
+    expect([ops.vm(name)?.observed, copyInSync(ops.state!, { uuid })]).toEqual(["running", before]);
     owner.crash("lost");
     owner.host.losePower();
     yield awayMs;

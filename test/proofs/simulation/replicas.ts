@@ -3,7 +3,7 @@
 import type { Command } from "../../../src/core/state-machine/model/commands.ts";
 import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import { copyInSync, replicaOf } from "../../../src/core/state-machine/state/query.ts";
-import type { MachineState } from "../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../src/core/state-machine/state/state.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
@@ -26,12 +26,12 @@ export class CopyOperator extends BondOperator {
     this.#parts = parts;
   }
 
-  get machine(): MachineState | undefined {
-    return leaderOf(this.world)?.groupMember?.machine;
+  get state(): ReplicatedState | undefined {
+    return leaderOf(this.world)?.groupMember?.state;
   }
 
   get keeper(): SimulatedNode | undefined {
-    return this.world.nodes.get((this.machine && replicaOf(this.machine, uuid)?.node) ?? "");
+    return this.world.nodes.get((this.state && replicaOf(this.state, uuid)?.node) ?? "");
   }
 
   *createWithCopy(): Steps {
@@ -45,7 +45,7 @@ export class CopyOperator extends BondOperator {
   *untilInSync(withinMs = 15_000): Steps<boolean> {
     for (let ms = 0; ms < withinMs; ms += 50) {
       yield 50;
-      if (this.vm(name)?.observed === "running" && copyInSync(this.machine!, { uuid }) !== undefined) return true;
+      if (this.vm(name)?.observed === "running" && copyInSync(this.state!, { uuid }) !== undefined) return true;
     }
     return false;
   }
@@ -57,7 +57,7 @@ export class CopyOperator extends BondOperator {
       for (const { groupMember, host } of nodes.values()) {
         host.volumes.advance(uuid);
         if (groupMember !== null && groupMember.appliedIndex > newest.index)
-          newest = { index: groupMember.appliedIndex, node: copyInSync(groupMember.machine, { uuid })?.node ?? "" };
+          newest = { index: groupMember.appliedIndex, node: copyInSync(groupMember.state, { uuid })?.node ?? "" };
       }
       const keeper = nodes.get(newest.node);
       const [durable = -1, flushed = 0] = [keeper?.host.volumes.fileOf(uuid)?.durable, written.get(uuid)?.flushed];

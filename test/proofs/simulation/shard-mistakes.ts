@@ -157,7 +157,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   },
   "a founder does not wait until the parent has given the keys away": {
     file: "core/loops/shards/founder.ts",
-    right: "if (!hasGiven(machine, shard)) return null;",
+    right: "if (!hasGiven(state, shard)) return null;",
     wrong: "",
     caughtBy: ["OneHome"],
   },

@@ -14,13 +14,13 @@ test("runs are accepted in which VMs change while their workers wait", { timeout
 const mistakes: Readonly<Record<string, SourceMistake>> = {
   "a line has the name from before a wait": {
     file: "core/worker/vms/work.ts",
-    right: "getVmByUuid(worker.machine, uuid)?.spec.name ?? known",
+    right: "getVmByUuid(worker.state, uuid)?.spec.name ?? known",
     wrong: "known",
     caughtBy: ["VmEnded", "AdoptVm"],
   },
   "a line has the request from before a wait": {
     file: "core/worker/vms/vm-check.ts",
-    right: "isSuperseded(worker.machine, vm) || ",
+    right: "isSuperseded(worker.state, vm) || ",
     wrong: "",
     caughtBy: ["PauseVm"],
   },

@@ -14,7 +14,7 @@ function impatientOperator(parts: SimulationParts): void {
   const { world } = parts;
   const operator = new BondOperator(parts);
   const lots = world.chance.stream("impatient");
-  const present = () => getVmByUuid(leaderOf(world)!.groupMember!.machine, "uuid-of-db");
+  const present = () => getVmByUuid(leaderOf(world)!.groupMember!.state, "uuid-of-db");
   function* steps(): Steps {
     yield* operator.create("db", 64);
     for (let names = 0, endMs = world.scheduler.nowMs + (seconds - 6) * 1_000; world.scheduler.nowMs < endMs;) {

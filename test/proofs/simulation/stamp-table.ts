@@ -227,7 +227,7 @@ function* steps(parts: SimulationParts, ops: CopyOperator, cell: Cell): Steps<Ou
   const kept = [...nodes.values()].flatMap(({ host }) => host.volumes.kept);
   const versions = [...kept, ...[...nodes.values()].flatMap((one) => fileOn(one) ?? [])];
   const [own, second] = [fileOn(ops.ownerOf(name)), fileOn(ops.keeper)];
-  const isRepaired = copyInSync(ops.machine!, { uuid }) !== undefined;
+  const isRepaired = copyInSync(ops.state!, { uuid }) !== undefined;
   return {
     hasNewest: versions.some(({ records, origin }) => origin === undefined && records >= flushed),
     isEqual: !isRepaired || (own?.records === second?.records && own?.origin === second?.origin),
@@ -236,7 +236,7 @@ function* steps(parts: SimulationParts, ops: CopyOperator, cell: Cell): Steps<Ou
     hasRunOnChanged: versions.some(({ origin, records }) => origin === "other" && records > freshRecords),
     damages: ops.vm(name)?.damages?.map(({ kind, detail }) => ({ kind, detail })) ?? [],
     hasRetired,
-    hasFailed: !isAlive(ops.machine!, node.id),
+    hasFailed: !isAlive(ops.state!, node.id),
     snapshots: kept.length,
   };
 }

@@ -38,8 +38,8 @@ class Narrator extends BondOperator {
     this.other = followers[1]!;
   }
 
-  get machine() {
-    return this.leader.groupMember!.machine;
+  get state() {
+    return this.leader.groupMember!.state;
   }
 
   *until(holds: () => boolean): Steps {
@@ -189,7 +189,7 @@ function* freezes(it: Narrator): Steps {
   repair = it.isolate(it.owner);
   yield* it.untilVm((vm) => vm.owner !== it.owner.id && is("running")(vm));
   repair();
-  yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
+  yield* it.until(() => it.state.leases.get(it.owner.id)?.held === true);
   yield 500;
 }
 
@@ -206,7 +206,7 @@ function* liveMigrations(it: Narrator): Steps {
 /** A replica in sync leaves a worker that is drained. */
 function* successor(it: Narrator): Steps {
   yield* it.start({ diskMib: 64, replicas: 2 });
-  const keeper = (): string | undefined => copyInSync(it.machine, { uuid })?.node;
+  const keeper = (): string | undefined => copyInSync(it.state, { uuid })?.node;
   yield* it.until(() => keeper() !== undefined);
   const former = keeper()!;
   yield* it.order({ kind: "worker-admin", node: former, admin: "draining" });
@@ -216,12 +216,12 @@ function* successor(it: Narrator): Steps {
 
 function* copies(it: Narrator): Steps {
   yield* it.start({ diskMib: 64, replicas: 2 });
-  const isInSync = (): boolean => copyInSync(it.machine, { uuid }) !== undefined;
+  const isInSync = (): boolean => copyInSync(it.state, { uuid }) !== undefined;
   yield* it.until(isInSync);
   yield* it.order({ kind: "vm-restart", name, force: false }, "running");
   yield* it.order({ kind: "vm-stop", name, force: false }, "stopped");
   yield* it.until(isInSync);
-  const since = (): number => replicaOf(it.owner.groupMember!.machine, uuid)!.sinceIndex;
+  const since = (): number => replicaOf(it.owner.groupMember!.state, uuid)!.sinceIndex;
   const before = since();
   it.give({ kind: "volume-replace", name, uuid, node: it.owner.id, reason: "a snapshot is restored" });
   while (since() === before) yield 1;
@@ -234,7 +234,7 @@ function* copies(it: Narrator): Steps {
 /** A copy loses its link, and is repaired. Then its VM starts again, and the copy is given up and deleted. */
 function* stamps(it: Narrator): Steps {
   yield* it.start({ diskMib: 64, replicas: 2 });
-  const copy = () => copyInSync(it.machine, { uuid });
+  const copy = () => copyInSync(it.state, { uuid });
   yield* it.until(() => copy() !== undefined);
   yield 2_200;
   it.parts.world.nodes.get(copy()!.node)!.host.links.endServer(uuid);
@@ -268,7 +268,7 @@ function* recovery(it: Narrator): Steps {
 function* assertion(it: Narrator): Steps {
   yield* it.start({ failover: "never" });
   it.owner.crash("torn");
-  yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === false);
+  yield* it.until(() => it.state.leases.get(it.owner.id)?.held === false);
   it.assertOff(it.owner);
   yield* it.untilVm((vm) => vm.owner !== it.owner.id && is("running")(vm));
   yield* it.restart(it.other);
@@ -282,7 +282,7 @@ function* suspendedMachine(it: Narrator): Steps {
   yield* it.untilVm((vm) => vm.owner !== it.owner.id && is("running")(vm));
   it.owner.host.isFrozen = false;
   it.owner.resume();
-  yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
+  yield* it.until(() => it.state.leases.get(it.owner.id)?.held === true);
 }
 
 function* leaseReads(it: Narrator): Steps {

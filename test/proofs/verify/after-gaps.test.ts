@@ -23,7 +23,7 @@ const failover: Story = {
     const repair = it.isolate(it.owner);
     yield* it.untilVm(({ owner, observed }) => owner !== it.owner.id && observed === "running");
     repair();
-    yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
+    yield* it.until(() => it.state.leases.get(it.owner.id)?.held === true);
     yield 500;
   },
   options: { raft: { keepEntries: 2 } },

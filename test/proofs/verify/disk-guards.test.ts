@@ -56,7 +56,7 @@ function* swaps(operator: CopyOperator): Steps {
   yield* operator.createWithCopy();
   const { id: node } = operator.keeper!;
   operator.give({ kind: "worker-admin", node, admin: "draining" });
-  while (successorOf(operator.machine!, dbId) === undefined) yield 1;
+  while (successorOf(operator.state!, dbId) === undefined) yield 1;
   operator.give({ kind: "worker-admin", node, admin: "active" });
   yield 2_000;
   operator.give({ kind: "worker-admin", node, admin: "draining" });

@@ -20,7 +20,7 @@ interface Rollback {
 function* story(operator: CopyOperator, { byName }: SimulationParts, rollback: Rollback): Steps {
   const { kind = "volume-replace", moves = false, runs = false, lateMs = 0 } = rollback;
   const owner = byName("n1");
-  const since = (): number => replicaOf(owner.groupMember!.machine, uuid)!.sinceIndex;
+  const since = (): number => replicaOf(owner.groupMember!.state, uuid)!.sinceIndex;
   yield* operator.create(name, 64, owner);
   operator.give({ kind: "vm-set", name, settings: { replicas: 2 } });
   yield 3_000;

@@ -63,7 +63,7 @@ const vmReport = (observed: "running" | "stopped"): Command => ({
 
 function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
-  const options = { self, runs: runsOf(self), machine: () => run.log.state, dialNode, log };
+  const options = { self, runs: runsOf(self), state: () => run.log.state, dialNode, log };
   const { vms, executor } = jobWorker(options);
   executor.start([]);
   return new VolumeTransfers(options, vms);

@@ -15,14 +15,14 @@ import { readEvidence, recoverIn, restoreIn, unfence } from "../../../src/daemon
 import { recoveryGap } from "../../../src/core/member/recovery-state.ts";
 import type { Row, Storage } from "../../../src/log-store/storage.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "../../unit/core/state-machine/group-logs.ts";
-import { MachineLog } from "../../unit/core/state-machine/machine-log.ts";
+import { StateLog } from "../../unit/core/state-machine/machine-log.ts";
 
 const a = keyIn(1, 2);
 const b = keyIn(2, 2);
 const nowMs = 5_000_000;
 const voters = ["n1", "n2", "n3"].map((id) => ({ id, name: id, address: "127.0.0.1:1" }));
 const configuration = { voters, learners: [] };
-const rowsIn = ({ machine }: GroupState): Row[] => [...rowsOf(machine)].map((row) => ({ ...row, value: row.value! }));
+const rowsIn = ({ state }: GroupState): Row[] => [...rowsOf(state)].map((row) => ({ ...row, value: row.value! }));
 
 function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "blixard-offline-"));
@@ -58,7 +58,7 @@ const present = (groups: GroupLogs, ...shards: readonly number[]): Stored =>
   Object.fromEntries([0, ...shards].map((shard) => [groups.idOf(shard), snapshotOf(groups.logs[shard]!)]));
 
 const keysIn = (dataDir: string) =>
-  withStorage(dataDir, async (storage) => keysOf((await loadGroup(storage, "meta")).machine));
+  withStorage(dataDir, async (storage) => keysOf((await loadGroup(storage, "meta")).state));
 
 /** `n1` has shard 1; `n2` and `n3` have shard 2. */
 function twoShards(): GroupLogs {
@@ -241,6 +241,6 @@ test("a backup whose meta names a shard that it lacks is refused before files ar
 
 test("`node unfence` looks at every group", async () => {
   const groups = twoShards();
-  const meta = { machine: new MachineLog().state, lastIndex: 1 };
+  const meta = { state: new StateLog().state, lastIndex: 1 };
   expect(await unfence(await directoryOf("n1", { ...present(groups, 1), meta }))).toMatchObject({ level: shardLevel });
 });

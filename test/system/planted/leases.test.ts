@@ -191,7 +191,7 @@ plantedBug("a worker that returns removes the directory of a VM that has left, w
     },
     {
       file: "core/worker/vms/left-directory.js",
-      right: "worker.machine.copies.has(copyKey(uuid, self)) || ",
+      right: "worker.state.copies.has(copyKey(uuid, self)) || ",
       wrong: "",
     },
     {

@@ -155,7 +155,7 @@ plantedBug("a node leaves with a service, goes on after its removal, and starts 
   patches: [
     {
       file: "daemon/membership/member-changes.js",
-      right: "refuseOccupied(groupMember.machine, resolve(id))",
+      right: "refuseOccupied(groupMember.state, resolve(id))",
       wrong: "resolve(id)",
     },
     ignoredRemoval,

@@ -8,7 +8,7 @@ import { eventCauseLevel } from "../../../src/core/state-machine/model/level.ts"
 import type { Role } from "../../../src/core/state-machine/model/access/role.ts";
 import { eventsAfter } from "../../../src/core/state-machine/state/events.ts";
 import { listUsers } from "../../../src/core/state-machine/state/query.ts";
-import { MachineLog, name } from "../core/state-machine/machine-log.ts";
+import { StateLog, name } from "../core/state-machine/machine-log.ts";
 
 const add = (user: string, role: Role, more = {}): Command => {
   return { kind: "user-add", name: name(user), role, sha256: "0".repeat(64), ttlMs: 1, ...more };
@@ -34,7 +34,7 @@ const story: Readonly<Record<number, Command>> = {
 
 /** `gap` has the first and the last second whose events are lost. */
 function rolesOf(level: number, gap?: readonly [number, number]) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   const startMs = log.timeMs;
   const at = (second: number): number => startMs + second * 1_000;
   for (const [second, command] of Object.entries(story)) {

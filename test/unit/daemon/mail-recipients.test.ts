@@ -14,7 +14,7 @@ import { changesAfter } from "../../../src/core/state-machine/state/incidents.ts
 import { Notifier, type NotifierParts } from "../../../src/daemon/notifier.ts";
 import { type Delivery, deliver } from "../../../src/monitoring/notify/delivery.ts";
 import type { Json } from "../../system/program.ts";
-import { MachineLog, name, worker } from "../core/state-machine/machine-log.ts";
+import { StateLog, name, worker } from "../core/state-machine/machine-log.ts";
 import { troublesIn } from "../core/worker/duties/trouble-survey.ts";
 
 // `test/system/notifications.test.ts` has the process around it.
@@ -47,7 +47,7 @@ async function openSite() {
   await once(relay.server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void relay.close());
 
-  const log = MachineLog.started(notifyLevel);
+  const log = StateLog.started(notifyLevel);
   const server = `smtp://127.0.0.1:${(relay.server.address() as AddressInfo).port}`;
   const mail = { to: ["anna@b.test", "bob@B.test"], from: "a@b.test", server };
   log.accept(worker("n1"));
@@ -67,7 +67,7 @@ async function openSite() {
   const notifier = new Notifier({
     groupMember: {
       raft,
-      get machine() {
+      get state() {
         return log.state;
       },
     },

@@ -14,7 +14,7 @@ import { getVm, replicaOf } from "../../../src/core/state-machine/state/query.ts
 import { Notifier, type NotifierParts } from "../../../src/daemon/notifier.ts";
 import { type Delivery, deliver } from "../../../src/monitoring/notify/delivery.ts";
 import type { Message } from "../../../src/monitoring/notify/message.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
 import { troublesIn } from "../core/worker/duties/trouble-survey.ts";
 
 // `test/system/notifications.test.ts` has the process around it.
@@ -27,7 +27,7 @@ const track = <T>(delivery: Promise<T>): Promise<T> => (deliveries.push(delivery
 const dayMs = 86_400_000;
 
 class Site {
-  log: MachineLog;
+  log: StateLog;
   readonly dataDir = mkdtempSync(join(tmpdir(), "blixard-notifier-"));
   readonly raft = {
     self: "n1",
@@ -50,7 +50,7 @@ class Site {
   #notifier = this.#newNotifier();
 
   constructor(level: number) {
-    this.log = MachineLog.started(level);
+    this.log = StateLog.started(level);
   }
 
   static async open(level = notifyLevel): Promise<Site> {
@@ -72,7 +72,7 @@ class Site {
 
   /** The next leader has nothing but the replicated state. */
   elect(): void {
-    [this.log, this.#notifier, this.losesResults] = [MachineLog.restarted(this.log), this.#newNotifier(), false];
+    [this.log, this.#notifier, this.losesResults] = [StateLog.restarted(this.log), this.#newNotifier(), false];
   }
 
   toggleLease(node: string): void {
@@ -106,7 +106,7 @@ class Site {
   }
 
   #newNotifier(): Notifier {
-    const machine = () => this.log.state;
+    const state = () => this.log.state;
     const execute = async ({ command }: Envelope) => {
       if (command.kind !== "notify-result" || !this.losesResults) this.log.accept(command);
     };
@@ -116,8 +116,8 @@ class Site {
     return new Notifier({
       groupMember: {
         raft: this.raft,
-        get machine() {
-          return machine();
+        get state() {
+          return state();
         },
       },
       config: { dataDir: this.dataDir, name: "n1" },
@@ -127,7 +127,7 @@ class Site {
       log: { ...console, warn: () => undefined },
       clock: () => this.#nowMs,
       wallClock: () => 0,
-      surveyTroubles: () => troublesIn(machine(), this.guest),
+      surveyTroubles: () => troublesIn(state(), this.guest),
       dialNode: () => ({ cluster: { nodeStatus }, close: () => undefined }),
     } as unknown as NotifierParts);
   }

@@ -8,14 +8,14 @@ import { UserError } from "../../../src/base/errors.ts";
 import type { SessionRequest } from "../../../src/transport/messages.generated.ts";
 import type { SessionHandler, SessionStream } from "../../../src/transport/service.ts";
 import { type Session, type SessionOptions, openSession } from "../../../src/transport/session.ts";
-import { MachineLog } from "../core/state-machine/machine-log.ts";
+import { StateLog } from "../core/state-machine/machine-log.ts";
 import { type ServerOfTest, errorOf, handlersOf, startServer } from "./loopback.ts";
 
 /** The daemon does nothing with a request, refuses it before it is in the log, or applies it and loses the answer. */
 type Fault = "ignored" | "refused" | "answer lost" | undefined;
 
 /** Starts a daemon that applies the writes of sessions to `log`. */
-function startDaemon(log: MachineLog, faultOf: (request: SessionRequest) => Fault): Promise<ServerOfTest> {
+function startDaemon(log: StateLog, faultOf: (request: SessionRequest) => Fault): Promise<ServerOfTest> {
   const session = (stream: SessionStream): SessionHandler => {
     let client = "";
     return {
@@ -64,12 +64,12 @@ function upTo(count: number): readonly number[] {
 test("a write that was refused temporarily is applied later, also if thousands of others wait", async () => {
   let refusals = 0;
   const faultOf = ({ sequence }: SessionRequest): Fault => (sequence === 206 && refusals++ < 3 ? "refused" : undefined);
-  const daemon = await startDaemon(MachineLog.started(), faultOf);
+  const daemon = await startDaemon(StateLog.started(), faultOf);
   expect(await write(open([daemon.address], { maxInFlight: 5_000 }), 4_000)).toEqual(upTo(4_000));
 });
 
 test("after a reconnect the client gets the lost answers, and each write is applied once", async () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   let latest = 0;
   const first = await startDaemon(log, ({ sequence }) => {
     latest = Math.max(latest, sequence);
@@ -89,7 +89,7 @@ test("after a reconnect the client gets the lost answers, and each write is appl
 
 test("reads neither wait for earlier writes nor delay later ones", async () => {
   const deferred = new Set(["put 1", "get"]);
-  const daemon = await startDaemon(MachineLog.started(), ({ sequence, operation }) =>
+  const daemon = await startDaemon(StateLog.started(), ({ sequence, operation }) =>
     deferred.delete(operation?.kind === "get" ? "get" : `put ${sequence}`) ? "ignored" : undefined,
   );
   const session = open([daemon.address]);
@@ -101,7 +101,7 @@ test("reads neither wait for earlier writes nor delay later ones", async () => {
 });
 
 test("writes that wait for an earlier one are sent when that times out, or fail when they time out themselves", async () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const daemon = await startDaemon(log, ({ sequence }) => (sequence === 1 ? "ignored" : undefined));
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date"] });
   onTestFinished(() => void vi.useRealTimers());

@@ -14,7 +14,7 @@ import { overviewPage } from "../../../src/web/views/overview.ts";
 import { pendingMigrations } from "../../../src/core/state-machine/decisions/migrations/migration.ts";
 import { getVm } from "../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
 import { stateOf, vmOf } from "./sample-state.ts";
 
 test.each([
@@ -45,8 +45,8 @@ test.each([
 const db = { name: name("db"), uuid: uuidFor("db") };
 
 /** The disk of db is on n2, which has failed. n1 has an older copy. */
-function withLostDisk(): MachineLog {
-  const log = new MachineLog(emptyState(), newestLevel);
+function withLostDisk(): StateLog {
+  const log = new StateLog(emptyState(), newestLevel);
   const vm = () => getVm(log.state, "db")!;
   log.accept({ kind: "cluster-init", clusterId: "c", level: newestLevel });
   for (const node of ["n1", "n2"]) log.accept(worker(node));
@@ -62,9 +62,9 @@ function withLostDisk(): MachineLog {
   return log;
 }
 
-const makeUnfit = (log: MachineLog): void => log.accept(worker("n1", { drivers: ["runner"] }));
+const makeUnfit = (log: StateLog): void => log.accept(worker("n1", { drivers: ["runner"] }));
 
-function isOffered({ state }: MachineLog, daemon: string): boolean {
+function isOffered({ state }: StateLog, daemon: string): boolean {
   const advice = volumeAdvice(state, getVm(state, "db")!);
   const text = textOf(advice, newestLevel);
   expect(text).toContain("--accept-data-loss");

@@ -11,7 +11,7 @@ import { local } from "../../../src/transport/access/caller.ts";
 import type { ClusterEvent } from "../../../src/transport/messages.generated.ts";
 import { plainText } from "../../../src/web/sentence.ts";
 import { eventSentence } from "../../../src/web/timeline/event-rows.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
 
 const sentenceOf = (fields: Partial<ClusterEvent>): string =>
   plainText(eventSentence({ subject: "it", nodeId: "n2", text: "", ...fields } as ClusterEvent, (node) => node));
@@ -52,7 +52,7 @@ test("each word that the state machine gives to an event has a sentence", () => 
 });
 
 test("a migration, a resumption and a stop differ", () => {
-  const log = MachineLog.started(newestLevel);
+  const log = StateLog.started(newestLevel);
   for (const command of [worker("n1"), worker("n2"), create("db", { node: "n1" }), report("db", "running", 1)])
     log.accept(command);
   const db = name("db");

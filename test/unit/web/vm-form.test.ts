@@ -11,7 +11,7 @@ import { Fields } from "../../../src/web/server/fields.ts";
 import { changeOf, createRequest } from "../../../src/web/server/vm-forms.ts";
 import { refusalText } from "../../../src/web/views/refusal-text.ts";
 import { formSections, type Purpose } from "../../../src/web/views/vm-form.ts";
-import { create, MachineLog } from "../core/state-machine/machine-log.ts";
+import { create, StateLog } from "../core/state-machine/machine-log.ts";
 
 const fieldsFor = (purpose: Purpose) => formSections(purpose, {}).flatMap(({ fields }) => fields);
 const flagsFor = (purpose: Purpose) => fieldsFor(purpose).map(({ flag }) => flag);
@@ -94,7 +94,7 @@ test.each([
 });
 
 test("the phrase of a malformed command gives the field, whatever its text says", () => {
-  const reply = MachineLog.started(newestLevel).run(create("web", { cpus: 0 }));
+  const reply = StateLog.started(newestLevel).run(create("web", { cpus: 0 }));
   expect(reply).toMatchObject({ message: expect.stringContaining("field command.spec.cpus must") });
   const shown = refusalText("reworded", reply.ok ? undefined : reply.phrase);
   expect(shown).toBe("CPUs must be a whole number of at least 1: a VM needs a processor");

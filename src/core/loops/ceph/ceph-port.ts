@@ -5,7 +5,7 @@
  */
 
 import type { Name, NodeId } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { Clock, Pending } from "../ports.ts";
 
 /** The metadata of an image (`image-notes.ts`). */
@@ -56,7 +56,7 @@ export interface ImageSite {
   readonly self: NodeId;
   /** Tells this cluster from those that were recovered from the same one. */
   readonly epoch: number;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   /** Waits until this node has applied everything that was committed before. */
   readonly catchUp: () => Pending<void>;
   readonly clock: Clock;

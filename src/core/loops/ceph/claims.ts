@@ -82,7 +82,7 @@ export function* noteCopy(site: ImageSite, before: string): Task<number> {
   const number = nextCopyNumber((yield* wait(site.ceph.ownNotes())) ?? new Map());
   // Confirm that this writer is still admitted. Only then was `number` read before any later writer began.
   yield* wait(site.catchUp());
-  const row = site.machine().cephVolumes.get(site.image);
+  const row = site.state().cephVolumes.get(site.image);
   if (row?.replacing !== before || !unfencedWriters(row).some(({ node }) => node === site.self))
     throw new UserError("CONFLICT", `another operation has begun on the image ${site.ceph.spec}`);
   yield* readUndisturbed(site);
@@ -96,8 +96,8 @@ export function noteDone({ ceph }: ImageSite, number: number): Task<void> {
 }
 
 /** Returns the writers in the metadata that the row lacks. */
-export function strangersIn({ machine, image }: ImageSite, notes: Notes): readonly string[] {
-  const known = machine().cephVolumes.get(image)?.writers ?? [];
+export function strangersIn({ state, image }: ImageSite, notes: Notes): readonly string[] {
+  const known = state().cephVolumes.get(image)?.writers ?? [];
   return writersIn(notes).filter((address) => !known.some((writer) => writer.address === address));
 }
 

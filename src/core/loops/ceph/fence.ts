@@ -144,13 +144,13 @@ function* forgetEndedRenewals(site: ImageSite, { renewals }: PoolNotes, addresse
   }
 }
 
-function mayBeFrozen({ machine, self }: ImageSite, node: string): boolean {
-  const { workers, former, leases } = machine();
+function mayBeFrozen({ state, self }: ImageSite, node: string): boolean {
+  const { workers, former, leases } = state();
   return node !== self && workers.has(node) && !former.has(node) && leases.get(node)?.held === false;
 }
 
 function openRenewal(site: ImageSite, { node, address }: PoolNotes["renewals"][number]): UserError {
-  const worker = workerName(site.machine(), node);
+  const worker = workerName(site.state(), node);
   const message = `worker ${worker} has not finished renewing the entry of the former writer ${address} on Ceph's blocklist`;
   const next = mayBeFrozen(site, node)
     ? `Start that worker again. If its machine is off for good, run \`blixard cluster remove ${worker}\`.`

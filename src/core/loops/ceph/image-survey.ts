@@ -19,7 +19,7 @@ export function* surveyImage(site: ImageSite): Task<ImageSurvey> {
   const found = { ...claimed, notes };
   // This daemon may have been frozen. The cluster commits before it writes metadata, so catching up updates the row.
   if (strangersIn(site, notes).length > 0 || newerDisks(site, found) !== undefined) yield* wait(site.catchUp());
-  const row = site.machine().cephVolumes.get(site.image);
+  const row = site.state().cephVolumes.get(site.image);
   const strangers = row?.isInDoubt === true ? [] : strangersIn(site, notes);
   if (found.claim === null) yield* requireHarmless(site, found, strangers);
   const disks = newerDisks(site, found);
@@ -38,15 +38,15 @@ export function* surveyImage(site: ImageSite): Task<ImageSurvey> {
   };
 }
 
-function userOf({ machine, image }: ImageSite) {
-  const vm = getVmByUuid(machine(), machine().cephVolumes.get(image)?.uuid ?? "");
+function userOf({ state, image }: ImageSite) {
+  const vm = getVmByUuid(state(), state().cephVolumes.get(image)?.uuid ?? "");
   return vm?.sharedImage === image ? vm : undefined;
 }
 
 function newerDisks(site: ImageSite, { notes, isUsedByOther }: Found): ImageSurvey["disks"] {
   const vm = userOf(site);
   if (vm === undefined) return undefined;
-  const isInDoubt = site.machine().cephVolumes.get(site.image)?.isInDoubt === true;
+  const isInDoubt = site.state().cephVolumes.get(site.image)?.isInDoubt === true;
   const layout = newerLayout(notes, vm.spec, isInDoubt || isUsedByOther);
   return layout === null ? undefined : { layout, changedIndex: vm.changedIndex };
 }

@@ -13,7 +13,7 @@ import {
   shareOf,
   wantedLayout,
 } from "../../state-machine/state/shards.ts";
-import { StateLoader, type MachineState } from "../../state-machine/state/state.ts";
+import { StateLoader, type ReplicatedState } from "../../state-machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
@@ -50,7 +50,7 @@ export interface FounderParts {
 
 /** What a shard is founded from. Its log continues after this entry. */
 interface Origin {
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
   readonly share: ShareRecord;
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -78,18 +78,18 @@ export class Founder {
     if (!this.#isBusy) return null;
     // Fall back to the row of `meta`, which has the group id before the reply arrives.
     return (
-      this.#group ?? listShards(groups.meta.groupMember.machine).find(({ founder }) => founder === self)?.group ?? null
+      this.#group ?? listShards(groups.meta.groupMember.state).find(({ founder }) => founder === self)?.group ?? null
     );
   }
 
   /** Call it periodically, and when `meta` has changed. */
   maintain(): void {
     const { self, groups } = this.#parts;
-    const { machine } = groups.meta.groupMember;
+    const { state } = groups.meta.groupMember;
     // A plan may arrive after the recovery of the parent has begun, and this node may have to found that first.
     const hasOrigin = ({ shard, source }: ShardRecord): boolean =>
-      source !== undefined || openGroupOf(machine, parentOf(shard)) !== null;
-    const record = listShards(machine)
+      source !== undefined || openGroupOf(state, parentOf(shard)) !== null;
+    const record = listShards(state)
       .filter(({ founder, voters }) => founder === self && voters.length > 0)
       .find((one) => hasOrigin(one) && (one.group === null || groups.isUnfounded(one.group)));
     if (!this.#isBusy && !this.#isStopped && record !== undefined) spawn(this.#attempt(record));
@@ -121,7 +121,7 @@ export class Founder {
     const { group } = value as ShardFound;
     this.#group = group;
     if (groupMember.appliedIndex < index) yield* wait(requests.linearize(stepWithinMs));
-    const isWanted = (): boolean => !this.#isStopped && getShard(groupMember.machine, shard)?.group === group;
+    const isWanted = (): boolean => !this.#isStopped && getShard(groupMember.state, shard)?.group === group;
     for (; isWanted(); yield* wait(requests.nextChange(retryMs))) {
       const origin = yield* source === undefined ? this.#fromParent(shard) : this.#fromRemains(shard, source);
       if (origin !== null) return yield* this.#write(group, origin, isWanted);
@@ -131,60 +131,60 @@ export class Founder {
   /** Returns null if the parent has not given the keys away yet. */
   *#fromParent(shard: number): Task<Origin | null> {
     const { groups, calls, newId } = this.#parts;
-    const layout = { count: shard, depth: wantedLayout(groups.meta.groupMember.machine).depth };
+    const layout = { count: shard, depth: wantedLayout(groups.meta.groupMember.state).depth };
     const parent = calls.local(parentOf(shard));
     if (parent === undefined || this.#refusals.isPaused(parent.id, parent.clock())) return null;
     const session = new OwnSession(parent.requests, newId());
     const reply = yield* tried(session.submit({ kind: "shard-part", ...layout }, stepWithinMs));
     if (reply?.ok === false) this.#refusals.begin(parent.id, parent.clock());
-    const { machine } = parent.groupMember;
-    if (!hasGiven(machine, shard)) return null;
+    const { state } = parent.groupMember;
+    if (!hasGiven(state, shard)) return null;
     const { index: lastIndex, term: lastTerm } = parent.groupMember.appliedState();
-    return { machine, share: shareOfChild(machine, layout), lastIndex, lastTerm };
+    return { state, share: shareOfChild(state, layout), lastIndex, lastTerm };
   }
 
   /** Returns null while the lost group still runs here. Without a source, only the settings of `meta` are taken. */
   *#fromRemains(shard: number, source: GroupId): Task<Origin | null> {
     const { groups } = this.#parts;
     if (groups.get(source) !== undefined) return null;
-    const { machine: meta } = groups.meta.groupMember;
+    const { state: meta } = groups.meta.groupMember;
     const opened = getShard(meta, shard)?.indexes?.opened ?? 0;
     if (source === "")
       return {
-        machine: meta,
+        state: meta,
         share: shareOfRecovered(meta, shard, null),
         lastIndex: opened + recoveryGap,
         lastTerm: 1,
       };
-    const { stored, machine: rows } = yield* groups.load(source);
+    const { stored, state: rows } = yield* groups.load(source);
     if (stored === undefined || shareOf(rows) === undefined)
       throw new UserError(
         "NOT_FOUND",
         `this node has nothing of ${source}; repeat \`blixard cluster recover --group\``,
       );
-    const { machine, lastIndex, lastTerm } = recoveryStateOf(stored, rows);
-    return { machine, share: shareOfRecovered(meta, shard, machine), lastIndex: lastIndex + recoveryGap, lastTerm };
+    const { state, lastIndex, lastTerm } = recoveryStateOf(stored, rows);
+    return { state, share: shareOfRecovered(meta, shard, state), lastIndex: lastIndex + recoveryGap, lastTerm };
   }
 
   /** The trace line is written before the state that it describes. */
   *#write(group: GroupId, origin: Origin, isWanted: () => boolean): Task<void> {
     const { self, groups, storage, trace, loop, epoch, newId, founded } = this.#parts;
     const token = newId();
-    const machine = yield* this.#stage(group, token, origin);
+    const state = yield* this.#stage(group, token, origin);
     if (!isWanted()) return;
     const all = members(committedConfiguration(groups.meta.groupMember.raft).configuration);
     const member = present(
       all.find(({ id }) => id === self),
       "a founder is a member of the cluster",
     );
-    const { event, hardState, applied } = foundGroup({ ...origin, machine, currentTerm: 0 }, member, epoch());
+    const { event, hardState, applied } = foundGroup({ ...origin, state, currentTerm: 0 }, member, epoch());
     trace.append(group, event);
     trace.flush();
     yield* wait(storage.write([{ group, replace: true, stagedSnapshot: token, hardState, applied }]));
     const logStart = { index: applied.index, term: applied.term };
     const opened = groups.open(group, {
       stored: { group, hardState, applied, logStart, entries: [], rows: [] },
-      machine,
+      state,
     });
     if (opened === undefined) return;
     // It is the only voter, so it need not wait for a leader.
@@ -196,7 +196,7 @@ export class Founder {
   }
 
   /** Copies the rows in portions, so that the other groups of this node go on. Returns the state of these rows. */
-  *#stage(group: GroupId, token: string, { machine, share }: Origin): Task<MachineState> {
+  *#stage(group: GroupId, token: string, { state, share }: Origin): Task<ReplicatedState> {
     const { storage, nextTurn } = this.#parts;
     const loader = new StateLoader();
     let page: Row[] = [];
@@ -207,7 +207,7 @@ export class Founder {
       page = [];
       isFirst = false;
     }
-    for (const rows of foundingRows(machine, share)) {
+    for (const rows of foundingRows(state, share)) {
       for (const { table, key, value } of rows) if (value !== null) page.push({ table, key, value });
       yield* page.length >= pageRows ? flush() : wait(nextTurn());
     }

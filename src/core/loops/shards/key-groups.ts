@@ -9,7 +9,7 @@ import type { BatchBegun } from "../../state-machine/model/kv/batch-record.ts";
 import type { BatchCommand, Envelope, KvOperation, Reply } from "../../state-machine/model/commands.ts";
 import { shardName, shardOf, shardsUnder, type Layout } from "../../state-machine/model/kv/shard-layout.ts";
 import { layoutOf, partsOf } from "../../state-machine/state/shards.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { Clock } from "../ports.ts";
 import { all, any, tried, wait, type Task } from "../task.ts";
 import type { Group } from "./local-groups.ts";
@@ -43,7 +43,7 @@ export class KeyGroups {
   readonly calls: ShardCalls;
   readonly #meta: Group;
   readonly #clock: Clock;
-  readonly #layoutOf: (meta: MachineState) => Layout;
+  readonly #layoutOf: (meta: ReplicatedState) => Layout;
 
   /** `knownLayout` may return any earlier layout, because a group refuses the keys that it has given away. */
   constructor(meta: Group, calls: ShardCalls, knownLayout = layoutOf) {
@@ -53,19 +53,19 @@ export class KeyGroups {
     this.#layoutOf = knownLayout;
   }
 
-  get #machine(): MachineState {
-    return this.#meta.groupMember.machine;
+  get #state(): ReplicatedState {
+    return this.#meta.groupMember.state;
   }
 
   /** False while `meta` has all keys. */
   get isSharded(): boolean {
-    return this.#machine.share.size > 0;
+    return this.#state.share.size > 0;
   }
 
   /** Returns the group of this key if this node has it, and has all that this daemon has written to it. */
   localOf(key: string): Group | undefined {
     if (!this.isSharded) return this.#meta;
-    const layout = layoutOf(this.#machine);
+    const layout = layoutOf(this.#state);
     const shard = layout.count <= 1 ? 1 : shardOf(key, layout);
     const group = this.calls.local(shard);
     return group !== undefined && this.calls.hasWritten(shard, group) ? group : undefined;
@@ -73,7 +73,7 @@ export class KeyGroups {
 
   /** Returns an index that every group has applied that may get a request about keys: the `opened` of a session. */
   *lowestIndex(): Task<number> {
-    const layout = layoutOf(this.#machine);
+    const layout = layoutOf(this.#state);
     const shards = [...shardsUnder("", layout), ...(layout.count > 1 ? [0] : [])];
     yield* all(shards.flatMap((shard) => this.calls.refreshIndex(shard, indexWithinMs) ?? []));
     return Math.min(...shards.map((shard) => this.calls.indexOf(shard)));
@@ -89,7 +89,7 @@ export class KeyGroups {
 
   *#write(write: Write, operations: readonly KvOperation[], leftMs: number): Task<GroupReply> {
     const { envelope } = write;
-    const layout = this.#layoutOf(this.#machine);
+    const layout = this.#layoutOf(this.#state);
     const [shard = layout.count && 1, other] = new Set(operations.map(({ key }) => shardOf(key, layout)));
     const refreshing = other === undefined ? this.calls.refreshIndex(shard, indexWithinMs) : undefined;
     if (refreshing !== undefined) yield* refreshing;
@@ -116,7 +116,7 @@ export class KeyGroups {
     const { id } = begun.ok ? (begun.value as Partial<BatchBegun>) : {};
     if (id === undefined) return { reply: begun, group };
     for (; ; yield* wait(requests.nextChange(deadline - this.#clock()))) {
-      const batch = getBatch(this.#machine, id);
+      const batch = getBatch(this.#state, id);
       const outcome = batch?.outcome;
       if (outcome?.is === "answered") {
         const reply = yield* this.calls.attempt(outcome.shard, { kind: "reply", envelope }, deadline - this.#clock());
@@ -126,7 +126,7 @@ export class KeyGroups {
       if (earlier !== null) return earlier;
       if (outcome?.is === "committed")
         for (const [locked, index] of Object.entries(outcome.locks)) this.calls.noteWrite(locked, index);
-      if (outcome !== undefined) return { reply: replyOfOutcome(this.#machine, outcome), group };
+      if (outcome !== undefined) return { reply: replyOfOutcome(this.#state, outcome), group };
       if (batch === undefined && groupMember.appliedIndex >= id) return { reply: forgotten(envelope, id), group };
       if (this.#clock() >= deadline)
         throw new UserError("TIMEOUT", "not all shards of the batch have answered", { group });
@@ -136,7 +136,7 @@ export class KeyGroups {
   /** Returns the stored reply if the request ran when one group had all these keys. Each new shard inherits it. */
   *#earlierReply(envelope: Envelope, operations: readonly KvOperation[], deadline: number): Task<GroupReply | null> {
     const { calls } = this;
-    const parts = partsOf(this.#machine, operations);
+    const parts = partsOf(this.#state, operations);
     const leftMs = deadline - this.#clock();
     const answers = parts.map(function* ({ shard }): Task<GroupReply | null> {
       const reply = yield* calls.attempt(shard, { kind: "reply", envelope }, leftMs);
@@ -149,7 +149,7 @@ export class KeyGroups {
 
   get(asked: Omit<Get, "kind">, timeoutMs: number): Task<TreeAnswer<Get>> {
     return this.persist(timeoutMs, (leftMs) =>
-      this.calls.attempt(shardOf(asked.key, this.#layoutOf(this.#machine)), { kind: "get", ...asked }, leftMs),
+      this.calls.attempt(shardOf(asked.key, this.#layoutOf(this.#state)), { kind: "get", ...asked }, leftMs),
     );
   }
 
@@ -163,7 +163,7 @@ export class KeyGroups {
 
   *#list(listing: Listing, limit: number, leftMs: number): Task<Listed> {
     const { calls } = this;
-    const layout = this.#layoutOf(this.#machine);
+    const layout = this.#layoutOf(this.#state);
     const shards = shardsUnder(listing.prefix, layout);
     const asked = { kind: "list", ...listing, limit: shards.length > 1 ? limit : listing.limit, layout } as const;
     const read = all(

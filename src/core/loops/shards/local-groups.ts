@@ -8,7 +8,7 @@
 import type { NodeId } from "../../state-machine/model/records.ts";
 import { groupName } from "../../state-machine/model/kv/shard-layout.ts";
 import { holdersOf, listShards } from "../../state-machine/state/shards.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { ConfigurationChange } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { GroupMember } from "../../member/group-member.ts";
@@ -40,7 +40,7 @@ export interface Group {
 export interface LoadedGroup {
   /** Stored data without the rows; undefined if nothing was written yet. */
   readonly stored: StoredGroup | undefined;
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
 }
 
 export interface GroupPorts<Its extends Group> {
@@ -100,7 +100,7 @@ export class LocalGroups<Its extends Group> {
   /** Opens and closes shards as the rows of `meta` say. `founding`: the group that this node is writing to its disk. */
   follow(founding: GroupId | null): void {
     const { self, fail } = this.#ports;
-    const own = listShards(this.meta.groupMember.machine).filter((shard) => holdersOf(shard).includes(self));
+    const own = listShards(this.meta.groupMember.state).filter((shard) => holdersOf(shard).includes(self));
     for (const group of this.#shards.values()) {
       // A snapshot that is being fetched would collide with one of the next group member.
       if (own.every((shard) => shard.group !== group.id) && !group.groupMember.raft.fetching) this.close(group);

@@ -86,7 +86,7 @@ export class ShardCalls {
   }
 
   #recordOf(shard: number): ShardRecord | undefined {
-    return getShard(this.#parts.groups.meta.groupMember.machine, shard);
+    return getShard(this.#parts.groups.meta.groupMember.state, shard);
   }
 
   /** Returns the open shard if this node has its keys. */
@@ -102,7 +102,7 @@ export class ShardCalls {
 
   #usable(id: GroupId): Group | undefined {
     const group = this.#parts.groups.get(id);
-    if (group === undefined || shareOf(group.groupMember.machine) === undefined) return undefined;
+    if (group === undefined || shareOf(group.groupMember.state) === undefined) return undefined;
     return isMember(configurationInForce(group.groupMember.raft).configuration, this.#parts.self) ? group : undefined;
   }
 
@@ -177,10 +177,10 @@ export class ShardCalls {
   #near(members: readonly NodeId[], known: Known, question: TreeQuestion): NodeId | undefined {
     const { self, clock, groups } = this.#parts;
     if (question.kind === "submit" || ("read" in question && question.read?.consistent === true)) return undefined;
-    const { machine } = groups.meta.groupMember;
-    const region = regionOf(machine, self);
+    const { state } = groups.meta.groupMember;
+    const region = regionOf(state, self);
     if (region === "" || clock() - known.nearFailedMs < indexLastsMs) return undefined;
-    return members.find((member) => regionOf(machine, member) === region);
+    return members.find((member) => regionOf(state, member) === region);
   }
 
   /** A member that has just got a snapshot lacks changes that others have. Throws `error` if nobody has them. */
@@ -211,7 +211,7 @@ export class ShardCalls {
 
   /** Lets later reads at this daemon wait for this entry of the group. */
   noteWrite(id: GroupId, index: number): void {
-    const record = this.#parts.groups.meta.groupMember.machine.shards.get(groupName(id));
+    const record = this.#parts.groups.meta.groupMember.state.shards.get(groupName(id));
     if (record?.group !== id) return;
     const known = this.#knownOf(record);
     known.written = Math.max(known.written, index);

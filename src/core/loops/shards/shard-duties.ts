@@ -6,7 +6,7 @@ import type { NodeId } from "../../state-machine/model/records.ts";
 import { groupName, type Layout } from "../../state-machine/model/kv/shard-layout.ts";
 import type { ShardRecord } from "../../state-machine/model/kv/shard-record.ts";
 import { listShards } from "../../state-machine/state/shards.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
@@ -36,7 +36,7 @@ export interface ShardPorts extends Omit<FounderParts, "calls" | "founded">, Sha
   /** Whether this node leads `meta`. Batches stay safe if a former leader still believes it. */
   readonly isLeader: () => boolean;
   /** The layout by which requests are routed. It may be outdated. */
-  readonly knownLayout: (meta: MachineState) => Layout;
+  readonly knownLayout: (meta: ReplicatedState) => Layout;
 }
 
 export class ShardDuties {
@@ -62,7 +62,7 @@ export class ShardDuties {
     this.#batches = new BatchDriver({
       isLeader,
       clock,
-      machine: () => groupMember.machine,
+      state: () => groupMember.state,
       submit: (group, command, timeoutMs) => start(this.#sessionOf(group).submit(command, timeoutMs)),
       nextChange: (ms) => requests.nextChange(ms),
     });
@@ -80,14 +80,14 @@ export class ShardDuties {
 
   /** Makes one attempt at the group with this id, which a recovery may have replaced. */
   *submitToShard(id: GroupId, envelope: Envelope, timeoutMs: number): Task<Reply> {
-    const record = this.#ports.groups.meta.groupMember.machine.shards.get(groupName(id));
+    const record = this.#ports.groups.meta.groupMember.state.shards.get(groupName(id));
     if (record?.group !== id) throw new UserError("UNREACHABLE", "the group was given up", { group: groupName(id) });
     return yield* this.keys.calls.attempt(record.shard, { kind: "submit", envelope }, timeoutMs);
   }
 
   /** Call it periodically. */
   maintain(): void {
-    if (this.#ports.groups.meta.groupMember.machine.layout.size === 0) return;
+    if (this.#ports.groups.meta.groupMember.state.layout.size === 0) return;
     this.#follow();
     this.#planning.maintain();
     this.#keeping.maintain();
@@ -96,9 +96,9 @@ export class ShardDuties {
 
   /** Call it when `meta` has applied entries or has a new leader. */
   wake(): void {
-    const { machine } = this.#ports.groups.meta.groupMember;
-    if (machine.shards.size === 0) return;
-    const rows = listShards(machine);
+    const { state } = this.#ports.groups.meta.groupMember;
+    if (state.shards.size === 0) return;
+    const rows = listShards(state);
     const isChanged = rows.length !== this.#rows.length || rows.some((row, at) => row !== this.#rows[at]);
     this.#rows = rows;
     // Deferred, because the member of `meta` is in the middle of a step.

@@ -63,7 +63,7 @@ export class ShardKeeping {
       const isLate = clock() - beganMs > waitsForAllMs;
       const step =
         record === undefined ? null : nextKeepingStep(group.groupMember, groups.meta.groupMember, record, isLate);
-      const upkeep = step === null ? upkeepOf(groups.meta.groupMember.machine, group.groupMember.machine) : null;
+      const upkeep = step === null ? upkeepOf(groups.meta.groupMember.state, group.groupMember.state) : null;
       if (record !== undefined && step !== null) yield* this.#carryOut(group, record, step);
       else if (upkeep !== null) yield* this.#submit(group, upkeep);
       else if (record?.founder == null) return;
@@ -73,7 +73,7 @@ export class ShardKeeping {
   }
 
   #recordOf({ id }: Group): ShardRecord | undefined {
-    const record = this.#parts.groups.meta.groupMember.machine.shards.get(groupName(id));
+    const record = this.#parts.groups.meta.groupMember.state.shards.get(groupName(id));
     return record?.group === id ? record : undefined;
   }
 
@@ -107,9 +107,9 @@ export class ShardKeeping {
   *#open(group: Group, { shard, source }: ShardRecord): Task<void> {
     const { groups, log } = this.#parts;
     const { groupMember } = group;
-    const missed = source === undefined ? [] : missedFinishes(groups.meta.groupMember.machine, groupMember.machine);
+    const missed = source === undefined ? [] : missedFinishes(groups.meta.groupMember.state, groupMember.state);
     for (const finish of missed) yield* this.#submit(group, finish);
-    const parted = shareOf(groupMember.machine)?.parted ?? 0;
+    const parted = shareOf(groupMember.state)?.parted ?? 0;
     // Nothing has written keys since, unless the shard is open already. Then `meta` ignores the index.
     yield* this.#submit(groups.meta, {
       kind: "shard-open",
@@ -118,7 +118,7 @@ export class ShardKeeping {
       parted,
       opened: groupMember.appliedIndex,
     });
-    log.info("shard opened", { group: groupName(group.id), keys: groupMember.machine.kv.size });
+    log.info("shard opened", { group: groupName(group.id), keys: groupMember.state.kv.size });
   }
 
   *#submit(group: Group, command: Command): Task<void> {

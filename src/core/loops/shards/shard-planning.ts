@@ -35,13 +35,13 @@ export class ShardPlanning {
   /** Runs periodically. A command that fails is planned again, after a growing pause if it was refused. */
   maintain(): void {
     const { groupMember } = this.#meta;
-    const { raft, machine } = groupMember;
+    const { raft, state } = groupMember;
     if (raft.role !== "Leader") return this.#vacatedMs.clear();
     if (this.#isBusy || raft.log.termAt(groupMember.appliedIndex) !== raft.currentTerm) return;
     const { configuration } = committedConfiguration(raft);
     const silentMs = (id: NodeId): number => raft.nowMs - (raft.progress.get(id)?.heardMs ?? raft.nowMs);
     const command =
-      nextShardCommand({ meta: machine, configuration, leader: raft.self, silentMs }) ?? this.#endRetiring();
+      nextShardCommand({ meta: state, configuration, leader: raft.self, silentMs }) ?? this.#endRetiring();
     if (command === null || this.#refusals.isPaused(JSON.stringify(command), this.#meta.clock())) return;
     spawn(this.#submit(command));
   }
@@ -63,9 +63,9 @@ export class ShardPlanning {
   }
 
   #endRetiring(): ShardCommand | null {
-    const { raft, machine } = this.#meta.groupMember;
-    for (const node of wantedLayout(machine).retiring) {
-      if (listShards(machine).some((shard) => holdersOf(shard).includes(node))) continue;
+    const { raft, state } = this.#meta.groupMember;
+    for (const node of wantedLayout(state).retiring) {
+      if (listShards(state).some((shard) => holdersOf(shard).includes(node))) continue;
       const sinceMs = this.#vacatedMs.get(node) ?? raft.nowMs;
       this.#vacatedMs.set(node, sinceMs);
       if (isMember(committedConfiguration(raft).configuration, node) && raft.nowMs - sinceMs < retiredForMs) continue;

@@ -33,7 +33,7 @@ export function* remainsOf(groups: Groups, readLog: ReadLog, id: GroupId): Task<
   if (groupMember !== undefined) {
     const { lastTerm, lastIndex } = groupMember.raft.log;
     const { configuration } = configurationInForce(groupMember.raft);
-    return shareOf(groupMember.machine) === undefined ? null : { lastTerm, lastIndex, configuration };
+    return shareOf(groupMember.state) === undefined ? null : { lastTerm, lastIndex, configuration };
   }
   const stored = yield* wait(readLog(id));
   if (stored === undefined || stored.applied.index === 0) return null;

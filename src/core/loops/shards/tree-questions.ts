@@ -12,7 +12,7 @@ import type { WatchCachePage } from "../../state-machine/state/watch-cache.ts";
 import { kvGet, kvList, type KvPage } from "../../state-machine/state/query.ts";
 import { findReply } from "../../state-machine/state/session.ts";
 import { ownsKey, shareOf, type FinishedBatches } from "../../state-machine/state/shards.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { phrase, phrasedError, textOf } from "../../state-machine/texts/wording.ts";
 import type { GroupMember } from "../../member/group-member.ts";
 import { requestPage, type RequestPage } from "../../member/request-page.ts";
@@ -111,9 +111,9 @@ function* until(group: Group, deadline: number, obstacle: () => string | null): 
 function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply> {
   const { groupMember, requests } = group;
   const obstacle = (): string | null => {
-    const { machine } = groupMember;
-    const blocker = machine.share.size === 0 ? null : reasonToWait(machine, envelope.command);
-    if (blocker === null || findReply(machine, envelope, 0) !== undefined) return null;
+    const { state } = groupMember;
+    const blocker = state.share.size === 0 ? null : reasonToWait(state, envelope.command);
+    if (blocker === null || findReply(state, envelope, 0) !== undefined) return null;
     const why = textOf(blocker.message, Infinity);
     if (blocker.message[0] === "key-moved") throw again(group, why);
     return why;
@@ -126,7 +126,7 @@ function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply
 
 function* replyTo({ groupMember, requests }: Group, envelope: Envelope, timeoutMs: number): Task<Reply | null> {
   yield* wait(requests.linearize(timeoutMs));
-  return findReply(groupMember.machine, envelope, groupMember.appliedIndex) ?? null;
+  return findReply(groupMember.state, envelope, groupMember.appliedIndex) ?? null;
 }
 
 const lacks =
@@ -144,18 +144,16 @@ function* ready(
   { read }: Reading,
   atLeast: number,
   deadline: number,
-  keysIn: (state: MachineState) => readonly string[],
+  keysIn: (state: ReplicatedState) => readonly string[],
 ): Task<boolean> {
   const { groupMember, requests } = group;
   const consistent = mustAskLeader(groupMember, read, group.clock);
   if (consistent) yield* wait(requests.linearize(deadline - group.clock()));
   if (groupMember.appliedIndex < atLeast) yield* until(group, deadline, lacks(group, atLeast));
-  for (const [key, batch] of keysIn(groupMember.machine).map(
-    (key) => [key, groupMember.machine.locks.get(key)] as const,
-  )) {
+  for (const [key, batch] of keysIn(groupMember.state).map((key) => [key, groupMember.state.locks.get(key)] as const)) {
     if (batch === undefined) continue;
     const why = textOf(["key-locked", key, batch], Infinity);
-    const isLocked = (): boolean => readBlocker(groupMember.machine, key, batch)?.message[0] === "key-locked";
+    const isLocked = (): boolean => readBlocker(groupMember.state, key, batch)?.message[0] === "key-locked";
     yield* until(group, deadline, () => (isLocked() ? why : null));
   }
   return consistent;
@@ -169,10 +167,10 @@ function plain({ key, value, version, createdIndex, changedIndex }: KvRecord): K
 function* get(group: Group, asked: Asked<"get">, atLeast: number, deadline: number) {
   const { key } = asked;
   const consistent = yield* ready(group, asked, atLeast, deadline, () => [key]);
-  const { machine } = group.groupMember;
-  const moved = readBlocker(machine, key);
+  const { state } = group.groupMember;
+  const moved = readBlocker(state, key);
   if (moved !== null) throw again(group, textOf(moved.message, Infinity));
-  const item = kvGet(machine, key);
+  const item = kvGet(state, key);
   return {
     freshness: freshnessOf(group.groupMember, consistent, group.clock),
     item: item === undefined ? null : plain(item),
@@ -181,16 +179,17 @@ function* get(group: Group, asked: Asked<"get">, atLeast: number, deadline: numb
 
 function* list(group: Group, asked: Asked<"list">, atLeast: number, deadline: number) {
   const { prefix, limit, after, bytes, layout } = asked;
-  const lockedIn = ({ locks }: MachineState): readonly string[] => locks.keys().filter((key) => key.startsWith(prefix));
+  const lockedIn = ({ locks }: ReplicatedState): readonly string[] =>
+    locks.keys().filter((key) => key.startsWith(prefix));
   const consistent = yield* ready(group, asked, atLeast, deadline, lockedIn);
-  const { machine } = group.groupMember;
-  const share = shareOf(machine);
+  const { state } = group.groupMember;
+  const share = shareOf(state);
   const isNarrow = isInOneDirectory(prefix, share?.depth ?? 1);
-  if (share !== undefined && (isNarrow ? !ownsKey(machine, prefix) : share.count > layout.count))
+  if (share !== undefined && (isNarrow ? !ownsKey(state, prefix) : share.count > layout.count))
     throw again(group, textOf(["key-moved", prefix], Infinity));
   // The group may still have keys that it has given away.
   const isOwn = share === undefined || isNarrow ? undefined : (key: string) => shardOf(key, layout) === share.shard;
-  const { records, more } = kvList(machine, prefix, limit, after === "" ? undefined : after, bytes, isOwn);
+  const { records, more } = kvList(state, prefix, limit, after === "" ? undefined : after, bytes, isOwn);
   const finished = share && { batchesUpTo: share.batchesUpTo, pending: share.pending };
   return {
     freshness: freshnessOf(group.groupMember, consistent, group.clock),
@@ -205,14 +204,14 @@ function* changes(group: Group, asked: Asked<"changes">, atLeast: number, deadli
   const { prefix, waitMs, isFirst } = asked;
   if (asked.after === null) yield* until(group, deadline, lacks(group, atLeast));
   let after = asked.after ?? groupMember.appliedIndex;
-  const hasLeft = (): boolean => leftAt(groupMember.machine, prefix) <= after;
+  const hasLeft = (): boolean => leftAt(groupMember.state, prefix) <= after;
   if (isFirst && after > groupMember.appliedIndex && !hasLeft()) {
     yield* wait(requests.linearize(deadline - group.clock()));
     if (after > groupMember.appliedIndex && !hasLeft()) throw notYet(groupMember, after);
   }
   const untilMs = group.clock() + waitMs;
   for (const began = after; ; yield* wait(requests.nextChange(untilMs - group.clock()))) {
-    const gave = shareOf(groupMember.machine)?.gave ?? [];
+    const gave = shareOf(groupMember.state)?.gave ?? [];
     if (hasLeft()) return { entries: [], reached: after, more: false, gave };
     if (after < groupMember.watchCache.floor) throw compactedChanges(groupMember, after);
     const { entries, reached, more } = groupMember.watchCache.after(after, prefix, pageEntries, pageBytes);
@@ -248,7 +247,7 @@ function* transfer(group: Group, to: NodeId | null, deadline: number): Task<Node
 }
 
 /** Returns the index at which the group gave away all keys with this prefix; Infinity if it has not. */
-function leftAt(state: MachineState, prefix: string): number {
+function leftAt(state: ReplicatedState, prefix: string): number {
   const share = shareOf(state);
   if (share === undefined) return Infinity;
   return share.gave.find(({ shard }) => takesAll(shard, prefix, share.depth))?.index ?? Infinity;

@@ -23,7 +23,7 @@ import { mayHaveDroppedOutcomes } from "../../state-machine/decisions/kv/batch.t
 import type { BatchRecord } from "../../state-machine/model/commands.ts";
 import { shardName, shardOf } from "../../state-machine/model/kv/shard-layout.ts";
 import { isOver, layoutOf, listShards, openGroupOf, pendingBatches } from "../../state-machine/state/shards.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { GroupMember } from "../../member/group-member.ts";
 import { all, wait, type Task } from "../task.ts";
 import type { Group } from "./local-groups.ts";
@@ -67,32 +67,32 @@ export function* wholePages(whole: WholeListing, read: Task<readonly ShardPage[]
   const pages = yield* read;
   if (!pages.every((page) => knowsBatchesOf(groupMember, page)))
     yield* wait(requests.linearize(whole.deadline - clock()));
-  const { machine } = groupMember;
-  if (groupsOf(machine) !== start.groups) throw again(0, "the shards have changed during the listing");
-  const locks = decidedSince(machine, start).flatMap((batch) => locksOf(machine, batch, whole.listing.prefix));
+  const { state } = groupMember;
+  if (groupsOf(state) !== start.groups) throw again(0, "the shards have changed during the listing");
+  const locks = decidedSince(state, start).flatMap((batch) => locksOf(state, batch, whole.listing.prefix));
   const locksIn = ({ shard }: ShardPage): readonly Lock[] => locks.filter((lock) => lock.shard === shard);
   return yield* all(pages.map((page) => advanced(whole, page, locksIn(page))));
 }
 
-function startOf({ machine, appliedIndex: index }: GroupMember): Start {
-  const pending = pendingBatches(machine);
-  return { index, pending, undecided: pending.filter((id) => !isDecided(machine, id)), groups: groupsOf(machine) };
+function startOf({ state, appliedIndex: index }: GroupMember): Start {
+  const pending = pendingBatches(state);
+  return { index, pending, undecided: pending.filter((id) => !isDecided(state, id)), groups: groupsOf(state) };
 }
 
-const isDecided = (meta: MachineState, id: number): boolean => getBatch(meta, id)?.outcome !== undefined;
+const isDecided = (meta: ReplicatedState, id: number): boolean => getBatch(meta, id)?.outcome !== undefined;
 
-const groupsOf = (meta: MachineState): string =>
+const groupsOf = (meta: ReplicatedState): string =>
   listShards(meta)
     .map(({ shard }) => openGroupOf(meta, shard))
     .join();
 
 /** Returns whether this node has the outcome of each batch that the shard had finished. It then needs no quorum. */
-function knowsBatchesOf({ machine, appliedIndex }: GroupMember, { finished }: ShardPage): boolean {
+function knowsBatchesOf({ state, appliedIndex }: GroupMember, { finished }: ShardPage): boolean {
   if (finished === undefined || finished.batchesUpTo > appliedIndex) return false;
-  return pendingBatches(machine).every((id) => isDecided(machine, id) || !isOver(finished, id));
+  return pendingBatches(state).every((id) => isDecided(state, id) || !isOver(finished, id));
 }
 
-function decidedSince(meta: MachineState, { index, pending, undecided }: Start): readonly BatchRecord[] {
+function decidedSince(meta: ReplicatedState, { index, pending, undecided }: Start): readonly BatchRecord[] {
   const ended = meta.outcomes.keys().map(Number);
   const ids = [...undecided, ...[...pendingBatches(meta), ...ended].filter((id) => id > index)];
   const batches = ids.flatMap((id) => getBatch(meta, id) ?? []);
@@ -103,7 +103,7 @@ function decidedSince(meta: MachineState, { index, pending, undecided }: Start):
 }
 
 /** Returns a lock for each shard in which the batch changes keys of the listing, if there are several. */
-function locksOf(meta: MachineState, batch: BatchRecord, prefix: string): readonly Lock[] {
+function locksOf(meta: ReplicatedState, batch: BatchRecord, prefix: string): readonly Lock[] {
   const { outcome } = batch;
   if (outcome?.is !== "committed") return [];
   const layout = layoutOf(meta);

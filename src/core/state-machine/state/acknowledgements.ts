@@ -1,14 +1,14 @@
 /** Which violations in the traces are acknowledged. */
 
 import type { AcknowledgementRecord, ViolatingLine } from "../model/cluster/violation-record.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Returns the kept acknowledgements, the oldest first. */
-export function listAcknowledgements({ acknowledgements }: MachineState): readonly AcknowledgementRecord[] {
+export function listAcknowledgements({ acknowledgements }: ReplicatedState): readonly AcknowledgementRecord[] {
   return [...acknowledgements.keys()].sort().flatMap((key) => acknowledgements.get(key) ?? []);
 }
 
-export function isAcknowledged(state: MachineState, line: ViolatingLine): boolean {
+export function isAcknowledged(state: ReplicatedState, line: ViolatingLine): boolean {
   return listAcknowledgements(state).some(({ lines }) => lines.some((one) => isSameLine(one, line)));
 }
 
@@ -17,7 +17,7 @@ export function isSameLine(one: ViolatingLine, other: ViolatingLine): boolean {
 }
 
 /** Returns the lines of the violations whose events come after that of the last acknowledgement. */
-export function reportedLines({ events }: MachineState): readonly ViolatingLine[] {
+export function reportedLines({ events }: ReplicatedState): readonly ViolatingLine[] {
   const ofTraces = [...events.keys()].sort().flatMap((key) => {
     const event = events.peek(key);
     return event?.kind === "trace" ? [event] : [];

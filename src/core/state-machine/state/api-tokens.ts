@@ -4,11 +4,11 @@ import { lowerRole } from "../model/access/api-token.ts";
 import { commonProjects, projectsField } from "../model/access/project-rights.ts";
 import type { Holder } from "./logins.ts";
 import { getUser } from "./query.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Returns the user `name` with the rights that the token gives, if this user has a valid token with this hash. */
 export function holderOfApiToken(
-  state: MachineState,
+  state: ReplicatedState,
   name: string,
   sha256: string,
   dateMs: number,

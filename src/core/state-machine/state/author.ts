@@ -10,7 +10,7 @@ import { requesterOf, withoutRequester } from "../model/access/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { withVmUuid } from "./event-subject.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 export interface Author extends RequestOrigin {
   /** Name of the user, or `localAdministrator`. */
@@ -24,7 +24,7 @@ export const localAdministrator = "@local";
 
 /** Returns null for requests of the cluster itself, and before the level that records authors. */
 export function authorOf(
-  state: MachineState,
+  state: ReplicatedState,
   {
     client,
     sequence,
@@ -41,7 +41,7 @@ export function authorOf(
 }
 
 /** The user may have been removed while the request was under way. */
-function nameOf(state: MachineState, number: number): string {
+function nameOf(state: ReplicatedState, number: number): string {
   const prefix = userSubject("");
   const isUser = (user: UserRecord | undefined): boolean => user?.number === number;
   const subject = state.credentials
@@ -55,7 +55,7 @@ function nameOf(state: MachineState, number: number): string {
  * it was refused. Refusals of local administrators are left out, because scripts get many of them.
  */
 export function eventsOfRequest(
-  state: MachineState,
+  state: ReplicatedState,
   { command, projects = [], isCounted }: Envelope,
   decision: Decision,
   { by }: Author,

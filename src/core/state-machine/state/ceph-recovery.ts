@@ -10,10 +10,10 @@ import { copyKey } from "../model/disks/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { getVmByUuid, listCopies } from "./query.ts";
 import { listCephPools, listCephVolumes } from "./ceph-volumes.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Forgets drafts and dropped images without deleting them: a draft may be in use by now, and a drop uncommitted. */
-export function cephRecoveryWrites(state: MachineState): readonly Write[] {
+export function cephRecoveryWrites(state: ReplicatedState): readonly Write[] {
   const pools = listCephPools(state).map((pool): Write => {
     return { table: "shared-pool", key: pool.name, record: { ...pool, isUnconfirmed: true } };
   });
@@ -31,7 +31,7 @@ export function cephRecoveryWrites(state: MachineState): readonly Write[] {
 }
 
 /** Call it before the writes are carried out. */
-export function cephRecoveryEvents(state: MachineState): readonly Happening[] {
+export function cephRecoveryEvents(state: ReplicatedState): readonly Happening[] {
   const pools = listCephPools(state).map(({ name }) => poolEvent("unconfirmed", name, phrase("pool-named", name)));
   const left = listCephVolumes(state).filter((volume) => volume.state !== "used");
   return [...pools, ...left.map(imageLeftEvent)];

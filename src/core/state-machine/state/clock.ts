@@ -14,7 +14,7 @@
 
 import { levelOf } from "../model/level.ts";
 import type { RowChange } from "../tables/row-change.ts";
-import type { MachineState, Store } from "./state.ts";
+import type { ReplicatedState, Store } from "./state.ts";
 import type { Moment } from "../model/moment.ts";
 
 /**
@@ -28,7 +28,7 @@ const toleratedMs = 10_000;
  * Returns the time of an entry that contains `timeMs`. Before level 7, the first entry of a leader's term and the one
  * that ends a joint change contain 0, and have the time of the previous entry.
  */
-export function momentOf(state: MachineState, index: number, timeMs: number): Moment {
+export function momentOf(state: ReplicatedState, index: number, timeMs: number): Moment {
   const lastMs = state.scalars.get("timeMs") ?? 0;
   const aheadMs = state.scalars.get("aheadMs") ?? 0;
   const clockMs = Number.isSafeInteger(timeMs) && timeMs > 0 ? timeMs : lastMs - aheadMs;

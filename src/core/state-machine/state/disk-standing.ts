@@ -5,9 +5,9 @@ import type { OwnFile, Standing } from "../model/disks/destruction.ts";
 import { copyKey } from "../model/disks/volume-record.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { getVmByUuid, isAlive } from "./query.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
-export function standingOf(state: MachineState, uuid: string, node: NodeId): Standing {
+export function standingOf(state: ReplicatedState, uuid: string, node: NodeId): Standing {
   const vm = getVmByUuid(state, uuid);
   const copy = state.copies.get(copyKey(uuid, node));
   if (vm === undefined) return copy?.isForgotten === true ? "discarded" : "unrecorded";
@@ -24,13 +24,13 @@ export function standingOf(state: MachineState, uuid: string, node: NodeId): Sta
 }
 
 /** Returns what the log alone says about the file of a VM; undefined if its owner must be asked. */
-export function ownFileInLog(state: MachineState, vm: VmRecord): OwnFile | undefined {
+export function ownFileInLog(state: ReplicatedState, vm: VmRecord): OwnFile | undefined {
   if (vm.disk !== "made") return "damaged";
   return isAlive(state, vm.owner) ? undefined : "doubtful";
 }
 
 /** Returns the name for a trace line about these files; undefined if the trace does not follow them. */
-export function tracedNameOf(state: MachineState, uuid: string, node: NodeId): string | undefined {
+export function tracedNameOf(state: ReplicatedState, uuid: string, node: NodeId): string | undefined {
   const name = getVmByUuid(state, uuid)?.spec.name ?? state.copies.get(copyKey(uuid, node))?.vm;
   return name !== undefined && kindOf(name) === "vm" ? name : undefined;
 }

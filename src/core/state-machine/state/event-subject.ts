@@ -2,7 +2,7 @@
 
 import { fullName } from "../../../base/workload-name.ts";
 import type { Happening, VmRecord } from "../model/records.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Requests whose subject is the full name of a workload. */
 const aboutWorkload = /^(?:vm-|volume-|snapshot-|backup-restore$)/;
@@ -25,7 +25,7 @@ export function workloadOf({ kind, what, subject, text }: Happening): string | n
 }
 
 /** Adds the uuid and the project of the workload that has the name at this moment, unless the event has a uuid. */
-export function withVmUuid(state: MachineState, happening: Happening): Happening {
+export function withVmUuid(state: ReplicatedState, happening: Happening): Happening {
   if (happening.vmUuid !== undefined) return happening;
   const name = workloadOf(happening);
   const vm = name === null ? undefined : state.vms.peek(name);

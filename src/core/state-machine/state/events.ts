@@ -17,7 +17,7 @@ import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from
 import type { RowChange } from "../tables/row-change.ts";
 import type { Author } from "./author.ts";
 import { identityOf, withVmUuid } from "./event-subject.ts";
-import type { MachineState, Store } from "./state.ts";
+import type { ReplicatedState, Store } from "./state.ts";
 import type { RowCodec } from "../tables/table.ts";
 import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
 import { phrase, storedText, textOf } from "../texts/wording.ts";
@@ -46,7 +46,7 @@ export function recordEvent(happening: Happening): Write {
 
 /** Does the same as `recordEvent` for an event of a workload. */
 export function recordVmEvent(
-  state: MachineState,
+  state: ReplicatedState,
   { spec: { name }, owner }: VmRecord,
   what: string,
   text: Text,
@@ -58,7 +58,7 @@ export function recordVmEvent(
 }
 
 /** Returns the events that follow from a write, in order. Call it before the write is carried out. */
-export function eventsOf(state: MachineState, write: Write): readonly Happening[] {
+export function eventsOf(state: ReplicatedState, write: Write): readonly Happening[] {
   switch (write.table) {
     case "vm":
       return vmEvents(state, state.vms.get(write.formerKey ?? write.key), write.record);
@@ -139,7 +139,7 @@ function firstOf(keys: Iterable<string>, count: number): readonly string[] {
 }
 
 /** Returns whether the kept events include this one. */
-export function isRecorded(state: MachineState, { kind, what, subject, node, text }: Happening): boolean {
+export function isRecorded(state: ReplicatedState, { kind, what, subject, node, text }: Happening): boolean {
   const stored = shortened(storedText(text, levelOf(state)));
   return state.events.keys().some((key) => {
     const event = state.events.peek(key);
@@ -164,7 +164,7 @@ export interface ShownEvent extends EventRecord {
 }
 
 /** Adds the stored phrase to an event of `eventsAfter`. */
-export function withPhrase(state: MachineState, event: ShownEvent): ShownEvent {
+export function withPhrase(state: ReplicatedState, event: ShownEvent): ShownEvent {
   const stored = state.events.peek(eventKey(event.index, event.place))?.text;
   return typeof stored === "object" ? { ...event, phrase: stored } : event;
 }
@@ -177,7 +177,7 @@ export interface EventPage {
 }
 
 /** Returns the index of the latest entry of which an event was deleted. A reader can begin there or later. */
-export function eventFloor(state: MachineState): number {
+export function eventFloor(state: ReplicatedState): number {
   return state.scalars.get("eventFloor") ?? 0;
 }
 
@@ -185,7 +185,7 @@ export function eventFloor(state: MachineState): number {
  * Returns the events of entries after index `since`, in order. The page has about `limit` events, because the events of
  * one entry are never separated.
  */
-export function eventsAfter(state: MachineState, since: number, limit: number): EventPage {
+export function eventsAfter(state: ReplicatedState, since: number, limit: number): EventPage {
   const events: ShownEvent[] = [];
   const level = levelOf(state);
   for (const key of state.eventKeys.from(eventKey(since + 1, 0))) {
@@ -233,7 +233,7 @@ function eventKey(index: number, position: number): string {
   return `${String(index).padStart(16, "0")}.${String(position).padStart(4, "0")}`;
 }
 
-function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRecord | null): readonly Happening[] {
+function vmEvents(state: ReplicatedState, before: VmRecord | undefined, after: VmRecord | null): readonly Happening[] {
   const vm = after ?? before;
   if (vm === undefined) return [];
   const eventOf = (what: string, text: Text = ""): Happening => ({
@@ -295,7 +295,7 @@ function endOf({ failure, exit }: VmRecord): Text {
 }
 
 function workerEvents(
-  state: MachineState,
+  state: ReplicatedState,
   before: WorkerRecord | undefined,
   after: WorkerRecord | null,
 ): readonly Happening[] {

@@ -10,7 +10,7 @@ import { usedMib } from "../model/disks/volume-layout.ts";
 import { copyKey, type CopyRecord } from "../model/disks/volume-record.ts";
 import type { ReadableTable } from "../tables/table.ts";
 import { replicaOf } from "./query.ts";
-import { emptyState, type MachineState, type Store } from "./state.ts";
+import { emptyState, type ReplicatedState, type Store } from "./state.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
 import { presentPoolOf } from "../model/disks/pool-record.ts";
 
@@ -29,7 +29,7 @@ export function withRows<R>(table: ReadableTable<R>, rows: ReadonlyMap<string, R
 }
 
 export class Forecast {
-  readonly state: MachineState;
+  readonly state: ReplicatedState;
   readonly #views: Store;
   readonly #vms = new Map<string, VmRecord | undefined>();
   readonly #workers = new Map<NodeId, WorkerRecord>();
@@ -37,7 +37,7 @@ export class Forecast {
   readonly #leases = new Map<NodeId, LeaseRecord>();
   readonly #scalars = new Map<string, number>();
 
-  constructor(real: MachineState) {
+  constructor(real: ReplicatedState) {
     const copied = {
       usage: new Map(real.usage),
       poolUsage: new Map(real.poolUsage),

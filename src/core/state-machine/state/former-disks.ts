@@ -5,7 +5,7 @@ import type { DiskView, FormerDiskRecord, FormerWorkerRecord } from "../model/di
 import { levelOf, ownDiskLevel } from "../model/level.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { copyInSync, listVms, listWorkers } from "./query.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** How far a log goes. Entries after `appliedIndex` may never have been committed. */
 export interface LogEnd {
@@ -14,7 +14,7 @@ export interface LogEnd {
 }
 
 /** Returns what a log says about the disk of a VM. `state` has all entries of the log. */
-export function viewOf(state: MachineState, vm: VmRecord, { lastIndex, appliedIndex }: LogEnd): DiskView {
+export function viewOf(state: ReplicatedState, vm: VmRecord, { lastIndex, appliedIndex }: LogEnd): DiskView {
   const copy = copyInSync(state, vm);
   return {
     owner: vm.owner,
@@ -29,12 +29,12 @@ export function ofOtherEpoch({ owner }: DiskView): DiskView {
   return { owner, lastIndex: Number.MAX_SAFE_INTEGER, sureIndex: 0 };
 }
 
-export function listFormerWorkers({ formerWorkers }: MachineState): readonly FormerWorkerRecord[] {
+export function listFormerWorkers({ formerWorkers }: ReplicatedState): readonly FormerWorkerRecord[] {
   return formerWorkers.keys().flatMap((node) => formerWorkers.get(node) ?? []);
 }
 
 /** Returns the record of a VM that has not been started elsewhere since its worker left the cluster. */
-export function formerDiskOf(state: MachineState, vm: VmRecord): FormerDiskRecord | undefined {
+export function formerDiskOf(state: ReplicatedState, vm: VmRecord): FormerDiskRecord | undefined {
   const record = state.formerDisks.get(vm.uuid);
   if (record === undefined || record.startedFrom !== undefined || vm.disk !== "made") return undefined;
   // An `isOwn` record survives a migration, because the migrated disk may still be outdated.
@@ -42,13 +42,13 @@ export function formerDiskOf(state: MachineState, vm: VmRecord): FormerDiskRecor
 }
 
 /** Returns whether a VM of the recovered node must not start on its owner, because another disk may be newer. */
-export function isStartBlocked({ formerDisks }: MachineState, { uuid, disk }: VmRecord): boolean {
+export function isStartBlocked({ formerDisks }: ReplicatedState, { uuid, disk }: VmRecord): boolean {
   const record = formerDisks.get(uuid);
   return record?.isOwn === true && (record.startedFrom === undefined || disk === "given-up");
 }
 
 /** Returns the rows with which a recovery gives up all workers but `founder`. `epoch` is the one that is lost. */
-export function lostWorkerRows(state: MachineState, founder: NodeId, epoch: number, end: LogEnd): readonly Write[] {
+export function lostWorkerRows(state: ReplicatedState, founder: NodeId, epoch: number, end: LogEnd): readonly Write[] {
   const workers = listWorkers(state)
     .map(({ worker }) => worker)
     .filter(({ node }) => node !== founder && !state.formerWorkers.has(node))
@@ -69,7 +69,7 @@ export function lostWorkerRows(state: MachineState, founder: NodeId, epoch: numb
  * Flags all stamp records as recovered. They remain lower bounds, but the recovered log may lack later stamps, so a
  * file that is ahead of its record proves nothing.
  */
-export function recoveredStampRows(state: MachineState): readonly Write[] {
+export function recoveredStampRows(state: ReplicatedState): readonly Write[] {
   return listVms(state).flatMap((vm): readonly Write[] => {
     const stamps = vm.stamps?.map((stamp) => ({ ...stamp, isRecovered: true as const }));
     return stamps === undefined ? [] : [{ table: "vm", key: vm.spec.name, record: { ...vm, stamps } }];

@@ -10,7 +10,7 @@ import { drainOf } from "../model/placement/drain-record.ts";
 import { roundKey, runningRound } from "../model/cluster/round-record.ts";
 import type { Happening, NodeId } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
-import type { MachineState, Store } from "./state.ts";
+import type { ReplicatedState, Store } from "./state.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyKey } from "../model/disks/volume-record.ts";
 import { listCopies } from "./query.ts";
@@ -34,7 +34,7 @@ export interface GroupEntry {
 
 /** Applies a committed configuration entry. Returns the rows that changed. */
 export function applyMembers(
-  state: MachineState,
+  state: ReplicatedState,
   entry: GroupEntry,
   before: readonly PlacedMember[],
   after: readonly PlacedMember[],
@@ -74,7 +74,7 @@ function memberEvents(before: readonly PlacedMember[], after: readonly PlacedMem
 
 /** Applies the first entry of a leader's term. `leader` is null in logs of versions that did not record it. */
 export function applyLeader(
-  state: MachineState,
+  state: ReplicatedState,
   entry: GroupEntry,
   term: number,
   leader: NodeId | null,
@@ -94,7 +94,7 @@ export interface LostEpoch {
 
 /** Applies the entry that recovers the cluster in a new `epoch`, with `after` as its only member. */
 export function applyRecovery(
-  state: MachineState,
+  state: ReplicatedState,
   entry: GroupEntry,
   epoch: number,
   before: readonly PlacedMember[],
@@ -186,7 +186,7 @@ function dropAssertions({ leases }: Store): readonly RowChange[] {
 }
 
 function changeState(
-  state: MachineState,
+  state: ReplicatedState,
   { index, timeMs }: GroupEntry,
   happened: readonly Happening[],
   left: readonly NodeId[] = [],

@@ -1,10 +1,10 @@
 /** Reads incidents, and what a target has not been told about them. */
 
 import type { IncidentRecord, Stamp } from "../model/cluster/incident-record.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Returns the incidents with their keys, in the order in which they began. */
-export function listIncidents({ incidents }: MachineState): readonly (readonly [string, IncidentRecord])[] {
+export function listIncidents({ incidents }: ReplicatedState): readonly (readonly [string, IncidentRecord])[] {
   const rows = incidents.keys().map((key) => [key, incidents.peek(key) as IncidentRecord] as const);
   return rows.sort(([, one], [, other]) => one.begun.index - other.begun.index);
 }
@@ -16,7 +16,7 @@ export interface IncidentChange extends Stamp {
 }
 
 /** Returns the changes after the entry `index`, in their order. */
-export function changesAfter(state: MachineState, index: number): readonly IncidentChange[] {
+export function changesAfter(state: ReplicatedState, index: number): readonly IncidentChange[] {
   const changes = listIncidents(state).flatMap(([, incident]) => [
     { ...incident.begun, incident, isOver: false },
     ...(incident.over === undefined ? [] : [{ ...incident.over, incident, isOver: true }]),

@@ -9,7 +9,7 @@ import { type CredentialPaths, omitted } from "../model/access/outside-credentia
 import { isObject } from "../model/check-value.ts";
 import type { Write } from "../model/decision.ts";
 import type { ScheduleRecord } from "../model/disks/schedule-record.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 type PathsOf<W> = W extends Write ? `${W["table"]}${CredentialPaths<W["record"]>}` : never;
 
@@ -101,7 +101,7 @@ export function withoutCredentials(table: string, json: string): string {
 }
 
 /** Returns the credentials whose value passes the test. */
-function credentialsWith(state: MachineState, isWanted: (value: unknown) => boolean): readonly LackingCredential[] {
+function credentialsWith(state: ReplicatedState, isWanted: (value: unknown) => boolean): readonly LackingCredential[] {
   const found = fields.flatMap(({ table, path, lacking }) =>
     state[table].keys().flatMap((name) => (valuesAt(state[table].get(name), path).some(isWanted) ? lacking(name) : [])),
   );
@@ -117,11 +117,11 @@ function credentialsWith(state: MachineState, isWanted: (value: unknown) => bool
 }
 
 /** Returns what an admin must enter again after a restore from a backup in clear. */
-export function lackingCredentials(state: MachineState): readonly LackingCredential[] {
+export function lackingCredentials(state: ReplicatedState): readonly LackingCredential[] {
   return credentialsWith(state, (value) => value === omitted);
 }
 
 /** Describes the credentials that each data directory has. */
-export function heldCredentials(state: MachineState): readonly string[] {
+export function heldCredentials(state: ReplicatedState): readonly string[] {
   return credentialsWith(state, (value) => value !== omitted && value !== "").map(({ what }) => what);
 }

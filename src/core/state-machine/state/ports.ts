@@ -6,7 +6,7 @@
 import { present } from "../../../base/assert.ts";
 import { levelOf, takeoverLevel } from "../model/level.ts";
 import type { NodeId, PublishedPort, VmRecord, VmSpec } from "../model/records.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { reservedSpecs } from "../model/vms/vm-size.ts";
@@ -15,13 +15,13 @@ import { reservedSpecs } from "../model/vms/vm-size.ts";
 export const everyNode = "every node";
 
 /** Returns why the ports of `spec` are not available on `node`, or null. The text follows the name of the worker. */
-export function portsTaken(state: MachineState, node: NodeId, spec: VmSpec): Phrase | null {
+export function portsTaken(state: ReplicatedState, node: NodeId, spec: VmSpec): Phrase | null {
   const taken = takenPort(state, [node, everyNode], spec);
   return taken && phrase("port-taken", taken.port.protocol, taken.port.address, taken.port.port, taken.vm);
 }
 
 /** Like `portsTaken`, for the ports that VMs need on `node` when their replicas there take over. */
-export function portsKept(state: MachineState, node: NodeId, spec: VmSpec): Phrase | null {
+export function portsKept(state: ReplicatedState, node: NodeId, spec: VmSpec): Phrase | null {
   if (spec.publish === undefined || levelOf(state) < takeoverLevel) return null;
   const taken = takenPort(state, state.workers.keys(), spec, ({ uuid }) => state.replicaHolders.get(uuid) === node);
   return taken && phrase("port-kept", portText(taken.port), taken.vm);
@@ -29,7 +29,7 @@ export function portsKept(state: MachineState, node: NodeId, spec: VmSpec): Phra
 
 /** Returns a port of `spec` that another VM has on one of these nodes, or null. */
 export function takenPort(
-  state: MachineState,
+  state: ReplicatedState,
   nodes: readonly NodeId[],
   { name, publish = [] }: VmSpec,
   counts: (vm: VmRecord) => boolean = () => true,

@@ -6,10 +6,10 @@
 
 import { present, unreachable } from "../../../base/assert.ts";
 import type { WorkerAction, NodeId, VmRecord } from "../model/records.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Returns the actions that `node` must take, ordered by the names of the VMs. Returns quickly if there are none. */
-export function requiredActions(state: MachineState, node: NodeId): readonly WorkerAction[] {
+export function requiredActions(state: ReplicatedState, node: NodeId): readonly WorkerAction[] {
   const names = state.needingAction.get(node);
   if (names === undefined) return [];
   return [...names].sort().map((name) => {

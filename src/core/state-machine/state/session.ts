@@ -34,7 +34,7 @@ import { localClientOf, requesterOf } from "../model/access/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { requestHashes } from "../tables/request-hash.ts";
 import { StoredRow, type RowChange, type RowText } from "../tables/row-change.ts";
-import type { MachineState, Store } from "./state.ts";
+import type { ReplicatedState, Store } from "./state.ts";
 import { textOf } from "../texts/wording.ts";
 
 /** Maximum number of sessions. The one that has been unused for the longest time is displaced first. */
@@ -174,7 +174,7 @@ export interface Session {
  * Looks up a request in its session. Returns the stored reply, or a refusal if the reply was deleted or belongs to a
  * different request, or undefined if the request must be applied.
  */
-export function findReply(state: MachineState, envelope: Envelope, index: number): Reply | undefined {
+export function findReply(state: ReplicatedState, envelope: Envelope, index: number): Reply | undefined {
   const { client } = envelope;
   const level = levelOf(state);
   const session = sessionOf(state, client);
@@ -186,7 +186,7 @@ export function findReply(state: MachineState, envelope: Envelope, index: number
   return refusalOf(refuse("SESSION_EXPIRED", "session-displaced", client), index, level);
 }
 
-function sessionOf(state: MachineState, client: string): Session | undefined {
+function sessionOf(state: ReplicatedState, client: string): Session | undefined {
   return state.sessions.get(client) ?? state.singleUse.get(client);
 }
 
@@ -207,7 +207,7 @@ function replyIn(session: Session, envelope: Envelope, index: number, level: num
  * to the same request with the same id under the other of these identities. Two users share nothing.
  */
 function replyToOtherIdentity(
-  state: MachineState,
+  state: ReplicatedState,
   envelope: Envelope,
   localClient: string | null,
   index: number,
@@ -223,7 +223,7 @@ function replyToOtherIdentity(
   return undefined;
 }
 
-function isOfAdmin({ credentials }: MachineState, { client }: Session): boolean {
+function isOfAdmin({ credentials }: ReplicatedState, { client }: Session): boolean {
   const requester = requesterOf(client);
   if (requester.kind !== "user") return true;
   const users = credentials.keys().map((key) => credentials.peek(key)?.user);
@@ -379,7 +379,7 @@ function displaceOldest(store: Store, changes: RowChange[]): void {
  * A repeated request contains the index at which its session was opened. Before level 3, a request without this index
  * is refused as well if its client has acknowledged replies. This also affects programs that write rarely.
  */
-function wasDisplaced(state: MachineState, { sequence, opened, acknowledged }: Envelope, level: number): boolean {
+function wasDisplaced(state: ReplicatedState, { sequence, opened, acknowledged }: Envelope, level: number): boolean {
   const displacedIndex = state.scalars.get("displacedIndex");
   if (level < 3 && opened === undefined) return displacedIndex !== undefined && acknowledged > 1;
   if (opened === undefined) return false;
@@ -417,7 +417,7 @@ type StoredRefusal = readonly [ErrorCode, Text, (readonly BatchItem<Text>[])?];
 
 /** Returns the text of a reply for its row. Refusals contain text at level 1, and phrases from level 2 on. */
 function replyText(
-  state: MachineState,
+  state: ReplicatedState,
   sequence: number,
   request: number | null,
   reply: Reply,

@@ -51,7 +51,7 @@ import type { CephVolumeRecord } from "../model/disks/ceph-volume-record.ts";
 import { viewCephVolume } from "./ceph-views.ts";
 
 /** Read access to the state, for everything except `apply`. */
-export interface MachineState {
+export interface ReplicatedState {
   readonly cluster: ReadableTable<ClusterRecord>;
   readonly kv: ReadableTable<KvRecord>;
   readonly kvKeys: { from(start: string): Iterable<string> };
@@ -165,7 +165,7 @@ export interface MachineState {
 }
 
 /** Write access to the state, for `apply` and the restart. */
-export interface Store extends MachineState {
+export interface Store extends ReplicatedState {
   readonly cluster: Table<ClusterRecord>;
   readonly kv: Table<KvRecord>;
   readonly kvKeys: SortedKeys;
@@ -238,7 +238,7 @@ export interface Store extends MachineState {
 export const clusterKey = "cluster";
 
 /** The state before the first entry. */
-export function emptyState(): MachineState {
+export function emptyState(): ReplicatedState {
   return emptyStore();
 }
 
@@ -246,7 +246,7 @@ export function emptyState(): MachineState {
  * Returns the state that stored rows describe, after a restart or from a snapshot. The rows can be in any order. The
  * result is equal to the state that reported them. Throws `UserError DATABASE_DAMAGED` if a row cannot be read.
  */
-export function stateFromRows(rows: Iterable<RowText>): MachineState {
+export function stateFromRows(rows: Iterable<RowText>): ReplicatedState {
   const loader = new StateLoader();
   loader.add(rows);
   return loader.finish();
@@ -289,7 +289,7 @@ export class StateLoader {
   }
 
   /** Returns the state. Call it after the last row. */
-  finish(): MachineState {
+  finish(): ReplicatedState {
     const store = this.#store;
     checkLevel(store);
     const packed = store.kv.packedRuns();
@@ -304,7 +304,7 @@ export class StateLoader {
 }
 
 /** Refuses a state of a higher level: this program would apply the next entries differently from the other nodes. */
-function checkLevel(state: MachineState): void {
+function checkLevel(state: ReplicatedState): void {
   const level = levelOf(state);
   if (level <= lastLevel) return;
   throw new UserError(
@@ -323,7 +323,7 @@ function unreadable(what: string, cause: unknown): UserError {
 }
 
 /** Returns all rows of the state, which are its snapshot, table by table and ordered by key. */
-export function* rowsOf(state: MachineState): Generator<RowText> {
+export function* rowsOf(state: ReplicatedState): Generator<RowText> {
   const store = state as Store;
   const tables = tablesOf(store);
   for (const table of tables) if (table.name < "session") yield* table.stored();
@@ -341,7 +341,7 @@ function tablesOf(store: Store): readonly Table<unknown>[] {
  * Returns 16 hexadecimal digits for all rows. They are equal on all nodes at the same index (row P1). The sum is always
  * up to date, so calls are cheap.
  */
-export function digest(state: MachineState): string {
+export function digest(state: ReplicatedState): string {
   return hexLanes((state as Store).sum);
 }
 

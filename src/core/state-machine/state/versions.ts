@@ -11,29 +11,29 @@ import { isObject } from "../model/check-value.ts";
 import { runningRound } from "../model/cluster/round-record.ts";
 import { withNextSettings } from "../model/vms/vm-size.ts";
 import { hashRow, tableSeed } from "../tables/hash.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Each returns what the version covers, or undefined if there is no object with this name. */
 const contents = {
-  workload(state: MachineState, name: string) {
+  workload(state: ReplicatedState, name: string) {
     const vm = state.vms.peek(name);
     if (vm === undefined) return undefined;
     const { cloudInit, run: _, ...spec } = withNextSettings(vm).spec;
     return [vm.uuid, spec, cloudInit?.hostname, cloudInit?.sshKeys];
   },
-  schedule(state: MachineState, name: string) {
+  schedule(state: ReplicatedState, name: string) {
     const schedule = state.schedules.peek(name);
     if (schedule === undefined) return undefined;
     const { s3, ...settings } = schedule.settings;
     return [schedule.id, settings, s3?.endpoint, s3?.region, schedule.encryption?.keyId];
   },
-  "notification target": (state: MachineState, name: string) => state.targets.peek(name)?.sinceIndex,
-  project: (state: MachineState, name: string) => state.projects.peek(name),
-  network: (state: MachineState, name: string) => state.networks.peek(name)?.number,
-  image: (state: MachineState, name: string) => state.images.peek(name)?.digest,
+  "notification target": (state: ReplicatedState, name: string) => state.targets.peek(name)?.sinceIndex,
+  project: (state: ReplicatedState, name: string) => state.projects.peek(name),
+  network: (state: ReplicatedState, name: string) => state.networks.peek(name)?.number,
+  image: (state: ReplicatedState, name: string) => state.images.peek(name)?.digest,
   /** There is only one at a time, so it has no name. */
-  "maintenance round": (state: MachineState, _name: string) => runningRound(state)?.sinceIndex,
-  user(state: MachineState, name: string) {
+  "maintenance round": (state: ReplicatedState, _name: string) => runningRound(state)?.sinceIndex,
+  user(state: ReplicatedState, name: string) {
     const user = state.credentials.peek(userSubject(name))?.user;
     return user && [user.number, user.role, user.projects];
   },
@@ -44,7 +44,7 @@ export type ObjectKind = keyof typeof contents;
 const seed = tableSeed("version");
 
 /** Returns undefined if there is no such object. */
-export function versionOf(state: MachineState, kind: ObjectKind, name: string): string | undefined {
+export function versionOf(state: ReplicatedState, kind: ObjectKind, name: string): string | undefined {
   const content = contents[kind](state, name);
   if (content === undefined) return undefined;
   const hash = { low: 0, high: 0 };

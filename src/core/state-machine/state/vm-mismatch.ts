@@ -5,7 +5,7 @@
 
 import { getVm } from "./query.ts";
 import type { VmRecord } from "../model/records.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** Returns whether the record says running or paused although there is no process. */
 export function hasUnreportedEnd(vm: VmRecord, runs: boolean): boolean {
@@ -23,7 +23,7 @@ export function isStray(vm: VmRecord, runs: boolean): boolean {
 }
 
 /** Returns whether there has been a new request for the VM since the record was read. */
-export function isSuperseded(state: MachineState, { spec, uuid, generation }: VmRecord): boolean {
+export function isSuperseded(state: ReplicatedState, { spec, uuid, generation }: VmRecord): boolean {
   const now = getVm(state, spec.name);
   return now?.uuid !== uuid || now.generation !== generation;
 }
@@ -32,6 +32,6 @@ export function isSuperseded(state: MachineState, { spec, uuid, generation }: Vm
  * Returns the present record, or `read` if there has been a new request since it was read. A live migration, for
  * example, may have begun; it does not count as a new request.
  */
-export function latestOf(state: MachineState, read: VmRecord): VmRecord {
+export function latestOf(state: ReplicatedState, read: VmRecord): VmRecord {
   return isSuperseded(state, read) ? read : (getVm(state, read.spec.name) ?? read);
 }

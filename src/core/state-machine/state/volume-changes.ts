@@ -6,7 +6,7 @@ import { levelOf, volumeTraceLevel } from "../model/level.ts";
 import type { NodeId, VolumeState } from "../model/records.ts";
 import { type CopyRecord, hasVolume, type CopyState } from "../model/disks/volume-record.ts";
 import { getVmByUuid, listCopies } from "./query.ts";
-import type { MachineState } from "./state.ts";
+import type { ReplicatedState } from "./state.ts";
 
 /** See `TracedDisk`. */
 interface VolumeLocations {
@@ -40,7 +40,7 @@ export interface VolumeChange {
 
 /** Call this function before the writes are carried out, and the returned callback afterwards. */
 export function watchVolumes(
-  state: MachineState,
+  state: ReplicatedState,
   command: Command,
   writes: readonly Write[],
 ): () => readonly VolumeChange[] {
@@ -55,13 +55,13 @@ export function watchVolumes(
       .filter(({ before, after }) => isReplacement || JSON.stringify(before) !== JSON.stringify(after));
 }
 
-function volumesOf(state: MachineState, write: Write): readonly string[] {
+function volumesOf(state: ReplicatedState, write: Write): readonly string[] {
   if (write.table === "copy") return [(write.record ?? state.copies.get(write.key))?.uuid ?? []].flat();
   const vm = write.table === "vm" ? (write.record ?? state.vms.get(write.key)) : undefined;
   return vm !== undefined && hasVolume(vm.spec) ? [vm.uuid] : [];
 }
 
-function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op" | "node" | "since"> {
+function causeOf(state: ReplicatedState, command: Command): Pick<VolumeChange, "op" | "node" | "since"> {
   const { kind: op } = command;
   const namesNode = op.startsWith("volume-") || op.startsWith("shared-") || op === "worker-remove";
   const node = namesNode && "node" in command ? (command.node ?? "") : "";
@@ -73,7 +73,7 @@ function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op"
   return { op, node, since: isReport ? command.since : 0 };
 }
 
-function locationsOf(state: MachineState, uuid: string): VolumeLocations {
+function locationsOf(state: ReplicatedState, uuid: string): VolumeLocations {
   const found = getVmByUuid(state, uuid);
   const disk = found !== undefined && hasVolume(found.spec) ? (found.disk ?? "unknown") : "none";
   // A volume in Ceph is on no worker. `spec/SharedVolumes.tla` follows it.

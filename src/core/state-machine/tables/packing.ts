@@ -4,7 +4,7 @@
  * which other programs on the same processor wait.
  */
 
-import type { MachineState, Store } from "../state/state.ts";
+import type { ReplicatedState, Store } from "../state/state.ts";
 
 /** Packing begins only when there are more objects than this number, and more than this fraction (1/32) of all rows. */
 const leastLoose = 16_384;
@@ -42,7 +42,7 @@ export class Packing {
    * Packs some rows of `state`. Call it regularly. Only rows that have not changed since entry `index` are packed; all
    * changes up to this entry must be on disk.
    */
-  tick(state: MachineState, index: number): void {
+  tick(state: ReplicatedState, index: number): void {
     const store = state as Store;
     const { unpackedSize, unpacked } = store.kv;
     const asked = unpacked - this.#unpacked;
@@ -53,7 +53,7 @@ export class Packing {
   }
 
   /** Whether `tick` has something to do. */
-  hasWork(state: MachineState): boolean {
+  hasWork(state: ReplicatedState): boolean {
     const { kv } = state as Store;
     return this.#after !== null || kv.unpackedSize > this.#acceptableCount(kv.size);
   }

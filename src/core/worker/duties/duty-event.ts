@@ -4,7 +4,7 @@ import type { Command, Reply } from "../../state-machine/model/commands.ts";
 import type { ReturnCommand } from "../../state-machine/decisions/disks/brought-disk.ts";
 import type { MigrationCommand } from "../../state-machine/decisions/migrations/migration.ts";
 import type { NodeId } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { Refusal } from "../../raft/event.ts";
 import type { RaftState } from "../../raft/state.ts";
 import type { RecordEffect } from "../record-effect.ts";
@@ -14,7 +14,7 @@ import type { CleanupCommand } from "./validation-duty.ts";
 export interface GroupMemberView {
   readonly raft: Pick<RaftState, "role" | "leader" | "currentTerm" | "termStartIndex">;
   readonly appliedIndex: number;
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
 }
 
 export type DutyCommand =

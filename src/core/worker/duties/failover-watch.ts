@@ -9,7 +9,7 @@ import type { NodeId } from "../../state-machine/model/records.ts";
 import { runningRound } from "../../state-machine/model/cluster/round-record.ts";
 import { isAlive, listWorkers } from "../../state-machine/state/query.ts";
 import { shutdownOf } from "../../state-machine/state/shutdown.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 
 /** Shorter changes open or close no incident: a migration reserves capacity twice, and a restart hides a shortage. */
 const graceMs = 60_000;
@@ -25,28 +25,28 @@ export class FailoverWatch {
   #findings: ReadonlyMap<NodeId, Finding> | null = null;
 
   /** Continues the survey, and returns the problems that have lasted long enough. */
-  problems(machine: MachineState, nowMs: number): readonly Problem[] {
-    this.#survey ??= surveyFailovers(machine);
+  problems(state: ReplicatedState, nowMs: number): readonly Problem[] {
+    this.#survey ??= surveyFailovers(state);
     for (let cost = 0; this.#survey !== null && cost < 2 * sliceCost;) {
       const step = this.#survey.next();
       if (step.done === true) this.#complete(step.value, nowMs);
       else cost += step.value;
     }
-    if (isPlannedOutage(machine)) return [];
+    if (isPlannedOutage(state)) return [];
     const lasting = [...(this.#findings?.values() ?? [])].filter(({ firstMs, lastMs }) => lastMs - firstMs >= graceMs);
     return lasting.flatMap(({ worker: { node, name }, vms }) =>
-      machine.workers.has(node)
+      state.workers.has(node)
         ? [{ kind: "failover-blocked", about: node, subject: name, detail: blockedNames(vms, vms.length) } as const]
         : [],
     );
   }
 
   /** Returns whether this worker's incident stays open. It also does if the worker, or every other one, has failed. */
-  lasts(machine: MachineState, node: NodeId): boolean {
-    if (!machine.workers.has(node)) return false;
-    const others = listWorkers(machine).filter(({ worker }) => worker.node !== node);
-    const isAlone = others.length > 0 && !others.some(({ worker }) => acceptsVms(machine, worker));
-    return !isAlive(machine, node) || isAlone || (this.#findings?.has(node) ?? true);
+  lasts(state: ReplicatedState, node: NodeId): boolean {
+    if (!state.workers.has(node)) return false;
+    const others = listWorkers(state).filter(({ worker }) => worker.node !== node);
+    const isAlone = others.length > 0 && !others.some(({ worker }) => acceptsVms(state, worker));
+    return !isAlive(state, node) || isAlone || (this.#findings?.has(node) ?? true);
   }
 
   #complete(blocked: readonly BlockedFailover[], nowMs: number): void {
@@ -61,6 +61,6 @@ export class FailoverWatch {
 }
 
 /** Machines are away on purpose, so a lack of capacity is neither an incident nor an alert. */
-export function isPlannedOutage(machine: MachineState): boolean {
-  return runningRound(machine) !== undefined || shutdownOf(machine) !== undefined;
+export function isPlannedOutage(state: ReplicatedState): boolean {
+  return runningRound(state) !== undefined || shutdownOf(state) !== undefined;
 }

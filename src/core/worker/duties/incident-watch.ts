@@ -17,7 +17,7 @@ import { vmTroubleTable } from "../../state-machine/model/troubles/vm-troubles.t
 import { isAcknowledged } from "../../state-machine/state/acknowledgements.ts";
 import { listIncidents } from "../../state-machine/state/incidents.ts";
 import { getVmByUuid } from "../../state-machine/state/query.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { textOf } from "../../state-machine/texts/wording.ts";
 import { FailoverWatch } from "./failover-watch.ts";
 import { isStillFilling, poolProblems } from "./pool-problems.ts";
@@ -64,7 +64,7 @@ export interface CertificateEnd {
 }
 
 export interface Observation {
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
   /** By a monotonic clock, and by the calendar. */
   readonly nowMs: number;
   readonly dateMs: number;
@@ -79,22 +79,22 @@ export class IncidentWatch {
 
   /** Returns null if the incidents are up to date. */
   report(seen: Observation): NotifyCommand | null {
-    const { machine, nowMs, troubles } = seen;
-    const timed = [...troubleProblems(machine, troubles), ...poolProblems(machine, troubles.nodes)];
+    const { state, nowMs, troubles } = seen;
+    const timed = [...troubleProblems(state, troubles), ...poolProblems(state, troubles.nodes)];
     const problems: readonly Problem[] = [
       ...this.#lasting.among(timed, nowMs),
-      ...this.#failovers.problems(machine, nowMs),
-      ...failedBackups(machine),
+      ...this.#failovers.problems(state, nowMs),
+      ...failedBackups(state),
       ...expiringCertificates(seen),
     ];
     const present = new Set(problems.map(incidentKey));
     const begun = problems.filter(
       (problem) =>
-        incidentLevels[problem.kind] <= levelOf(machine) &&
-        !machine.incidents.has(incidentKey(problem)) &&
-        !belongsToValidation(machine, problem),
+        incidentLevels[problem.kind] <= levelOf(state) &&
+        !state.incidents.has(incidentKey(problem)) &&
+        !belongsToValidation(state, problem),
     );
-    const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
+    const open = listIncidents(state).filter(([, { over }]) => over === undefined);
     const over = open.flatMap(([key, incident]) =>
       present.has(key) || this.#lasting.has(key) || this.#lasts(incident, seen) ? [] : incident.id,
     );
@@ -103,18 +103,18 @@ export class IncidentWatch {
 
   /** Returns whether an incident goes on although its problem is absent. */
   #lasts({ kind, about, begun }: IncidentRecord, seen: Observation): boolean {
-    const { machine, certificates, dateMs, nowMs, troubles } = seen;
+    const { state, certificates, dateMs, nowMs, troubles } = seen;
     const [id = "", part = ""] = about.split("/");
-    const vm = getVmByUuid(machine, id);
+    const vm = getVmByUuid(state, id);
     switch (kind) {
       case "worker-failed":
-        return machine.workers.has(id) && isExpired(machine, id);
+        return state.workers.has(id) && isExpired(state, id);
       case "worker-maintained":
-        return machine.workers.has(id) && isExpired(machine, id) && absenceKind(machine, id) === kind;
+        return state.workers.has(id) && isExpired(state, id) && absenceKind(state, id) === kind;
       case "failover":
         return vm?.desired === "running" && vm.observed !== "running";
       case "failover-blocked":
-        return this.#failovers.lasts(machine, about);
+        return this.#failovers.lasts(state, about);
       case "vm-failed":
         return vm !== undefined && !hasRecovered(vm);
       case "vm-unhealthy":
@@ -125,9 +125,9 @@ export class IncidentWatch {
         return vm !== undefined && mayBePausedOn(vm, part) && (isNew || isUnreported(id, troubles.vms));
       }
       case "pool-filling":
-        return isStillFilling(machine, id, part);
+        return isStillFilling(state, id, part);
       case "violation":
-        return !isAcknowledged(machine, { node: id, seq: Number(part), law: "" });
+        return !isAcknowledged(state, { node: id, seq: Number(part), law: "" });
       case "certificate-expires":
         return certificates === null || certificates.some(({ of, expiresMs }) => of === about && expiresMs === null);
       case "node-duplicated":
@@ -148,12 +148,12 @@ export class IncidentWatch {
 }
 
 /** The state has the problem of each backup. Its subject may also be the cluster, or a VM that does not exist. */
-function failedBackups(machine: MachineState): readonly Problem[] {
-  return machine.backups.keys().flatMap((key) => {
-    const { schedule = "", vm = "", uuid = "", problem } = machine.backups.peek(key) ?? {};
+function failedBackups(state: ReplicatedState): readonly Problem[] {
+  return state.backups.keys().flatMap((key) => {
+    const { schedule = "", vm = "", uuid = "", problem } = state.backups.peek(key) ?? {};
     if (problem === undefined) return [];
-    const subject = getVmByUuid(machine, uuid)?.spec.name ?? (vm || "the cluster");
-    const why = shortDetail(textOf(problem.text, levelOf(machine)));
+    const subject = getVmByUuid(state, uuid)?.spec.name ?? (vm || "the cluster");
+    const why = shortDetail(textOf(problem.text, levelOf(state)));
     return [{ kind: "backup-failed", about: key, subject, detail: `schedule ${schedule}: ${why}` }];
   });
 }

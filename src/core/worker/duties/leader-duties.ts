@@ -16,7 +16,7 @@ import { pendingMigrations } from "../../state-machine/decisions/migrations/migr
 import { Pace } from "./pace.ts";
 import type { NodeId } from "../../state-machine/model/records.ts";
 import { type Lapse, ReservationBook } from "./reservation-book.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type {
   CommandAnswer,
   DutyAnswer,
@@ -68,16 +68,20 @@ export class LeaderDuties {
    * Returns the health of a worker as this node assesses it while it is the leader. `silentMs` is the time since the
    * last renewal.
    */
-  healthOf(machine: MachineState, node: NodeId, nowMs: number): { readonly health: Health; readonly silentMs: number } {
+  healthOf(
+    state: ReplicatedState,
+    node: NodeId,
+    nowMs: number,
+  ): { readonly health: Health; readonly silentMs: number } {
     return {
-      health: this.#leases.health(machine, node, nowMs),
-      silentMs: Math.round(this.#leases.silentMs(machine, node, nowMs)),
+      health: this.#leases.health(state, node, nowMs),
+      silentMs: Math.round(this.#leases.silentMs(state, node, nowMs)),
     };
   }
 
   /** Whether this node, as the leader, gives up no lease because of an outage. A shutdown is none. */
-  suspendsFailovers({ raft, machine }: GroupMemberView): boolean {
-    if (raft.role !== "Leader" || shutdownOf(machine)?.phase === "stopped") return false;
+  suspendsFailovers({ raft, state }: GroupMemberView): boolean {
+    if (raft.role !== "Leader" || shutdownOf(state)?.phase === "stopped") return false;
     return this.#leases.hasOutage(raft.currentTerm);
   }
 
@@ -98,53 +102,47 @@ export class LeaderDuties {
     }
   }
 
-  #passTime({ raft, appliedIndex, machine }: GroupMemberView, nowMs: number): readonly DutyEffect[] {
+  #passTime({ raft, appliedIndex, state }: GroupMemberView, nowMs: number): readonly DutyEffect[] {
     if (raft.role !== "Leader") return [];
     this.#leases.observe(raft.currentTerm, nowMs);
     // Until a leader has committed an entry of its term, its state may contain leases that have ended.
     if (appliedIndex < raft.termStartIndex) return [];
     for (const [name, untilMs] of this.#busyUntilMs) if (untilMs <= nowMs) this.#busyUntilMs.delete(name);
     const isBusy = (name: string): boolean => this.#busyUntilMs.has(name);
-    const isRenewing = (node: NodeId): boolean => this.#leases.isRenewing(machine, node, nowMs);
+    const isRenewing = (node: NodeId): boolean => this.#leases.isRenewing(state, node, nowMs);
     const mustWait = (kind: DutyCommand["kind"]) => (name: string) =>
       isBusy(name) || this.#refusals.isPaused(`${kind} ${name}`, nowMs);
     const mustStay = (name: string): boolean => {
-      const vm = machine.vms.get(name);
-      return isBusy(name) || (vm !== undefined && this.#isStillRefused(reassignOf(vm), machine, nowMs));
+      const vm = state.vms.get(name);
+      return isBusy(name) || (vm !== undefined && this.#isStillRefused(reassignOf(vm), state, nowMs));
     };
     const effects: DutyEffect[] = [];
     // The machines of a cluster that is shut down are off on purpose, and keep their VMs and copies.
-    const keepsLease = shutdownOf(machine)?.phase === "stopped" ? () => true : mustWait("lease-expire");
-    for (const expiry of this.#leases.expiries(machine, nowMs, keepsLease))
+    const keepsLease = shutdownOf(state)?.phase === "stopped" ? () => true : mustWait("lease-expire");
+    for (const expiry of this.#leases.expiries(state, nowMs, keepsLease))
       effects.push(...this.#expire(expiry, "", null));
-    for (const lapse of this.#reservations.lapsed(
-      machine,
-      raft.currentTerm,
-      nowMs,
-      mustWait("vm-rollback"),
-      isRenewing,
-    ))
+    for (const lapse of this.#reservations.lapsed(state, raft.currentTerm, nowMs, mustWait("vm-rollback"), isRenewing))
       effects.push(...this.#rollBack(lapse));
-    const failovers = isShutDown(machine) ? [] : this.#leases.moves(machine, nowMs, mustStay);
+    const failovers = isShutDown(state) ? [] : this.#leases.moves(state, nowMs, mustStay);
     for (const vm of failovers) effects.push(this.#submit(reassignOf(vm)));
     const pending = [
-      ...this.#shutdown.step(machine, nowMs),
-      ...this.#validation.step(machine, raft.currentTerm, nowMs),
-      ...pendingMigrations(machine, this.#pass++),
-      ...pendingReturns(machine),
+      ...this.#shutdown.step(state, nowMs),
+      ...this.#validation.step(state, raft.currentTerm, nowMs),
+      ...pendingMigrations(state, this.#pass++),
+      ...pendingReturns(state),
     ];
-    for (const command of pending.filter((one) => shutdownRefusal(machine, one) === null))
-      if (!isBusy(subjectOf(command)) && !this.#isStillRefused(command, machine, nowMs))
+    for (const command of pending.filter((one) => shutdownRefusal(state, one) === null))
+      if (!isBusy(subjectOf(command)) && !this.#isStillRefused(command, state, nowMs))
         effects.push(this.#submit(command));
     return effects;
   }
 
   /** A dry run ends the pause after a refusal as soon as the state would accept the command. */
-  #isStillRefused(command: DutyCommand, machine: MachineState, nowMs: number): boolean {
+  #isStillRefused(command: DutyCommand, state: ReplicatedState, nowMs: number): boolean {
     const about = subjectOf(command);
     if (!this.#refusals.isPaused(`${command.kind} ${about}`, nowMs)) return false;
     // No command of a duty depends on the time.
-    if (validateCommand(machine, command, 0) === undefined) return false;
+    if (validateCommand(state, command, 0) === undefined) return false;
     // Thousands of VMs may wait for capacity, and each dry run examines all workers.
     if (command.kind === "vm-reassign") this.#busyUntilMs.set(about, nowMs + this.#noCapacityPauseMs);
     return true;
@@ -161,11 +159,11 @@ export class LeaderDuties {
     return [{ kind: "confirm-leadership", renewal: { request, node, epoch, term, receivedMs: nowMs } }];
   }
 
-  #renew(renewal: PendingRenewal, { raft, machine }: GroupMemberView, nowMs: number): readonly DutyEffect[] {
+  #renew(renewal: PendingRenewal, { raft, state }: GroupMemberView, nowMs: number): readonly DutyEffect[] {
     const { request, node, epoch, term, receivedMs } = renewal;
     if (raft.role !== "Leader" || raft.currentTerm !== term) return [answer(request, notLeading(raft))];
     this.#leases.observe(term, nowMs);
-    const granted = this.#leases.acknowledge(machine, node, epoch, receivedMs);
+    const granted = this.#leases.acknowledge(state, node, epoch, receivedMs);
     return [answer(request, { kind: "renewed", granted })];
   }
 
@@ -174,25 +172,25 @@ export class LeaderDuties {
    */
   #assertOff(
     { request, node, asserted }: Extract<DutyEvent, { kind: "off-asserted" }>,
-    { raft, appliedIndex, machine }: GroupMemberView,
+    { raft, appliedIndex, state }: GroupMemberView,
     nowMs: number,
   ): readonly DutyEffect[] {
     if (raft.role !== "Leader" || appliedIndex < raft.termStartIndex) return [answer(request, notLeading(raft))];
     this.#leases.observe(raft.currentTerm, nowMs);
-    const name = machine.workers.get(node)?.name ?? node;
-    const lease = machine.leases.get(node);
+    const name = state.workers.get(node)?.name ?? node;
+    const lease = state.leases.get(node);
     const reply = (value: Reply): readonly DutyEffect[] => [answer(request, { kind: "replied", reply: value })];
     const refuse = (message: string): readonly DutyEffect[] =>
       reply({ ok: false, index: 0, code: "WRONG_STATE", message });
     if (lease === undefined) return refuse(`worker ${name} never had a lease, so nothing waits for it`);
     if (!lease.held) return reply({ ok: true, index: appliedIndex, value: { epoch: lease.epoch, hadEnded: true } });
-    if (this.#leases.isRenewing(machine, node, nowMs)) {
-      const { silentMs } = this.healthOf(machine, node, nowMs);
+    if (this.#leases.isRenewing(state, node, nowMs)) {
+      const { silentMs } = this.healthOf(state, node, nowMs);
       return refuse(
         `worker ${name} is not off: it was heard ${silentMs} ms ago, or this leader began no longer ago than that`,
       );
     }
-    return this.#expire(this.#leases.giveUp(machine, node, nowMs), asserted, request);
+    return this.#expire(this.#leases.giveUp(state, node, nowMs), asserted, request);
   }
 
   #expire(expiry: Expiry, asserted: string, request: number | null): readonly DutyEffect[] {

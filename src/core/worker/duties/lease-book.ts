@@ -28,7 +28,7 @@ import { failoverAfterOf, usualLeaseMs, versionOf } from "../../state-machine/de
 import { Pace } from "./pace.ts";
 import { listVms } from "../../state-machine/state/query.ts";
 import type { LeaseRecord, NodeId, VmRecord } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 
 export interface FailoverPolicy {
   /** Time from the last acknowledged renewal until other workers may take over the VMs. */
@@ -128,7 +128,7 @@ export class LeaseBook {
    * a round that began after the request was received (`receivedMs`), and everything that was committed before must be
    * applied. `version` is the epoch of the lease, or the index of the last change of its durations.
    */
-  acknowledge(state: MachineState, node: NodeId, version: number, receivedMs: number): boolean {
+  acknowledge(state: ReplicatedState, node: NodeId, version: number, receivedMs: number): boolean {
     const lease = state.leases.get(node);
     if (lease?.held !== true || versionOf(lease) !== version || this.#givenUp.get(node) === lease.epoch) return false;
     const renewal = this.#renewalOf(lease, receivedMs);
@@ -141,7 +141,7 @@ export class LeaseBook {
    * Returns the time since the last acknowledged renewal. If there was none, the time since this leader could receive
    * one.
    */
-  silentMs(state: MachineState, node: NodeId, nowMs: number): number {
+  silentMs(state: ReplicatedState, node: NodeId, nowMs: number): number {
     const lease = state.leases.get(node);
     return lease === undefined ? 0 : Math.max(0, nowMs - this.#renewalOf(lease, nowMs).ms);
   }
@@ -150,7 +150,7 @@ export class LeaseBook {
    * Whether no renewal of the worker is overdue. A worker renews its lease about ten times within its duration; the
    * thresholds for its health do not matter here.
    */
-  isRenewing(state: MachineState, node: NodeId, nowMs: number): boolean {
+  isRenewing(state: ReplicatedState, node: NodeId, nowMs: number): boolean {
     const lease = state.leases.get(node);
     if (lease?.held !== true) return false;
     return (
@@ -159,7 +159,7 @@ export class LeaseBook {
   }
 
   /** Returns the health of a worker. A worker without a lease has failed, whatever it reports. */
-  health(state: MachineState, node: NodeId, nowMs: number): Health {
+  health(state: ReplicatedState, node: NodeId, nowMs: number): Health {
     const lease = state.leases.get(node);
     if (lease?.held !== true) return "failed";
     const silentMs = this.silentMs(state, node, nowMs);
@@ -178,7 +178,7 @@ export class LeaseBook {
    * Returns the leases that must be declared expired now. Their renewals are not acknowledged any more. An outage and a
    * grace protect only workers that are still members. `isBusy` returns true for workers with a command in progress.
    */
-  expiries(state: MachineState, nowMs: number, isBusy: (node: NodeId) => boolean): readonly Expiry[] {
+  expiries(state: ReplicatedState, nowMs: number, isBusy: (node: NodeId) => boolean): readonly Expiry[] {
     this.#afterMs = failoverAfterOf(state);
     const held = state.workers
       .keys()
@@ -197,7 +197,7 @@ export class LeaseBook {
   }
 
   /** Decides whether there is an outage. Gives silent workers their grace if so, and otherwise counts it down. */
-  #followOutage(state: MachineState, leases: readonly LeaseRecord[], nowMs: number): void {
+  #followOutage(state: ReplicatedState, leases: readonly LeaseRecord[], nowMs: number): void {
     const { overdueShare: share = overdueShare } = this.#policy;
     const silentMs = (lease: LeaseRecord): number => nowMs - this.#renewalOf(lease, nowMs).ms;
     const silent = leases.filter((lease) => silentMs(lease) >= usualLeaseMs(lease) * share);
@@ -215,7 +215,7 @@ export class LeaseBook {
   }
 
   /** Acknowledges no more renewals of the present lease of `node`. */
-  giveUp(state: MachineState, node: NodeId, nowMs: number): Expiry {
+  giveUp(state: ReplicatedState, node: NodeId, nowMs: number): Expiry {
     const lease = present(state.leases.get(node), "a worker that is given up had a lease");
     const { epoch, leaseMs, killBudgetMs } = lease;
     this.#givenUp.set(node, epoch);
@@ -235,7 +235,7 @@ export class LeaseBook {
   /**
    * Returns the VMs that must leave workers without a lease, up to the number that may move now. Each counts as moved.
    */
-  moves(state: MachineState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
+  moves(state: ReplicatedState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));
     // Return early: a large failover is rate-limited for minutes, and sorting all VMs in each call would be costly.
     if (lost.size === 0 || this.#pace.left(nowMs) === 0) return [];
@@ -244,7 +244,7 @@ export class LeaseBook {
   }
 
   /** Returns the configured time, or a longer one if the lease of the worker requires it. */
-  #failoverMs(state: MachineState, lease: LeaseRecord): number {
+  #failoverMs(state: ReplicatedState, lease: LeaseRecord): number {
     return Math.max(
       failoverAfterOf(state) ?? this.#policy.failoverAfterMs,
       leastFailoverMs(lease, this.#policy.driftPermille),

@@ -10,7 +10,7 @@ import { fillingShares, isFilling, poolOn } from "../../state-machine/model/disk
 import type { NodeId } from "../../state-machine/model/records.ts";
 import { nodeTroubleTable } from "../../state-machine/model/troubles/node-troubles.ts";
 import { listCephPools } from "../../state-machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { type Surveyed, type TimedProblem, usualAfterMs } from "./trouble-problems.ts";
 
 interface PoolProblem extends TimedProblem {
@@ -18,23 +18,23 @@ interface PoolProblem extends TimedProblem {
   readonly isInCeph: boolean;
 }
 
-export function poolProblems(machine: MachineState, nodes: readonly Surveyed[]): readonly TimedProblem[] {
+export function poolProblems(state: ReplicatedState, nodes: readonly Surveyed[]): readonly TimedProblem[] {
   const all = nodes.flatMap(({ id, name, findings }) =>
     findings.flatMap(({ kind: trouble, part: pool, detail = "" }): readonly PoolProblem[] => {
       const { kind, afterMs = usualAfterMs } = nodeTroubleTable[trouble]?.incident ?? {};
       if (pool === undefined || kind === undefined) return [];
       const problem = { kind, about: `${id}/${pool}`, subject: `${pool} of worker ${name}`, detail };
-      return [{ problem, afterMs, pool, isInCeph: poolOn(machine.workers.get(id), pool)?.kind === "ceph" }];
+      return [{ problem, afterMs, pool, isInCeph: poolOn(state.workers.get(id), pool)?.kind === "ceph" }];
     }),
   );
-  const ofCeph = listCephPools(machine).flatMap((row) => {
+  const ofCeph = listCephPools(state).flatMap((row) => {
     const ofWorkers = all.filter(({ pool, isInCeph }) => isInCeph && pool === row.name);
-    return cephProblems(machine, row, ofWorkers);
+    return cephProblems(state, row, ofWorkers);
   });
   return [...all.filter(({ isInCeph }) => !isInCeph), ...ofCeph];
 }
 
-function cephProblems(machine: MachineState, row: CephPoolRecord, found: readonly TimedProblem[]) {
+function cephProblems(state: ReplicatedState, row: CephPoolRecord, found: readonly TimedProblem[]) {
   const { name, isUnconfirmed } = row;
   const whole = (problem: Pick<Problem, "kind" | "detail">): TimedProblem => ({
     problem: { ...problem, about: `ceph/${name}`, subject: name },
@@ -44,11 +44,11 @@ function cephProblems(machine: MachineState, row: CephPoolRecord, found: readonl
   const filling = problems.filter(({ kind }) => kind === "pool-filling").slice(0, 1);
   const cutOff = problems.filter(({ kind }) => kind === "pool-unavailable");
   const unconfirmed = `it is unconfirmed after a recovery; see \`blixard pool confirm ${name} --help\``;
-  const outage = cutOff.length === usersOf(machine, name).length ? cutOff[0]?.detail : undefined;
+  const outage = cutOff.length === usersOf(state, name).length ? cutOff[0]?.detail : undefined;
   const detail = isUnconfirmed === true ? unconfirmed : outage;
   // An outage begins as the problem of single workers, so these wait.
   const single = cutOff
-    .filter((problem) => detail === undefined || machine.incidents.has(incidentKey(problem)))
+    .filter((problem) => detail === undefined || state.incidents.has(incidentKey(problem)))
     .map((problem) => ({ problem, afterMs: usualAfterMs }));
   return [
     ...filling.map(whole),
@@ -58,14 +58,14 @@ function cephProblems(machine: MachineState, row: CephPoolRecord, found: readonl
 }
 
 /** The last report of a failed worker says nothing about the present. */
-function usersOf(machine: MachineState, pool: string): readonly NodeId[] {
-  const { workers } = machine;
-  return workers.keys().filter((node) => poolOn(workers.get(node), pool)?.kind === "ceph" && !isExpired(machine, node));
+function usersOf(state: ReplicatedState, pool: string): readonly NodeId[] {
+  const { workers } = state;
+  return workers.keys().filter((node) => poolOn(workers.get(node), pool)?.kind === "ceph" && !isExpired(state, node));
 }
 
 /** An incident ends at a larger share than it begins. `holder` is a worker, or `ceph`. */
-export function isStillFilling(machine: MachineState, holder: string, name: string): boolean {
-  const nodes = holder === "ceph" ? usersOf(machine, name) : [holder];
-  const pools = nodes.flatMap((node) => poolOn(machine.workers.get(node), name) ?? []);
+export function isStillFilling(state: ReplicatedState, holder: string, name: string): boolean {
+  const nodes = holder === "ceph" ? usersOf(state, name) : [holder];
+  const pools = nodes.flatMap((node) => poolOn(state.workers.get(node), name) ?? []);
   return pools.some((pool) => isFilling(pool, fillingShares.end));
 }

@@ -5,7 +5,7 @@
  */
 
 import type { NodeId } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { PendingRenewal } from "./duty-event.ts";
 
 /** With at most this many workers, renewals are not batched: each gets its own round. */
@@ -21,7 +21,7 @@ export class RenewalBatch {
   /** By worker: the last renewal that a round has confirmed. */
   readonly #confirmed = new Map<NodeId, PendingRenewal>();
 
-  add(renewal: PendingRenewal, state: MachineState): void {
+  add(renewal: PendingRenewal, state: ReplicatedState): void {
     this.#waiting.push(renewal);
     this.#dueMs = Math.min(this.#dueMs, renewal.receivedMs + this.#waitMs(renewal, state));
   }
@@ -38,7 +38,7 @@ export class RenewalBatch {
   }
 
   /** A renewal waits only if this leader knows that most of the same lease is left. */
-  #waitMs({ node, epoch, term, receivedMs }: PendingRenewal, state: MachineState): number {
+  #waitMs({ node, epoch, term, receivedMs }: PendingRenewal, state: ReplicatedState): number {
     const last = this.#confirmed.get(node);
     const leaseMs = state.leases.get(node)?.leaseMs ?? 0;
     const isRoutine = last?.term === term && last.epoch === epoch && receivedMs - last.receivedMs < leaseMs / 2;

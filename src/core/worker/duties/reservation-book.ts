@@ -6,7 +6,7 @@
 import { staysAtWorker } from "../../state-machine/decisions/disks/local-volume.ts";
 import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { shutdownBeforeStartMs } from "../../state-machine/model/vms/stop-timeout.ts";
 import { isOnCephPool } from "../../state-machine/state/ceph-volumes.ts";
 
@@ -40,7 +40,7 @@ export class ReservationBook {
    * one in Ceph, because all workers would wait for the same pool.
    */
   lapsed(
-    state: MachineState,
+    state: ReplicatedState,
     term: number,
     nowMs: number,
     isBusy: (name: string) => boolean,

@@ -12,11 +12,11 @@ import { drainOf } from "../../state-machine/model/placement/drain-record.ts";
 import type { NodeId } from "../../state-machine/model/records.ts";
 import { machineName, type RoundCommand, type RoundRecord } from "../../state-machine/model/cluster/round-record.ts";
 import { copyInSync, getVmByUuid } from "../../state-machine/state/query.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 
 /** Returns the machines that still need maintenance. One that an earlier round has left drained comes first. */
 export function pendingMachines(
-  state: MachineState,
+  state: ReplicatedState,
   { machines, done }: Pick<RoundRecord, "machines" | "done">,
   leader: NodeId | null,
 ): RoundRecord["machines"] {
@@ -32,7 +32,7 @@ export function needsSurvey({ turn }: RoundRecord): boolean {
 }
 
 export interface RoundView {
-  readonly state: MachineState;
+  readonly state: ReplicatedState;
   readonly round: RoundRecord;
   readonly leader: NodeId | null;
   /** Empty unless `needsSurvey`. */
@@ -71,13 +71,13 @@ function spareProblem({ state, round, survey }: RoundView, node: NodeId, targets
   return stopRefusal(survey, node, targets)?.message ?? copyProblem(state);
 }
 
-function copyProblem(state: MachineState): string | null {
+function copyProblem(state: ReplicatedState): string | null {
   const vms = [...state.replicaHolders.keys()].flatMap((uuid) => getVmByUuid(state, uuid) ?? []);
   const [name] = vms.flatMap((vm) => (isUp(vm) && copyInSync(state, vm) === undefined ? [vm.spec.name] : [])).sort();
   return name === undefined ? null : `the replica of VM ${name} is not in sync`;
 }
 
-function returning(state: MachineState, node: NodeId): number {
+function returning(state: ReplicatedState, node: NodeId): number {
   return awayFrom(state, node).filter((vm) => isReturning(state, vm)).length;
 }
 
@@ -107,7 +107,7 @@ export class RoundDuty {
 }
 
 /** Returns whether a VM migrates from or to `node`. A large disk may take longer than the timeout of a step. */
-function hasMove(state: MachineState, node: NodeId): boolean {
+function hasMove(state: ReplicatedState, node: NodeId): boolean {
   const vms = [...state.migrating].flatMap((name) => state.vms.get(name) ?? []);
   return vms.some(({ owner, migration }) => owner === node || migration?.to === node);
 }

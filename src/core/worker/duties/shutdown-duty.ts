@@ -10,7 +10,7 @@ import type { Command } from "../../state-machine/model/commands.ts";
 import type { VmRecord } from "../../state-machine/model/records.ts";
 import { startWithinMs } from "../../state-machine/model/placement/reservation.ts";
 import { shutdownOf } from "../../state-machine/state/shutdown.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 
 type ShutdownDutyCommand = Extract<Command, { kind: "vm-stop" | "vm-start" | "shutdown-step" }>;
 
@@ -23,7 +23,7 @@ export class ShutdownDuty {
   #startup = 0;
 
   /** Returns the commands to submit. Each may be repeated. */
-  step(state: MachineState, nowMs: number): readonly ShutdownDutyCommand[] {
+  step(state: ReplicatedState, nowMs: number): readonly ShutdownDutyCommand[] {
     const shutdown = shutdownOf(state);
     if (shutdown === undefined) return [];
     const { phase, sinceIndex: since } = shutdown;
@@ -35,7 +35,7 @@ export class ShutdownDuty {
   }
 
   /** Returns null when the startup is complete. A VM whose start would be refused does not delay the others. */
-  #starts(state: MachineState, startup: number, nowMs: number): readonly ShutdownDutyCommand[] | null {
+  #starts(state: ReplicatedState, startup: number, nowMs: number): readonly ShutdownDutyCommand[] | null {
     if (startup !== this.#startup) this.#bootingSinceMs.clear();
     this.#startup = startup;
     const awaited = bootingVms(state).filter((vm) => !this.#isOverdue(vm, nowMs));

@@ -12,7 +12,7 @@ import type { Finding, IncidentRule } from "../../state-machine/model/troubles/t
 import { vmTroubleTable } from "../../state-machine/model/troubles/vm-troubles.ts";
 import { listIncidents } from "../../state-machine/state/incidents.ts";
 import { getVmByUuid, workerName } from "../../state-machine/state/query.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { isTestGuest } from "../../state-machine/model/cluster/validation-record.ts";
 
 export interface Surveyed {
@@ -39,58 +39,58 @@ export interface TimedProblem extends Pick<IncidentRule, "calmMs"> {
 export const usualAfterMs = 60_000;
 
 /** The findings about pools are left to `pool-problems.ts`. */
-export function troubleProblems(machine: MachineState, { vms, nodes }: TroubleSurvey): readonly TimedProblem[] {
-  const causes = openCauses(machine);
+export function troubleProblems(state: ReplicatedState, { vms, nodes }: TroubleSurvey): readonly TimedProblem[] {
+  const causes = openCauses(state);
   const ofVms = vms.flatMap(({ id, findings }) => {
-    const vm = findings.length === 0 ? undefined : getVmByUuid(machine, id);
+    const vm = findings.length === 0 ? undefined : getVmByUuid(state, id);
     if (vm === undefined || isTestGuest(vm)) return [];
-    return findings.flatMap((finding) => vmProblem(machine, vm, finding, causes) ?? []);
+    return findings.flatMap((finding) => vmProblem(state, vm, finding, causes) ?? []);
   });
   const ofNodes = nodes.flatMap((node) =>
     node.findings
       .filter(({ part, isTentative }) => part === undefined && isTentative !== true)
-      .map((finding) => nodeProblem(machine, node, finding)),
+      .map((finding) => nodeProblem(state, node, finding)),
   );
   return [...ofNodes, ...ofVms];
 }
 
 /** Returns a key for each VM, node, pool or schedule that an open incident is about. */
-function openCauses(machine: MachineState): ReadonlySet<string> {
-  const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
+function openCauses(state: ReplicatedState): ReadonlySet<string> {
+  const open = listIncidents(state).filter(([, { over }]) => over === undefined);
   const keys = open.flatMap(([, { kind, about }]) => about.split("/").map((one) => incidentKey({ kind, about: one })));
   // A worker is absent before its lease ends, and its replicas are behind after it has a new one.
-  const maintained = maintainedNode(machine);
+  const maintained = maintainedNode(state);
   if (maintained !== undefined) keys.push(incidentKey({ kind: "worker-maintained", about: maintained }));
   return new Set(keys);
 }
 
-function vmProblem(machine: MachineState, vm: VmRecord, finding: Finding, open: ReadonlySet<string>) {
+function vmProblem(state: ReplicatedState, vm: VmRecord, finding: Finding, open: ReadonlySet<string>) {
   const rule = vmTroubleTable[finding.kind]?.incident ?? {};
   const { kind = "vm-trouble", causes = [], afterMs = usualAfterMs, calmMs = 0 } = rule;
   if (kind === "vm-paused-by-disk" && !mayBePausedOn(vm, vm.owner)) return undefined;
-  const problem = vmProblemOf(machine, kind, vm, finding);
-  const related = [vm.uuid, vm.owner, presentPoolOf(vm), machine.replicaHolders.get(vm.uuid) ?? ""];
+  const problem = vmProblemOf(state, kind, vm, finding);
+  const related = [vm.uuid, vm.owner, presentPoolOf(vm), state.replicaHolders.get(vm.uuid) ?? ""];
   const isExplained = causes.some((cause) => related.some((about) => open.has(incidentKey({ kind: cause, about }))));
-  return isExplained && !machine.incidents.has(incidentKey(problem)) ? undefined : { problem, afterMs, calmMs };
+  return isExplained && !state.incidents.has(incidentKey(problem)) ? undefined : { problem, afterMs, calmMs };
 }
 
-function vmProblemOf(machine: MachineState, kind: IncidentKind, vm: VmRecord, finding: Finding): Problem {
+function vmProblemOf(state: ReplicatedState, kind: IncidentKind, vm: VmRecord, finding: Finding): Problem {
   const { uuid, owner, spec } = vm;
   const detail = shortDetail(finding.detail ?? finding.reason);
   if (kind === "vm-trouble") return { kind, about: troubleAbout(uuid, finding.kind), subject: spec.name, detail };
   const subject = shortName(spec.name);
   if (kind !== "vm-paused-by-disk") return { kind, about: uuid, subject, detail };
   // The incident belongs to the worker, so that it ends when the VM gets another one.
-  return { kind, about: `${uuid}/${owner}`, subject, detail: `on ${workerName(machine, owner)}, ${detail}` };
+  return { kind, about: `${uuid}/${owner}`, subject, detail: `on ${workerName(state, owner)}, ${detail}` };
 }
 
-function nodeProblem(machine: MachineState, { id, name }: Surveyed, finding: Finding): TimedProblem {
+function nodeProblem(state: ReplicatedState, { id, name }: Surveyed, finding: Finding): TimedProblem {
   const { kind = "node-trouble", afterMs = usualAfterMs } = nodeTroubleTable[finding.kind]?.incident ?? {};
   const named = { subject: name, detail: shortDetail(finding.detail ?? finding.reason) };
   if (kind !== "worker-failed") return { problem: { kind, about: troubleAbout(id, finding.kind), ...named }, afterMs };
   // An alarm stays one, also if a round begins afterwards.
-  const isAlarmed = machine.incidents.has(incidentKey({ kind, about: id }));
-  return { problem: { kind: isAlarmed ? kind : absenceKind(machine, id), about: id, ...named }, afterMs };
+  const isAlarmed = state.incidents.has(incidentKey({ kind, about: id }));
+  return { problem: { kind: isAlarmed ? kind : absenceKind(state, id), about: id, ...named }, afterMs };
 }
 
 /** Returns whether this VM or node might have a trouble that the leader does not know. */

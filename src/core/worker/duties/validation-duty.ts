@@ -1,7 +1,7 @@
 /** The leader ends a validation whose command is gone, and deletes what ended validations have created. */
 
 import type { Command } from "../../state-machine/model/commands.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { leftTestGuests, validationOf } from "../../state-machine/state/validation.ts";
 
 export type CleanupCommand = Extract<Command, { kind: "validation-end" | "validation-clear" | "vm-delete" }>;
@@ -15,8 +15,8 @@ export class ValidationDuty {
   #seen = { term: 0, renewedIndex: 0, atMs: 0 };
   #nextSearchMs = 0;
 
-  step(machine: MachineState, term: number, nowMs: number): readonly CleanupCommand[] {
-    const validation = validationOf(machine);
+  step(state: ReplicatedState, term: number, nowMs: number): readonly CleanupCommand[] {
+    const validation = validationOf(state);
     if (validation === undefined || nowMs < this.#nextSearchMs) return [];
     this.#nextSearchMs = nowMs + searchEveryMs;
     const { run, renewedIndex, isOver = false } = validation;
@@ -24,7 +24,7 @@ export class ValidationDuty {
       this.#seen = { term, renewedIndex, atMs: nowMs };
     if (!isOver && nowMs - this.#seen.atMs >= abandonAfterMs)
       return [{ kind: "validation-end", run, outcome: "abandoned", summary: "its command has stopped answering" }];
-    const left = leftTestGuests(machine);
+    const left = leftTestGuests(state);
     if (isOver && left.length === 0) return [{ kind: "validation-clear", run }];
     return left
       .filter(({ desired }) => desired !== "deleted")

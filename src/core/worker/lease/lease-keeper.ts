@@ -19,7 +19,7 @@
 
 import { type LeaseTerms, versionOf } from "../../state-machine/decisions/failover/lease-terms.ts";
 import type { NodeId } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { TermsKeeper } from "./lease-terms.ts";
 
 export type KeeperStep =
@@ -73,13 +73,13 @@ export class LeaseKeeper {
   }
 
   /** Whether the lease is held and is the latest one in the log, as far as this node knows. */
-  mayRun(state: MachineState, nowMs: number): boolean {
+  mayRun(state: ReplicatedState, nowMs: number): boolean {
     const lease = state.leases.get(this.#self);
     return this.#holding !== 0 && lease?.epoch === this.#holding && lease.held && nowMs < this.#untilMs;
   }
 
   /** Returns the next step. `runs` is the number of VMs that run here, without the `frozen` ones. */
-  next(state: MachineState, nowMs: number, runs: number, frozen = 0): KeeperStep {
+  next(state: ReplicatedState, nowMs: number, runs: number, frozen = 0): KeeperStep {
     const lease = state.leases.get(this.#self);
     // The earlier daemon may have got a longer lease for its restart.
     if (!this.#wasHeld && lease?.changed !== undefined)

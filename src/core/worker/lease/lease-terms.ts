@@ -24,13 +24,13 @@ import {
 } from "../../state-machine/decisions/failover/lease-terms.ts";
 import type { TermsCommand } from "../../state-machine/model/cluster/cluster-settings.ts";
 import type { LeaseRecord } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 
 /** The lease of a daemon that stops in order to start again. */
 export const restartLeaseMs = 300_000;
 
 /** Returns the durations that the cluster has set, or else the `configured` ones of the node. */
-function usualTerms(state: MachineState, configured: LeaseTerms): LeaseTerms {
+function usualTerms(state: ReplicatedState, configured: LeaseTerms): LeaseTerms {
   const afterMs = failoverAfterOf(state);
   return afterMs === undefined ? configured : termsFor(afterMs);
 }
@@ -39,7 +39,7 @@ function usualTerms(state: MachineState, configured: LeaseTerms): LeaseTerms {
  * Returns the lease that limits how long a leader waits for its slow disk. If the end of a lease only freezes guests, a
  * short failover time does not lower that limit: on slower disks, every leader would give up at its first write.
  */
-export function stallLeaseMs(state: MachineState, configured: LeaseTerms): number {
+export function stallLeaseMs(state: ReplicatedState, configured: LeaseTerms): number {
   const { leaseMs } = usualTerms(state, configured);
   return onLeaseLossOf(state) === "freeze" ? Math.max(leaseMs, configured.leaseMs) : leaseMs;
 }
@@ -62,17 +62,17 @@ export class TermsKeeper {
   }
 
   /** Returns the durations for a daemon that keeps running. */
-  usual(state: MachineState): LeaseTerms {
+  usual(state: ReplicatedState): LeaseTerms {
     return usualTerms(state, this.#configured);
   }
 
-  #wanted(state: MachineState): LeaseTerms {
+  #wanted(state: ReplicatedState): LeaseTerms {
     const usual = this.usual(state);
     return this.isRestarting ? { ...usual, leaseMs: Math.max(usual.leaseMs, restartLeaseMs) } : usual;
   }
 
   /** Returns whether the record has the wanted durations, or can get them while VMs run. */
-  canKeep(state: MachineState, lease: LeaseRecord): boolean {
+  canKeep(state: ReplicatedState, lease: LeaseRecord): boolean {
     if (isSame(lease, this.#wanted(state)) || lease.changed !== undefined || hasSetFailover(state)) return true;
     return isSame(lease, this.#configured);
   }
@@ -81,7 +81,7 @@ export class TermsKeeper {
    * Returns the duration of a renewal that is sent now. Null if none may be sent: an earlier daemon may have submitted
    * a shorter lease, which only another version of the record makes void.
    */
-  renewalMs(state: MachineState, lease: LeaseRecord): number | null {
+  renewalMs(state: ReplicatedState, lease: LeaseRecord): number | null {
     if (lease.changed !== undefined && lease.changed.by !== this.#daemon) return null;
     const proposedMs = this.#proposed.version === versionOf(lease) ? this.#proposed.leaseMs : Infinity;
     return Math.min(this.#wanted(state).leaseMs, lease.leaseMs, proposedMs);
@@ -93,7 +93,7 @@ export class TermsKeeper {
   }
 
   /** Returns the command to submit, if any. `grantedMs` is when the last granted renewal was sent. */
-  change(state: MachineState, lease: LeaseRecord, grantedMs: number): TermsCommand | null {
+  change(state: ReplicatedState, lease: LeaseRecord, grantedMs: number): TermsCommand | null {
     const wanted = this.#wanted(state);
     const isOwn = lease.changed?.by === this.#daemon;
     if (isSame(lease, wanted) && (isOwn || lease.changed === undefined)) return null;

@@ -17,7 +17,7 @@ import type { Command, Reply } from "../../state-machine/model/commands.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import { type LeaseTerms, onLeaseLossOf } from "../../state-machine/decisions/failover/lease-terms.ts";
 import type { NodeId } from "../../state-machine/model/records.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { log, type RecordEffect } from "../record-effect.ts";
 
 /** A request about the lease with this epoch, and the time when it was sent. Epoch 0 means that there was no lease. */
@@ -68,7 +68,7 @@ export type LeaseEffect =
 export interface WorkerView {
   /** From the clock that the watchdogs of the VMs use as well. */
   readonly nowMs: number;
-  readonly state: MachineState;
+  readonly state: ReplicatedState;
   /** The number of VMs that run here, without those that outlive the lease, and those that are frozen. */
   readonly running: number;
   readonly frozen?: number;

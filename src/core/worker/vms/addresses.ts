@@ -43,8 +43,8 @@ function* askAgain(worker: Worker, vm: VmRecord, watch: ProcessWatch): Steps {
 }
 
 function* report(worker: Worker, read: VmRecord, found: readonly string[]): Steps {
-  const vm = getVm(worker.machine, read.spec.name);
-  if (vm === undefined || isSuperseded(worker.machine, read) || !worker.mayRun) return;
+  const vm = getVm(worker.state, read.spec.name);
+  if (vm === undefined || isSuperseded(worker.state, read) || !worker.mayRun) return;
   if (addressesOf(vm).join() === found.join()) return;
   const { uuid, generation, spec } = vm;
   const { self: node } = worker.options;

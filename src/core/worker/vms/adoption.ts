@@ -47,7 +47,7 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
     unadopted.delete(uuid);
   }
   for (const read of others) {
-    const vm = getVmByUuid(worker.machine, read.uuid) ?? read;
+    const vm = getVmByUuid(worker.state, read.uuid) ?? read;
     // Keep this worker's VMs and incoming live migrations. Stop the others; `checkPinning` stops the pinned ones.
     const isExpected = vm.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
     if (!isExpected && worker.processes.get(vm.uuid)?.hasNoDeadline !== true) yield* endForeign(worker, vm);
@@ -76,12 +76,12 @@ function* endForeign(worker: Worker, vm: VmRecord): Steps {
  * power, or somebody has deleted it.
  */
 function noteMissing(worker: Worker, directories: readonly string[]): void {
-  const { machine, options } = worker;
-  const hadProcess = listVms(machine, options.self).filter(
+  const { state, options } = worker;
+  const hadProcess = listVms(state, options.self).filter(
     (vm) => mustContinue(vm) || vm.observed === "starting" || vm.observed === "running" || vm.observed === "paused",
   );
   // A process may have waited here for the memory of a VM.
-  for (const { uuid, spec, observedGeneration: generation } of [...hadProcess, ...arrivalsAt(machine, options.self)]) {
+  for (const { uuid, spec, observedGeneration: generation } of [...hadProcess, ...arrivalsAt(state, options.self)]) {
     if (directories.includes(uuid) || worker.ended.has(uuid)) continue;
     const exit: VmExit = { how: "unknown", code: null, signal: null };
     worker.ended.set(uuid, { exit, wasUp: false, generation, interruption: "its run directory is gone" });
@@ -89,8 +89,8 @@ function noteMissing(worker: Worker, directories: readonly string[]): void {
   }
 }
 
-function recordsOf({ machine }: Worker, uuids: Iterable<string>): readonly VmRecord[] {
-  return [...uuids].flatMap((uuid) => getVmByUuid(machine, uuid) ?? []);
+function recordsOf({ state }: Worker, uuids: Iterable<string>): readonly VmRecord[] {
+  return [...uuids].flatMap((uuid) => getVmByUuid(state, uuid) ?? []);
 }
 
 /**
@@ -101,7 +101,7 @@ function* adoptEach(worker: Worker, vms: readonly VmRecord[], unadopted: Set<str
   const questions = new Map<string, Steps>();
   for (const read of vms) {
     const { uuid } = read;
-    const vm = getVmByUuid(worker.machine, uuid) ?? read;
+    const vm = getVmByUuid(worker.state, uuid) ?? read;
     yield* adopt(worker, vm);
     const question = noteSuspension(worker, vm);
     if (question.next().done === true) unadopted.delete(uuid);

@@ -7,7 +7,7 @@ import { type CephVolumeRecord, unfencedWriters } from "../../state-machine/mode
 import { getVmByUuid } from "../../state-machine/state/query.ts";
 import { isConfirmed, reachesPool, cephVolumeOf } from "../../state-machine/state/ceph-volumes.ts";
 import { unsettledVolumes, volumesWrittenBy } from "../../state-machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { forgetWaits } from "./ceph-start.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
@@ -25,17 +25,17 @@ const releaseWaitMs = 3_000;
 const deferredDeletionMs = 3_600_000;
 
 export function checkCephVolumes(worker: Worker): void {
-  const { machine, options, lockedImages } = worker;
+  const { state, options, lockedImages } = worker;
   forgetWaits(worker);
-  if (machine.cephVolumes.size === 0) return;
-  for (const { image, uuid, pool } of volumesWrittenBy(machine, options.self))
-    if (!lockedImages.has(image) && isConfirmed(machine, pool) && !hasProcess(worker, uuid))
+  if (state.cephVolumes.size === 0) return;
+  for (const { image, uuid, pool } of volumesWrittenBy(state, options.self))
+    if (!lockedImages.has(image) && isConfirmed(state, pool) && !hasProcess(worker, uuid))
       inBackground(worker, image, () => whileLocked(worker, image, releaseEnded));
-  const lost = [...machine.writtenImages.keys()].filter((node) => isGone(machine, node)).sort();
-  for (const volume of lost.flatMap((node) => volumesWrittenBy(machine, node)))
+  const lost = [...state.writtenImages.keys()].filter((node) => isGone(state, node)).sort();
+  for (const volume of lost.flatMap((node) => volumesWrittenBy(state, node)))
     if (!lockedImages.has(volume.image) && lostWriters(worker, volume).length > 0)
       inBackground(worker, volume.image, () => whileLocked(worker, volume.image, fenceLost));
-  const unsettled = unsettledVolumes(machine);
+  const unsettled = unsettledVolumes(state);
   forgetDrafts(worker);
   for (const { image } of unsettled.filter((volume) => isAbandoned(worker, volume)))
     inBackground(worker, `draft ${image}`, () => dropDraft(worker, image));
@@ -68,16 +68,16 @@ function* attempt(worker: Worker, key: string, steps: Steps): Steps {
   }
 }
 
-function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: CephVolumeRecord): boolean {
-  if (poolPauses.isPaused(volume.image, nowMs) || accessRefusal(machine, volume, options.self) !== null) return false;
+function isDue({ state, options, poolPauses, nowMs }: Worker, volume: CephVolumeRecord): boolean {
+  if (poolPauses.isPaused(volume.image, nowMs) || accessRefusal(state, volume, options.self) !== null) return false;
   return volume.state === "dropped"
-    ? deleterOf(machine, volume) === options.self
-    : reachesPool(machine, options.self, volume.pool);
+    ? deleterOf(state, volume) === options.self
+    : reachesPool(state, options.self, volume.pool);
 }
 
 /** Returns the worker that deletes the image. If two briefly disagree, both begin to delete it. */
-function deleterOf(machine: MachineState, { node, pool }: CephVolumeRecord): NodeId | undefined {
-  return [node, ...machine.workers.keys()].find((one) => !isGone(machine, one) && reachesPool(machine, one, pool));
+function deleterOf(state: ReplicatedState, { node, pool }: CephVolumeRecord): NodeId | undefined {
+  return [node, ...state.workers.keys()].find((one) => !isGone(state, one) && reachesPool(state, one, pool));
 }
 
 function* deleteImage(worker: Worker, image: string): Steps {
@@ -85,7 +85,7 @@ function* deleteImage(worker: Worker, image: string): Steps {
   const volume = accessibleRow(worker, image);
   traceImage(worker, volume, { event: "DeleteImage" });
   // `rbd` can wait for ever for an image that another worker deletes under it.
-  const isDeleted = (): boolean => !worker.machine.cephVolumes.has(image);
+  const isDeleted = (): boolean => !worker.state.cephVolumes.has(image);
   try {
     yield* request(worker, { kind: "delete-image", volume }, isDeleted);
   } catch (error) {
@@ -102,12 +102,12 @@ function* deleteImage(worker: Worker, image: string): Steps {
  * Returns the writers on lost workers that no start will fence soon. One could change the disks of a VM that counts as
  * stopped. The other side of a live migration never writes again, but it may hold the lock of the image.
  */
-function lostWriters({ machine, options, processes }: Worker, volume: CephVolumeRecord): readonly string[] {
-  const vm = getVmByUuid(machine, volume.uuid);
+function lostWriters({ state, options, processes }: Worker, volume: CephVolumeRecord): readonly string[] {
+  const vm = getVmByUuid(state, volume.uuid);
   const isOwn = vm?.owner === options.self && vm.sharedImage === volume.image && vm.migration === undefined;
-  if (!isOwn || volume.isInDoubt === true || !isConfirmed(machine, volume.pool)) return [];
+  if (!isOwn || volume.isInDoubt === true || !isConfirmed(state, volume.pool)) return [];
   if (processes.get(volume.uuid)?.pendingAdmission !== null && !isVolumeAtRest(vm)) return [];
-  const lost = unfencedWriters(volume).filter(({ node }) => node !== options.self && isGone(machine, node));
+  const lost = unfencedWriters(volume).filter(({ node }) => node !== options.self && isGone(state, node));
   return lost.map(({ address }) => address);
 }
 
@@ -116,34 +116,34 @@ function* fenceLost(worker: Worker, image: string): Steps {
   yield* fence(worker, volume, lostWriters(worker, volume));
 }
 
-function forgetDrafts({ machine, drafts, lostDrafts }: Worker): void {
-  for (const image of drafts.keys()) if (machine.cephVolumes.get(image)?.state !== "draft") drafts.delete(image);
+function forgetDrafts({ state, drafts, lostDrafts }: Worker): void {
+  for (const image of drafts.keys()) if (state.cephVolumes.get(image)?.state !== "draft") drafts.delete(image);
   for (const image of lostDrafts.keys()) {
-    const volume = machine.cephVolumes.get(image);
-    if (volume?.state !== "draft" || !isGone(machine, volume.node)) lostDrafts.delete(image);
+    const volume = state.cephVolumes.get(image);
+    if (volume?.state !== "draft" || !isGone(state, volume.node)) lostDrafts.delete(image);
   }
 }
 
 /** Returns whether a draft has no client: it is idle, an earlier daemon created it, or its worker is lost. */
 function isAbandoned(worker: Worker, volume: CephVolumeRecord): boolean {
-  const { machine, options, nowMs, drafts, lostDrafts } = worker;
+  const { state: replicated, options, nowMs, drafts, lostDrafts } = worker;
   const { image, node, state } = volume;
   if (state !== "draft" || worker.lockedImages.has(image)) return false;
   if (node === options.self) {
     const usedMs = drafts.get(image);
     return usedMs === undefined ? worker.askedDrafts === 0 : nowMs - usedMs >= idleDraftMs;
   }
-  if (!isGone(machine, node)) return false;
+  if (!isGone(replicated, node)) return false;
   const sinceMs = lostDrafts.get(image) ?? nowMs;
   lostDrafts.set(image, sinceMs);
-  return nowMs - sinceMs >= lostDraftMs && deleterOf(machine, volume) === options.self;
+  return nowMs - sinceMs >= lostDraftMs && deleterOf(replicated, volume) === options.self;
 }
 
 /** Waits briefly until the process that has ended is no writer any more. */
 export function* awaitRelease(worker: Worker, vm: VmRecord): Steps {
   const isOver = (): boolean => {
-    const volume = cephVolumeOf(worker.machine, vm);
-    if (volume === undefined || !isConfirmed(worker.machine, volume.pool)) return true;
+    const volume = cephVolumeOf(worker.state, vm);
+    if (volume === undefined || !isConfirmed(worker.state, volume.pool)) return true;
     return ownAddresses(worker, volume).length === 0 || worker.poolPauses.isPaused(volume.image, worker.nowMs);
   };
   yield* sleep(worker, releaseWaitMs, isOver);

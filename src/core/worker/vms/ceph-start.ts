@@ -41,13 +41,13 @@ const passingCodes: ReadonlySet<ErrorCode | undefined> = new Set([
 /** No further image is made for a VM while this many of its former attempts wait for their deletion. */
 const mostDroppedDrafts = 2;
 
-export function isDelay({ machine }: Worker, vm: VmRecord, error: RequestFailed): boolean {
+export function isDelay({ state }: Worker, vm: VmRecord, error: RequestFailed): boolean {
   if (error instanceof StartDelayed) return true;
-  return passingCodes.has(error.code) && isOnCephPool(machine, latestOf(machine, vm));
+  return passingCodes.has(error.code) && isOnCephPool(state, latestOf(state, vm));
 }
 
 export function* delayStart(worker: Worker, vm: VmRecord, reason: string): Steps {
-  const isOver = (): boolean => isSuperseded(worker.machine, vm);
+  const isOver = (): boolean => isSuperseded(worker.state, vm);
   if (isOver()) return;
   if (worker.poolWaits.get(vm.uuid) !== reason)
     log(worker, "warn", "a VM waits for its pool in Ceph", { vm: vm.spec.name, reason });
@@ -56,9 +56,9 @@ export function* delayStart(worker: Worker, vm: VmRecord, reason: string): Steps
 }
 
 /** Deletes the `poolWaits` of VMs that are not waiting to start here any more. */
-export function forgetWaits({ machine, options, poolWaits }: Worker): void {
+export function forgetWaits({ state, options, poolWaits }: Worker): void {
   for (const uuid of poolWaits.keys()) {
-    const vm = getVmByUuid(machine, uuid);
+    const vm = getVmByUuid(state, uuid);
     const isToStart = vm?.owner === options.self && vm.desired === "running" && vm.observedGeneration < vm.generation;
     if (!isToStart) poolWaits.delete(uuid);
   }
@@ -75,13 +75,13 @@ function* patiently<T>(steps: Steps<T>): Steps<T> {
 
 /** Precedes a start from local files: a late entry must not replace them with a copy from before this start. */
 export function* dropOwnDrafts(worker: Worker, { uuid }: VmRecord): Steps {
-  for (const { image } of draftsOf(worker.machine, uuid)) yield* patiently(dropDraft(worker, image));
+  for (const { image } of draftsOf(worker.state, uuid)) yield* patiently(dropDraft(worker, image));
 }
 
 /** Creates the image before the first start. Later it must exist. */
 export function* prepareCephVolume(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps {
   const { uuid, spec } = vm;
-  const { sharedImage } = latestOf(worker.machine, vm);
+  const { sharedImage } = latestOf(worker.state, vm);
   if (sharedImage === undefined) return yield* makeVolume(worker, vm, isOver);
   yield* patiently(resolveDoubt(worker, sharedImage, isOver));
   const volume = accessibleRow(worker, sharedImage);
@@ -92,7 +92,7 @@ export function* prepareCephVolume(worker: Worker, vm: VmRecord, isOver: () => b
 /** Each attempt has an image of its own, because the process of a former one may still create or write its image. */
 function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boolean): Steps {
   if (isOver()) throw new RequestFailed("the VM has a newer request");
-  if (unsettledVolumes(worker.machine).filter((one) => one.uuid === uuid).length >= mostDroppedDrafts)
+  if (unsettledVolumes(worker.state).filter((one) => one.uuid === uuid).length >= mostDroppedDrafts)
     throw new StartDelayed(worker.poolWaits.get(uuid) ?? "the images of its former attempts must be deleted first");
   const volume = yield* patiently(makeDraft(worker, { uuid, pool: storageOf(spec), diskMib: usedMib(spec) }));
   const { image } = volume;
@@ -131,7 +131,7 @@ export function startPaused(
 /** Admits a paused process as a writer. After `StartDelayed` it stays paused, and the call may be repeated. */
 export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOver: () => boolean): Steps {
   const { uuid } = running;
-  const { sharedImage: image = "" } = latestOf(worker.machine, vm);
+  const { sharedImage: image = "" } = latestOf(worker.state, vm);
   let addresses: readonly string[];
   let volume: CephVolumeRecord;
   try {

@@ -18,18 +18,18 @@ export function watchCopyImages(worker: Worker): void {
     if (!worker.copyImages.has(image.digest)) workBeside(worker, keepImage(worker, image.digest));
 }
 
-function missingImages({ machine, options: { self } }: Worker): readonly ImageRecord[] {
-  if (!listImages(machine).some((image) => lacksBootFiles(image, self))) return [];
-  const copied = [...machine.replicaHolders]
-    .filter(([uuid, node]) => node === self || successorOf(machine, uuid)?.node === self)
+function missingImages({ state: replicated, options: { self } }: Worker): readonly ImageRecord[] {
+  if (!listImages(replicated).some((image) => lacksBootFiles(image, self))) return [];
+  const copied = [...replicated.replicaHolders]
+    .filter(([uuid, node]) => node === self || successorOf(replicated, uuid)?.node === self)
     .map(([uuid]) => uuid);
-  const inCeph = listCephVolumes(machine).filter(
-    ({ state, pool }) => state === "used" && reachesPool(machine, self, pool),
+  const inCeph = listCephVolumes(replicated).filter(
+    ({ state, pool }) => state === "used" && reachesPool(replicated, self, pool),
   );
-  const resting = listVms(machine, self).filter(({ desired }) => desired === "stopped");
+  const resting = listVms(replicated, self).filter(({ desired }) => desired === "stopped");
   return [...copied, ...[...inCeph, ...resting].map(({ uuid }) => uuid)].flatMap((uuid) => {
-    const vm = getVmByUuid(machine, uuid);
-    return (vm && missingImage(machine, vm, self)) ?? [];
+    const vm = getVmByUuid(replicated, uuid);
+    return (vm && missingImage(replicated, vm, self)) ?? [];
   });
 }
 

@@ -21,14 +21,14 @@ export class DiskDamaged extends RequestFailed {
 
 /** Returns null if the VM moves to its replica, or has a newer request; otherwise why the start has failed. */
 export function* leaveDamagedDisk(worker: Worker, read: VmRecord, damage: Damage): Steps<string | null> {
-  const { machine } = worker;
-  if (!worker.mayRun || isSuperseded(machine, read)) return null;
-  const vm = latestOf(machine, read);
-  const rescue = rescueOf(machine, vm, "failed");
+  const { state } = worker;
+  if (!worker.mayRun || isSuperseded(state, read)) return null;
+  const vm = latestOf(state, read);
+  const rescue = rescueOf(state, vm, "failed");
   // This state means that a move to the replica has already failed. Trying again would loop forever.
   const hasReturned = vm.observed === "pending" && vm.failure !== null;
-  if (hasReturned || !decideRescue(machine, rescue, 0).accepted)
-    return `${damage.detail}. ${damageAdvice(machine, vm, damage)}`.slice(0, failureLimit);
+  if (hasReturned || !decideRescue(state, rescue, 0).accepted)
+    return `${damage.detail}. ${damageAdvice(state, vm, damage)}`.slice(0, failureLimit);
   log(worker, "warn", "a VM cannot use its disk, and moves to its replica", { vm: vm.spec.name });
   const reply = yield* request(worker, { kind: "submit", command: rescue });
   if (!reply.ok) throw new CommandRefused(reply.message);

@@ -30,7 +30,7 @@ export function checkFenceTests(worker: Worker, own: readonly VmRecord[]): void 
 
 function* observe(worker: Worker, running: Process, deadlineMs: number): Steps {
   const { uuid, name: vm } = running;
-  const killBudgetMs = worker.machine.leases.get(worker.options.self)?.killBudgetMs ?? 0;
+  const killBudgetMs = worker.state.leases.get(worker.options.self)?.killBudgetMs ?? 0;
   const hasEnded = (): boolean => worker.processes.get(uuid) !== running;
   yield* sleep(worker, deadlineMs - worker.nowMs, hasEnded);
   const isEarly = worker.nowMs < deadlineMs;

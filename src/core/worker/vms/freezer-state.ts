@@ -9,9 +9,9 @@ import type { FoundFreezer } from "./event.ts";
 import type { Freezer, Process, Worker } from "./worker.ts";
 
 /** Whether a new process of this VM gets a freezer. A validation tries it before an admin relies on it. */
-export function getsFreezer({ machine }: Worker, vm: VmRecord): boolean {
+export function getsFreezer({ state }: Worker, vm: VmRecord): boolean {
   if (kindOf(vm.spec.name) !== "vm") return false;
-  return onLeaseLossOf(machine) === "freeze" || isTestGuest(vm);
+  return onLeaseLossOf(state) === "freeze" || isTestGuest(vm);
 }
 
 export function newFreezer(): Freezer {
@@ -40,11 +40,11 @@ export interface LeaseLoss {
 }
 
 /** Returns undefined if the VM has no process with a deadline here. */
-export function leaseLossOf({ machine, processes }: Worker, vm: VmRecord): LeaseLoss | undefined {
+export function leaseLossOf({ state, processes }: Worker, vm: VmRecord): LeaseLoss | undefined {
   const running = processes.get(vm.uuid);
   if (running === undefined || running.hasNoDeadline) return undefined;
   if (running.freezer?.permit != null) return { onLeaseLoss: "freeze" };
-  if (onLeaseLossOf(machine) === "kill" || kindOf(vm.spec.name) !== "vm") return { onLeaseLoss: "kill" };
+  if (onLeaseLossOf(state) === "kill" || kindOf(vm.spec.name) !== "vm") return { onLeaseLoss: "kill" };
   const killReason =
     running.freezer === undefined
       ? "it was started before the cluster began to freeze guests, or its worker has no freezer"

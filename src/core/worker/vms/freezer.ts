@@ -62,7 +62,7 @@ export function noteFrozen(worker: Worker, uuid: string): void {
   worker.isDue = true;
   log(worker, "warn", "VM frozen", { vm: running.name, uuid });
   // The steps of a start or a pause need a guest that answers, and a lease.
-  const vm = getVmByUuid(worker.machine, uuid);
+  const vm = getVmByUuid(worker.state, uuid);
   if (vm !== undefined && worker.works.has(vm.spec.name) && !isSettled(worker, vm)) killFrozen(worker, running);
 }
 
@@ -90,16 +90,16 @@ function checkFrozen(worker: Worker, running: Process, freezer: Freezer): void {
 }
 
 /** Returns the deadline under which guests may be thawed now, or undefined. */
-function thawDeadline({ machine, options, mayRun, leaseUntilMs = 0, nowMs }: Worker): number | undefined {
-  const lease = machine.leases.get(options.self);
+function thawDeadline({ state, options, mayRun, leaseUntilMs = 0, nowMs }: Worker): number | undefined {
+  const lease = state.leases.get(options.self);
   if (!mayRun || lease === undefined) return undefined;
   return leaseUntilMs - nowMs >= usualLeaseMs(lease) * thawShare ? leaseUntilMs : undefined;
 }
 
 /** Whether this process is still the VM, and the VM should stay here, as far as this worker knows. */
 function mayContinue(worker: Worker, running: Process): boolean {
-  const { machine, options } = worker;
-  const lease = machine.leases.get(options.self);
+  const { state, options } = worker;
+  const lease = state.leases.get(options.self);
   if (lease?.held !== true || running.freezer?.permit?.epoch !== lease.epoch) return false;
   const vm = ownVm(worker, running);
   if (vm === undefined || vm.migration !== undefined || isLeaving(running)) return false;
@@ -115,7 +115,7 @@ function* thaw(worker: Worker, running: Process, freezer: Freezer, untilMs: numb
   freezer.phase = "thawing";
   freezer.permit = null;
   const frozenMs = Math.round(worker.nowMs - freezer.frozenMs);
-  if (levelOf(worker.machine) >= freezeEventLevel)
+  if (levelOf(worker.state) >= freezeEventLevel)
     workBeside(worker, submitted(worker, { kind: "freeze-report", uuid, node: worker.options.self, frozenMs }));
   try {
     yield* request(worker, { kind: "thaw", uuid, untilMs });
@@ -162,15 +162,15 @@ function* adjustPermit(worker: Worker, running: Process, freezer: Freezer): Step
   }
 }
 
-function shouldFreeze({ machine }: Worker, vm: VmRecord, running: Process): boolean {
-  const isWanted = onLeaseLossOf(machine) === "freeze" || vm.trial?.testsFreeze === true;
+function shouldFreeze({ state }: Worker, vm: VmRecord, running: Process): boolean {
+  const isWanted = onLeaseLossOf(state) === "freeze" || vm.trial?.testsFreeze === true;
   return isWanted && !running.hasNoDeadline && !isLeaving(running) && !isMigratingLive(vm);
 }
 
 /** Returns undefined if the guest has the right permission, or cannot get one yet. */
 function newPermit(worker: Worker, vm: VmRecord, { permit }: Freezer): FreezePermit | undefined {
-  const { machine, options, mayRun } = worker;
-  const lease = machine.leases.get(options.self);
+  const { state, options, mayRun } = worker;
+  const lease = state.leases.get(options.self);
   // Kernel threads of KVM and vhost join the cgroup in which QEMU sets them up, and are never reported as frozen.
   if (!mayRun || lease === undefined || !isSettled(worker, vm)) return undefined;
   const confirmMs = Math.floor(lease.killBudgetMs * confirmShare);
@@ -191,7 +191,7 @@ function isSettled({ processes }: Worker, { uuid, desired, observed, generation,
   );
 }
 
-function ownVm({ machine, options }: Worker, { uuid }: Process): VmRecord | undefined {
-  const vm = getVmByUuid(machine, uuid);
+function ownVm({ state, options }: Worker, { uuid }: Process): VmRecord | undefined {
+  const vm = getVmByUuid(state, uuid);
   return vm?.owner === options.self ? vm : undefined;
 }

@@ -13,21 +13,21 @@ import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { DiskWatch, Process, Steps, Worker } from "./worker.ts";
 import { bootOf } from "../../state-machine/decisions/vms/pc.ts";
 import { levelOf } from "../../state-machine/model/level.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 
 const pause = { firstMs: 1_000, lastMs: 60_000 };
 
 export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
-  const { machine, processes, diskWatches: watches } = worker;
+  const { state, processes, diskWatches: watches } = worker;
   const current = new Set<string>();
   for (const vm of own) {
     const running = processes.get(vm.uuid);
-    if (running === undefined || !runsAsDesired(vm) || !mayLackDisks(machine, vm.spec, running)) continue;
+    if (running === undefined || !runsAsDesired(vm) || !mayLackDisks(state, vm.spec, running)) continue;
     current.add(vm.uuid);
-    const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && machine.images.get(vm.spec.cdrom)?.manifest.iso]);
+    const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && state.images.get(vm.spec.cdrom)?.manifest.iso]);
     const watch = watches.get(vm.uuid);
     // Retry a deferred change when the cluster level rises, because the new level may allow it without a restart.
-    const isOutdated = watch?.pending !== undefined && watch.pending.level !== levelOf(machine);
+    const isOutdated = watch?.pending !== undefined && watch.pending.level !== levelOf(state);
     if (watch?.running === running && watch.disks === disks && !isOutdated) continue;
     const next = { running, disks };
     watches.set(vm.uuid, next);
@@ -37,10 +37,10 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
 }
 
 /** A guest that was launched with its single disk lacks nothing, unless it is a PC, which also has a CD drive. */
-function mayLackDisks(machine: MachineState, spec: VmSpec, { launchedMib = 0 }: Process): boolean {
+function mayLackDisks(state: ReplicatedState, spec: VmSpec, { launchedMib = 0 }: Process): boolean {
   if (spec.disks !== undefined || wantsReplica(spec)) return true;
   if (spec.driver === "qemu" && spec.diskMib > launchedMib) return true;
-  return bootOf(machine, spec) !== undefined;
+  return bootOf(state, spec) !== undefined;
 }
 
 /** Tries until the guest has its disks, or can get them only at its next start. */
@@ -48,7 +48,7 @@ function* fitDisks(worker: Worker, { uuid, spec }: VmRecord, watch: DiskWatch): 
   const isOver = (): boolean => worker.diskWatches.get(uuid) !== watch;
   function* fit(): Steps {
     const reason = yield* request(worker, { kind: "fit-disks", uuid, spec });
-    watch.pending = reason === null ? undefined : { reason, level: levelOf(worker.machine) };
+    watch.pending = reason === null ? undefined : { reason, level: levelOf(worker.state) };
   }
   const job = { uuid, kind: "resize", isOver, isPatient: true } as const;
   for (let pauseMs = pause.firstMs; !isOver(); pauseMs = nextBackoffMs(pause, pauseMs)) {

@@ -32,7 +32,7 @@ export function checkHealth(worker: Worker, own: readonly VmRecord[]): void {
   }
   for (const uuid of watches.keys()) if (!current.has(uuid)) watches.delete(uuid);
   for (const [uuid, watch] of current) {
-    const vm = getVmByUuid(worker.machine, uuid);
+    const vm = getVmByUuid(worker.state, uuid);
     if (watches.get(uuid) === watch || vm?.spec.health === undefined) continue;
     watches.set(uuid, watch);
     workBeside(worker, probeAgain(worker, vm, watch, vm.spec.health));
@@ -58,8 +58,8 @@ function* probeAgain(worker: Worker, vm: VmRecord, watch: ProcessWatch, check: H
 /** Handles a result. It is reported only if it differs from the state. */
 function* conclude(worker: Worker, read: VmRecord, failure: string | null): Steps {
   const { name } = read.spec;
-  const vm = getVm(worker.machine, name);
-  if (vm === undefined || isSuperseded(worker.machine, read) || !worker.mayRun) return;
+  const vm = getVm(worker.state, name);
+  if (vm === undefined || isSuperseded(worker.state, read) || !worker.mayRun) return;
   const health = failure === null ? "healthy" : "unhealthy";
   if (healthOf(vm) !== health) {
     log(worker, "info", "the health of a VM changed", { vm: name, uuid: vm.uuid, health, detail: failure ?? "" });
@@ -74,7 +74,7 @@ function* conclude(worker: Worker, read: VmRecord, failure: string | null): Step
 
 /** Stops a VM that runs but is unhealthy, so that its restart policy takes effect. */
 function* endUnhealthy(worker: Worker, vm: VmRecord, running: Process, detail: string): Steps {
-  if (!worker.mayRun || isSuperseded(worker.machine, vm) || worker.processes.get(vm.uuid) !== running) return;
+  if (!worker.mayRun || isSuperseded(worker.state, vm) || worker.processes.get(vm.uuid) !== running) return;
   const exit = yield* endVm(worker, vm, "unhealthy", false);
   if (worker.mayRun) yield* reportVm(worker, vm, "failed", exit, `it was unhealthy: ${detail}`);
 }

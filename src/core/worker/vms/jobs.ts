@@ -161,7 +161,7 @@ function cancelFor(worker: Worker, uuid: string, wanted: Pick<Job, "kind" | "use
   }
 }
 
-function refusalOf({ machine }: Worker, { uuid, kind }: Job, by: Pick<RunningJob, "kind" | "user">): Refusal {
-  const vm = getVmByUuid(machine, uuid);
+function refusalOf({ state }: Worker, { uuid, kind }: Job, by: Pick<RunningJob, "kind" | "user">): Refusal {
+  const vm = getVmByUuid(state, uuid);
   return refusalBy(by, kind, vm === undefined ? "the VM" : titleOf(vm.spec.name));
 }

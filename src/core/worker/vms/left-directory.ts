@@ -20,17 +20,15 @@ export function* removeLeftDirectories(worker: Worker): Steps {
     yield* sleep(worker, everyMs);
     const directories = yield* request(worker, { kind: "list-directories" });
     const left = directories
-      .flatMap((uuid) => getVmByUuid(worker.machine, uuid) ?? [])
+      .flatMap((uuid) => getVmByUuid(worker.state, uuid) ?? [])
       .filter((vm) => isLeft(worker, vm));
     for (const vm of left.sort((one, other) => (one.spec.name < other.spec.name ? -1 : 1)))
       workOn(worker, vm.spec.name, () => removeDirectory(worker, vm));
   }
 }
 
-function isLeft({ machine, options, processes }: Worker, vm: VmRecord): boolean {
-  return (
-    isElsewhere(vm, options.self) && !processes.has(vm.uuid) && machine.replicaHolders.get(vm.uuid) !== options.self
-  );
+function isLeft({ state, options, processes }: Worker, vm: VmRecord): boolean {
+  return isElsewhere(vm, options.self) && !processes.has(vm.uuid) && state.replicaHolders.get(vm.uuid) !== options.self;
 }
 
 function* removeDirectory(worker: Worker, record: VmRecord): Steps {
@@ -46,7 +44,7 @@ function* removeDirectory(worker: Worker, record: VmRecord): Steps {
   // A copy that the log knows is deleted when an entry forgets it, even if its files are empty.
   const { self } = worker.options;
   const isOver = (): boolean =>
-    worker.machine.copies.has(copyKey(uuid, self)) || getVmByUuid(worker.machine, uuid)?.owner === self;
+    worker.state.copies.has(copyKey(uuid, self)) || getVmByUuid(worker.state, uuid)?.owner === self;
   if (isOver()) return;
   // The driver refuses while a process of the VM is running.
   yield* asJob(worker, { uuid, kind: "delete", isOver }, request(worker, { kind: "remove-directory", uuid, spec }));

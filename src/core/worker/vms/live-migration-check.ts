@@ -11,8 +11,8 @@ import { workOn } from "./work.ts";
 import type { Process, Worker } from "./worker.ts";
 
 export function checkLiveMigrations(worker: Worker, own: readonly VmRecord[]): void {
-  const { machine, mayRun, options } = worker;
-  for (const vm of arrivalsAt(machine, options.self)) {
+  const { state, mayRun, options } = worker;
+  for (const vm of arrivalsAt(state, options.self)) {
     if (mayRun && worker.arriving.get(vm.uuid) !== vm.migration.sinceIndex)
       workOn(worker, vm.spec.name, () => receiveMemory(worker, vm));
   }
@@ -25,8 +25,8 @@ export function checkLiveMigrations(worker: Worker, own: readonly VmRecord[]): v
 
 /** Decides about a suspended guest: it stays suspended for its move, continues, or is discarded. */
 function checkSuspended(worker: Worker, running: Process): void {
-  const { machine, mayRun, options } = worker;
-  const vm = getVmByUuid(machine, running.uuid);
+  const { state, mayRun, options } = worker;
+  const vm = getVmByUuid(state, running.uuid);
   const isOwn = vm?.owner === options.self;
   if (vm !== undefined && isMigratingLive(vm) && (isOwn || vm.migration.to === options.self)) return;
   if (isOwn && mustContinue(vm)) return; // its start resumes it

@@ -14,15 +14,15 @@ import { isOnWorker, traceDisk } from "./volume.ts";
 
 /** Whether the move is still in progress according to the applied state. */
 export function isOpen(worker: Worker, { uuid, spec, migration }: LiveMigratingVm): boolean {
-  const now = getVm(worker.machine, spec.name);
+  const now = getVm(worker.state, spec.name);
   return now?.uuid === uuid && now.migration?.sinceIndex === migration.sinceIndex;
 }
 
 /** Resumes a guest that was suspended for a move. Only its owner may do that. */
 export function* continueVm(worker: Worker, vm: VmRecord, running: Process): Steps {
   const { spec, uuid, generation } = vm;
-  if (isOnWorker(worker.machine, vm) && vm.carriedTo === generation) {
-    const copy = running.mayBeLinked ? copyInSync(worker.machine, vm) : undefined;
+  if (isOnWorker(worker.state, vm) && vm.carriedTo === generation) {
+    const copy = running.mayBeLinked ? copyInSync(worker.state, vm) : undefined;
     traceDisk(worker, running, { event: "OpenDisk", ...(copy === undefined ? {} : { linkedSince: copy.sinceIndex }) });
   }
   trace(worker, { event: "ContinueVm", vm: spec.name, uuid, generation });
@@ -50,7 +50,7 @@ export function checkDeadline(worker: Worker, vm: LiveMigratingVm): LeavingVm {
   }
   const { sinceMs, suspendedMs, isMirroring } = leaving;
   const giveUp = (reason: string): void => workBeside(worker, giveUpMigration(worker, vm, reason));
-  if (hasLostCopy(worker.machine, vm)) giveUp("its second copy fell behind meanwhile");
+  if (hasLostCopy(worker.state, vm)) giveUp("its second copy fell behind meanwhile");
   if (isMirroring) return leaving;
   const deadlineMs = suspendedMs === null ? sinceMs + advanceWithinMs : suspendedMs + handOverWithinMs;
   if (nowMs < deadlineMs) wakeAt(worker, deadlineMs);

@@ -151,7 +151,7 @@ function* mirrorDisk(worker: Worker, question: MemoryQuestion, leaving: LeavingV
 function* migratingVmOf(worker: Worker, { name, uuid, move }: MemoryQuestion): Steps<LiveMigratingVm | undefined> {
   const endMs = worker.nowMs + knownWithinMs;
   while (worker.nowMs < endMs) {
-    const vm = getVm(worker.machine, name);
+    const vm = getVm(worker.state, name);
     const isOwn = vm?.uuid === uuid && vm.owner === worker.options.self;
     if (isOwn && isMigratingLive(vm) && vm.migration.sinceIndex === move) return vm;
     wakeAt(worker, endMs);

@@ -48,7 +48,7 @@ export function* receiveMemory(worker: Worker, vm: LiveMigratingVm): Steps {
   } catch (error) {
     if (!(error instanceof RequestFailed)) throw error;
     if (!isOpen(worker, vm)) return;
-    const reason = isExpired(worker.machine, vm.owner) ? "its worker does not answer" : error.message;
+    const reason = isExpired(worker.state, vm.owner) ? "its worker does not answer" : error.message;
     log(worker, "warn", "the memory of a VM could not be received", { vm: vm.spec.name, error: reason });
     yield* giveUpMigration(worker, vm, `the target could not take its memory: ${reason}`);
   }
@@ -95,7 +95,7 @@ function* fill(worker: Worker, vm: LiveMigratingVm, running: Process): Steps<Res
   const diskMib = migration.disk === undefined || movesToCopy(vm) ? 0 : spec.diskMib;
   const hasEnded = (): boolean => worker.processes.get(uuid) !== running;
   // A source whose lease has expired has ended the guest.
-  const isOver = (): boolean => !isOpen(worker, vm) || hasEnded() || isExpired(worker.machine, from);
+  const isOver = (): boolean => !isOpen(worker, vm) || hasEnded() || isExpired(worker.state, from);
   try {
     // Connect to the replica before the memory transfer, because that takes longer than the guest's whole pause.
     if (to !== undefined) yield* request(worker, { kind: "join-copy", uuid, to, since: question.move }, isOver);

@@ -25,7 +25,7 @@ export function noteRenewal(worker: Worker, untilMs: number): void {
 /** Begins to watch each process whose deadline has passed. Call it before a step can ask for the end of one. */
 export function watchOverdue(worker: Worker): void {
   if (worker.nowMs <= (worker.deadlineMs ?? -Infinity)) return;
-  const lease = worker.machine.leases.get(worker.options.self);
+  const lease = worker.state.leases.get(worker.options.self);
   if (lease === undefined) return;
   for (const running of worker.processes.values()) {
     if (running.isWatchedOverdue || !isOverdue(worker, running)) continue;
@@ -37,7 +37,7 @@ export function watchOverdue(worker: Worker): void {
 /** `graceEndMs`: by then the watchdog has had the kill budget, even if the machine was suspended until now. */
 function* watch(worker: Worker, running: Process, graceEndMs: number): Steps {
   const { uuid } = running;
-  const version = (): number | undefined => getVmByUuid(worker.machine, uuid)?.changedIndex;
+  const version = (): number | undefined => getVmByUuid(worker.state, uuid)?.changedIndex;
   while (isOverdue(worker, running)) {
     const deadlineMs = deadlineOf(worker, running);
     const asked = version();
@@ -111,14 +111,14 @@ function deadlineOf(worker: Worker, { hasNoDeadline, adopted }: Process): number
 
 /** Applies the lease terms only once the lease has expired: after a restart, the state may lack an extension. */
 function formerDeadline(worker: Worker, sighting: Sighting): number {
-  return worker.machine.leases.get(worker.options.self)?.held === false
+  return worker.state.leases.get(worker.options.self)?.held === false
     ? deadlineByTerms(worker, sighting)
     : sighting.untilMs;
 }
 
 /** No renewal lasts longer than the terms of the lease allow. */
-function deadlineByTerms({ machine, options }: Worker, { untilMs, renewedMs = Infinity }: Renewal): number {
-  return Math.min(untilMs, renewedMs + (machine.leases.get(options.self)?.leaseMs ?? Infinity));
+function deadlineByTerms({ state, options }: Worker, { untilMs, renewedMs = Infinity }: Renewal): number {
+  return Math.min(untilMs, renewedMs + (state.leases.get(options.self)?.leaseMs ?? Infinity));
 }
 
 /** Returns whether it has written a line. */
@@ -130,12 +130,12 @@ function traceOverdue(
   runs: boolean,
 ): boolean {
   const overdueMs = Math.floor(life.aliveMs - deadlineMs);
-  const lease = worker.machine.leases.get(worker.options.self);
+  const lease = worker.state.leases.get(worker.options.self);
   if (lease === undefined || overdueMs <= 0) return false;
   const { killBudgetMs } = lease;
   const untilKillMs = Math.floor((life.killedMs ?? Infinity) - deadlineMs);
   const mayRunMs = runs ? overdueMs : Math.max(0, Math.min(overdueMs, untilKillMs));
-  const kill = levelOf(worker.machine) >= killTraceLevel && { mayRunMs };
+  const kill = levelOf(worker.state) >= killTraceLevel && { mayRunMs };
   trace(worker, { event: "FindOverdueVm", vm, uuid, overdueMs, ...kill, killBudgetMs, runs });
   if (mayRunMs > killBudgetMs)
     log(worker, "error", "a VM was alive after its deadline and its kill budget", { vm, uuid, overdueMs });

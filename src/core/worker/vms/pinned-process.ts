@@ -6,7 +6,7 @@
 import { pinningOf, isPinned } from "../../state-machine/model/vms/pinning.ts";
 import { parseWorkload } from "../../state-machine/model/names.ts";
 import { getVmByUuid } from "../../state-machine/state/query.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { submitted } from "./restart.ts";
 import { stopAtOnce } from "./vm-end.ts";
 import { renewProcess } from "./vm-launch.ts";
@@ -15,25 +15,25 @@ import type { Process, Steps, Worker } from "./worker.ts";
 import { isInFreezer } from "./freezer-state.ts";
 
 /** Whether the process may run here without a lease. The lease neither ends it nor waits for its end. */
-function outlivesLease(worker: Worker, machine: MachineState, { hasNoDeadline, uuid }: Process): boolean {
-  const vm = hasNoDeadline ? getVmByUuid(machine, uuid) : undefined;
+function outlivesLease(worker: Worker, state: ReplicatedState, { hasNoDeadline, uuid }: Process): boolean {
+  const vm = hasNoDeadline ? getVmByUuid(state, uuid) : undefined;
   return vm?.owner === worker.options.self && isPinned(vm);
 }
 
 /** Returns the number of such processes. `machine` may be newer than the state of the last step. */
-export function countOutliving(worker: Worker, machine: MachineState): number {
-  return [...worker.processes.values()].filter((running) => outlivesLease(worker, machine, running)).length;
+export function countOutliving(worker: Worker, state: ReplicatedState): number {
+  return [...worker.processes.values()].filter((running) => outlivesLease(worker, state, running)).length;
 }
 
 /** Call only when this node has caught up: stale state must neither remove a deadline nor kill a process. */
 export function checkPinning(worker: Worker): void {
-  const { machine, mayRun, options } = worker;
+  const { state, mayRun, options } = worker;
   for (const running of worker.processes.values()) {
     // Skip a suspended guest: its live migration decides whether it continues. A frozen one is thawed first.
     if (running.isSuspended || isInFreezer(running)) continue;
-    if (running.isFenced || outlivesLease(worker, machine, running)) continue;
+    if (running.isFenced || outlivesLease(worker, state, running)) continue;
     const { name, uuid, generation } = running;
-    const vm = getVmByUuid(machine, uuid);
+    const vm = getVmByUuid(state, uuid);
     if (running.hasNoDeadline) {
       running.isFenced = true;
       workBeside(worker, endSurvivor(worker, running));
@@ -53,7 +53,7 @@ function* endSurvivor(worker: Worker, running: Process): Steps {
   const { uuid } = running;
   const vm = presentName(worker, uuid, running.name);
   const { self: node } = worker.options;
-  const asserted = worker.machine.leases.get(node)?.off;
+  const asserted = worker.state.leases.get(node)?.off;
   log(worker, "error", "a VM ran here although it is not pinned to this worker; it is ended", { vm, uuid });
   if (asserted !== undefined) {
     trace(worker, { event: "EndSurvivor", vm, uuid, asserted });

@@ -15,14 +15,14 @@ const retryMs = 500;
 
 /** Afterwards no swap that was submitted before can be accepted. With `releases`, the VM has no successor any more. */
 export function withdraw(worker: Worker, vm: VmRecord, releases: boolean): Steps {
-  const { spec, uuid } = latestOf(worker.machine, vm);
+  const { spec, uuid } = latestOf(worker.state, vm);
   return report(worker, { kind: "volume-withdraw", name: spec.name, uuid, node: worker.options.self, releases });
 }
 
 /** Reports that the successor is equal to the volume, which no guest writes. */
 export function reportSuccessor(worker: Worker, vm: VmRecord, next: CopyRecord, filled: CopyFilled | undefined): Steps {
   const { uuid, node: to, sinceIndex: since } = next;
-  const { name } = latestOf(worker.machine, vm).spec;
+  const { name } = latestOf(worker.state, vm).spec;
   const { found, stamps } = filled ?? {};
   traceDisk(worker, { uuid, name }, { event: "SyncCopy", to, since, ...(found && { found }) });
   return report(worker, {
@@ -47,9 +47,9 @@ export function* swapLink(
   isOwn: () => boolean,
 ): Steps {
   const { uuid, node: to, sinceIndex: since } = next;
-  if (swappableSuccessor(worker.machine, latestOf(worker.machine, vm))?.sinceIndex !== since)
+  if (swappableSuccessor(worker.state, latestOf(worker.state, vm))?.sinceIndex !== since)
     return yield* request(worker, { kind: "keep-link", uuid: running.uuid });
-  const formerSince = replicaOf(worker.machine, uuid)?.sinceIndex;
+  const formerSince = replicaOf(worker.state, uuid)?.sinceIndex;
   // After a failure, the guest runs with its link, and nothing was reported.
   const filled = yield* request(worker, { kind: "complete-successor", uuid, to, since });
   if (!isOwn()) return;
@@ -60,7 +60,7 @@ export function* swapLink(
   }
   if (!isOwn()) return;
   // If neither copy is in sync by now, the guest stays held until it is unlinked.
-  const presentSince = replicaOf(worker.machine, uuid)?.sinceIndex;
+  const presentSince = replicaOf(worker.state, uuid)?.sinceIndex;
   if (presentSince === formerSince) yield* request(worker, { kind: "keep-link", uuid });
   if (presentSince === since)
     yield* recordStamp(worker, uuid, yield* request(worker, { kind: "swap-link", uuid, to, since }));

@@ -26,7 +26,7 @@ import { report, traceDisk } from "./volume.ts";
 import { log, request, RequestFailed, sleep, wakeAt, watchOnce } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { latestOf } from "../../state-machine/state/vm-mismatch.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { CopyFilled, Request } from "./event.ts";
 import { isLeaving } from "../../state-machine/decisions/migrations/copy-drain.ts";
 import { lastingLack } from "../../state-machine/decisions/failover/takeover.ts";
@@ -53,28 +53,28 @@ export function usesVolume(request: Request): request is Request & { readonly uu
 }
 
 /** Returns whether `owner` may fill the replica here, or its successor. No copy in sync may be replaced. */
-export function mayFill(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
-  return (askedCopy(machine, self, asked)?.state ?? "in-sync") !== "in-sync";
+export function mayFill(state: ReplicatedState, self: NodeId, asked: CopyRequest): boolean {
+  return (askedCopy(state, self, asked)?.state ?? "in-sync") !== "in-sync";
 }
 
 /** Returns whether a guest of `owner` may write the replica here as it is. */
-export function mayReopen(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
-  return askedCopy(machine, self, asked)?.state === "in-sync";
+export function mayReopen(state: ReplicatedState, self: NodeId, asked: CopyRequest): boolean {
+  return askedCopy(state, self, asked)?.state === "in-sync";
 }
 
 /**
  * Returns the VM if `owner` is the target of its move that began at `since`, and the file here is the replica after
  * that move. Then the target may connect to the file. It writes nothing unless it becomes the owner.
  */
-export function joinedVm(machine: MachineState, self: NodeId, asked: CopyRequest): LiveMigratingVm | undefined {
-  const vm = getVmByUuid(machine, asked.uuid);
+export function joinedVm(state: ReplicatedState, self: NodeId, asked: CopyRequest): LiveMigratingVm | undefined {
+  const vm = getVmByUuid(state, asked.uuid);
   const isAsked = isMigratingLive(vm) && vm.migration.sinceIndex === asked.since && vm.migration.to === asked.owner;
   return isAsked && nextCopyNode(vm) === self ? vm : undefined;
 }
 
-function askedCopy(machine: MachineState, self: NodeId, { uuid, owner, since }: CopyRequest): CopyRecord | undefined {
-  const copy = [replicaOf(machine, uuid), successorOf(machine, uuid)].find((one) => one?.node === self);
-  const isAsked = copy?.sinceIndex === since && getVmByUuid(machine, uuid)?.owner === owner;
+function askedCopy(state: ReplicatedState, self: NodeId, { uuid, owner, since }: CopyRequest): CopyRecord | undefined {
+  const copy = [replicaOf(state, uuid), successorOf(state, uuid)].find((one) => one?.node === self);
+  const isAsked = copy?.sinceIndex === since && getVmByUuid(state, uuid)?.owner === owner;
   return isAsked ? copy : undefined;
 }
 
@@ -89,12 +89,12 @@ interface CopyRequest {
  * If they are known to be equal, it returns the row of the copy, with which the guest must be linked before it runs.
  */
 export function* prepareCopy(worker: Worker, vm: VmRecord): Steps<number | undefined> {
-  if (!wantsReplica(latestOf(worker.machine, vm).spec)) return undefined;
+  if (!wantsReplica(latestOf(worker.state, vm).spec)) return undefined;
   // A swap that is still under way would put a copy in sync that this guest does not write.
-  if (successorOf(worker.machine, vm.uuid) !== undefined) yield* withdraw(worker, vm, false);
+  if (successorOf(worker.state, vm.uuid) !== undefined) yield* withdraw(worker, vm, false);
   const usable = (): number | undefined => {
-    const copy = replicaOf(worker.machine, vm.uuid);
-    return copy?.state === "in-sync" && !isExpired(worker.machine, copy.node) ? copy.sinceIndex : undefined;
+    const copy = replicaOf(worker.state, vm.uuid);
+    return copy?.state === "in-sync" && !isExpired(worker.state, copy.node) ? copy.sinceIndex : undefined;
   };
   const since = usable();
   const isEqual = since !== undefined && (yield* request(worker, { kind: "take-equal-mark", uuid: vm.uuid, since }));
@@ -131,7 +131,7 @@ function* keepReplica(worker: Worker, running: Process): Steps {
   let pauseMs = pause.firstMs;
   let behindSinceMs = worker.nowMs;
   for (let vm = ownVm(worker, running); vm !== undefined; vm = ownVm(worker, running)) {
-    const copy = replicaOf(worker.machine, vm.uuid);
+    const copy = replicaOf(worker.state, vm.uuid);
     const isLinked = running.mayBeLinked || copy?.state === "in-sync";
     if (!isLinked) endSwap(worker, running);
     if (!isLinked && (!wantsReplica(vm.spec) || isMigratingLive(vm))) break;
@@ -179,8 +179,8 @@ function endSwap(worker: Worker, running: Process): void {
 }
 
 /** Returns the VM of this process while it lives and belongs here. */
-function ownVm({ machine, processes, options }: Worker, running: Process): VmRecord | undefined {
-  const vm = processes.get(running.uuid) === running ? getVmByUuid(machine, running.uuid) : undefined;
+function ownVm({ state, processes, options }: Worker, running: Process): VmRecord | undefined {
+  const vm = processes.get(running.uuid) === running ? getVmByUuid(state, running.uuid) : undefined;
   return vm?.owner === options.self ? vm : undefined;
 }
 
@@ -192,30 +192,30 @@ function leavesAlone(worker: Worker, running: Process): boolean {
 
 /** Returns a key that changes when the retry pause should end: the replica or its worker's lease has changed. */
 function circumstances(worker: Worker, running: Process): string {
-  const copy = ownVm(worker, running) && replicaOf(worker.machine, running.uuid);
-  return `${copy?.sinceIndex} ${copy && worker.machine.leases.get(copy.node)?.epoch}`;
+  const copy = ownVm(worker, running) && replicaOf(worker.state, running.uuid);
+  return `${copy?.sinceIndex} ${copy && worker.state.leases.get(copy.node)?.epoch}`;
 }
 
 /** Returns whether the copy should go to another worker, and can. */
-export function mustMove({ machine, nowMs }: Worker, vm: VmRecord, copy: CopyRecord, behindSinceMs = nowMs): boolean {
-  const isReplaced = isExpired(machine, copy.node) && successorOf(machine, vm.uuid) !== undefined;
-  const isDue = isLeaving(machine, copy) || isReplaced || nowMs - behindSinceMs >= replaceAfterMs;
-  if (!isDue && lastingLack(machine, vm, copy.node) === null) return false;
-  const other = nextReplicaNode(machine, vm);
-  return typeof other === "string" && (isDue || lastingLack(machine, vm, other) === null);
+export function mustMove({ state, nowMs }: Worker, vm: VmRecord, copy: CopyRecord, behindSinceMs = nowMs): boolean {
+  const isReplaced = isExpired(state, copy.node) && successorOf(state, vm.uuid) !== undefined;
+  const isDue = isLeaving(state, copy) || isReplaced || nowMs - behindSinceMs >= replaceAfterMs;
+  if (!isDue && lastingLack(state, vm, copy.node) === null) return false;
+  const other = nextReplicaNode(state, vm);
+  return typeof other === "string" && (isDue || lastingLack(state, vm, other) === null);
 }
 
 export function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
   const { spec, uuid, owner: node } = vm;
-  if (typeof nextReplicaNode(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has capacity");
+  if (typeof nextReplicaNode(worker.state, vm) !== "string") throw new RequestFailed("no other worker has capacity");
   yield* report(worker, { kind: "volume-place", name: spec.name, uuid, node, since: copy?.sinceIndex ?? 0 });
 }
 
 function* link(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord): Steps {
   const { uuid, node: to, sinceIndex: since } = copy;
-  if (isExpired(worker.machine, to)) throw new RequestFailed("its worker has no lease");
+  if (isExpired(worker.state, to)) throw new RequestFailed("its worker has no lease");
   const isOver = (): boolean =>
-    ownVm(worker, running) === undefined || replicaOf(worker.machine, uuid)?.sinceIndex !== since;
+    ownVm(worker, running) === undefined || replicaOf(worker.state, uuid)?.sinceIndex !== since;
   running.mayBeLinked = true;
   let filled: CopyFilled | undefined;
   try {
@@ -260,14 +260,14 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
   const { uuid, node: to, sinceIndex: since } = copy;
   let reason: string | null = null;
   // No other copy can be filled from a disk that fails.
-  const isMovedByExclusion = (): boolean => levelOf(worker.machine) < successorLevel && running.diskFault === null;
+  const isMovedByExclusion = (): boolean => levelOf(worker.state) < successorLevel && running.diskFault === null;
   const isOver = (): boolean => {
     if (ownVm(worker, running) === undefined) reason = "the VM has ended";
-    else if (replicaOf(worker.machine, uuid)?.sinceIndex !== since) reason = "it is not needed";
-    else if (isExpired(worker.machine, to)) reason = "its worker has lost its lease";
+    else if (replicaOf(worker.state, uuid)?.sinceIndex !== since) reason = "it is not needed";
+    else if (isExpired(worker.state, to)) reason = "its worker has lost its lease";
     else if (leavesAlone(worker, running)) reason = "the VM moves";
     else if (isMovedByExclusion() && mustMove(worker, ownVm(worker, running) ?? vm, copy))
-      reason = isLeaving(worker.machine, copy) ? "its worker is drained" : "its worker could not start the VM";
+      reason = isLeaving(worker.state, copy) ? "its worker is drained" : "its worker could not start the VM";
     return reason !== null || running.filledSuccessor !== undefined;
   };
   try {

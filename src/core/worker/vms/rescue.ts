@@ -18,12 +18,12 @@ export function noteDiskFault(worker: Worker, { uuid, fault }: Extract<VmEvent, 
 
 /** Only a command that the applied state accepts is submitted, so a VM that cannot move writes no entries. */
 export function rescueVms(worker: Worker, own: readonly VmRecord[]): void {
-  const { machine, processes } = worker;
+  const { state, processes } = worker;
   for (const vm of own) {
     const running = processes.get(vm.uuid);
     if (running?.diskFault == null || running.isBeingRescued) continue;
-    const command = rescueOf(machine, vm, running.diskFault);
-    if (decideRescue(machine, command, 0).accepted) workBeside(worker, rescue(worker, running, command));
+    const command = rescueOf(state, vm, running.diskFault);
+    if (decideRescue(state, command, 0).accepted) workBeside(worker, rescue(worker, running, command));
   }
 }
 

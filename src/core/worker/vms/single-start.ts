@@ -12,7 +12,7 @@ import type { Worker } from "./worker.ts";
 export function isUsedUp(worker: Worker, vm: VmRecord): boolean {
   // Tasks have their own rule: an attempt is never started again.
   if (isTask(vm)) return false;
-  const { uuid, generation, observedGeneration } = latestOf(worker.machine, vm);
+  const { uuid, generation, observedGeneration } = latestOf(worker.state, vm);
   return [observedGeneration, worker.launched.get(uuid), worker.ended.get(uuid)?.generation].includes(generation);
 }
 

@@ -21,7 +21,7 @@ export function* advanceStamp(
   occasion: Occasion,
   isUseless = (): boolean => false,
 ): Steps<StampReport | undefined> {
-  const vm = getVmByUuid(worker.machine, uuid);
+  const vm = getVmByUuid(worker.state, uuid);
   if (vm?.stamps === undefined || vm.owner !== worker.options.self || vm.disk !== "made") return undefined;
   const untilMs = worker.nowMs + advanceWithinMs;
   const isOver = (): boolean => {

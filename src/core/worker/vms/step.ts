@@ -30,8 +30,8 @@ import { receiveAsk } from "./fencing-epochs.ts";
 import { endFrozen, keepsFrozen, noteFrozen } from "./freezer.ts";
 
 /** Handles one event. It changes `worker` in place and returns the effects. */
-export function step(worker: Worker, event: VmEvent, { machine, nowMs, mayRun }: StepContext): readonly VmEffect[] {
-  worker.machine = machine;
+export function step(worker: Worker, event: VmEvent, { state, nowMs, mayRun }: StepContext): readonly VmEffect[] {
+  worker.state = state;
   worker.nowMs = nowMs;
   worker.mayRun = mayRun && !worker.shutdown.has("ending");
   watchOverdue(worker);

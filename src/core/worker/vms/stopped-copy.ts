@@ -19,20 +19,20 @@ interface Lack {
 }
 
 export function watchStoppedCopies(worker: Worker): void {
-  const uuids = [...worker.machine.replicaHolders.keys()].filter((uuid) => lackOf(worker, uuid) !== undefined);
+  const uuids = [...worker.state.replicaHolders.keys()].filter((uuid) => lackOf(worker, uuid) !== undefined);
   // This key cannot collide with a VM name, which has no spaces.
   for (const uuid of uuids.sort()) watchOnce(worker, `copy of ${uuid}`, () => keepCopy(worker, uuid));
 }
 
 /** Returns the VM and its copy if the VM is stopped here, and the copy could not take over, or must move. */
 function lackOf(worker: Worker, uuid: string): Lack | undefined {
-  const { machine, options, processes, mayRun } = worker;
-  const vm = getVmByUuid(machine, uuid);
+  const { state, options, processes, mayRun } = worker;
+  const vm = getVmByUuid(state, uuid);
   if (vm?.owner !== options.self || !isVolumeAtRest(vm) || processes.has(uuid) || !mayRun) return undefined;
-  const copy = replicaOf(machine, uuid);
+  const copy = replicaOf(state, uuid);
   if (copy === undefined) return undefined;
-  if (copy.state === "in-sync" && successorOf(machine, uuid) !== undefined) return undefined; // see `successor.ts`
-  const lacks = copy.state !== "in-sync" || isExpired(machine, copy.node) || mustMove(worker, vm, copy);
+  if (copy.state === "in-sync" && successorOf(state, uuid) !== undefined) return undefined; // see `successor.ts`
+  const lacks = copy.state !== "in-sync" || isExpired(state, copy.node) || mustMove(worker, vm, copy);
   return lacks ? { vm, copy } : undefined;
 }
 
@@ -42,7 +42,7 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
   for (let lack = lackOf(worker, uuid); lack !== undefined; lack = lackOf(worker, uuid)) {
     const { vm, copy } = lack;
     const isOver = (): boolean => lackOf(worker, uuid)?.copy.sinceIndex !== copy.sinceIndex;
-    const wasAway = isExpired(worker.machine, copy.node);
+    const wasAway = isExpired(worker.state, copy.node);
     try {
       if (mustMove(worker, vm, copy, lacksSinceMs)) yield* place(worker, vm, copy);
       else if (wasAway) throw new RequestFailed("its worker has no lease");
@@ -51,7 +51,7 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
       lacksSinceMs = worker.nowMs;
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
-      yield* sleep(worker, pauseMs, () => isOver() || isExpired(worker.machine, copy.node) !== wasAway);
+      yield* sleep(worker, pauseMs, () => isOver() || isExpired(worker.state, copy.node) !== wasAway);
       pauseMs = nextBackoffMs(pause, pauseMs);
       if (!isOver() && copy.state !== "in-sync")
         log(worker, "warn", "the replica of a disk is not in sync", { vm: vm.spec.name, error: error.message });
@@ -60,7 +60,7 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
 }
 
 function* fill(worker: Worker, { vm, copy }: Lack, isOver: () => boolean): Steps {
-  const filled = yield* fillStopped(worker, copy, () => isOver() || isExpired(worker.machine, copy.node));
+  const filled = yield* fillStopped(worker, copy, () => isOver() || isExpired(worker.state, copy.node));
   if (filled !== null && !isOver()) yield* include(worker, vm, copy, filled);
 }
 

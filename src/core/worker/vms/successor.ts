@@ -39,15 +39,15 @@ interface Duty {
 }
 
 export function watchSuccessors(worker: Worker): void {
-  if (levelOf(worker.machine) < successorLevel) return;
-  const uuids = [...worker.machine.replicaHolders.keys()].filter((uuid) => dutyOf(worker, uuid) !== undefined);
+  if (levelOf(worker.state) < successorLevel) return;
+  const uuids = [...worker.state.replicaHolders.keys()].filter((uuid) => dutyOf(worker, uuid) !== undefined);
   // This key cannot collide with a VM name, which has no spaces.
   for (const uuid of uuids.sort()) watchOnce(worker, `successor of ${uuid}`, () => keepSuccessor(worker, uuid));
 }
 
 /** Returns the VM if it belongs here, does not move, and either is stopped or has a guest that is up. */
-function settledVm({ machine, options, processes, mayRun }: Worker, uuid: string): VmRecord | undefined {
-  const vm = getVmByUuid(machine, uuid);
+function settledVm({ state, options, processes, mayRun }: Worker, uuid: string): VmRecord | undefined {
+  const vm = getVmByUuid(state, uuid);
   if (vm?.owner !== options.self || vm.migration !== undefined) return undefined;
   const running = processes.get(uuid);
   if (running === undefined) return mayRun && isVolumeAtRest(vm) ? vm : undefined;
@@ -58,23 +58,23 @@ function settledVm({ machine, options, processes, mayRun }: Worker, uuid: string
 
 /** `isOverdue`: the successor could not be filled for a long time. */
 function dutyOf(worker: Worker, uuid: string, isOverdue = false): Duty | undefined {
-  const { machine, processes } = worker;
+  const { state, processes } = worker;
   const vm = settledVm(worker, uuid);
-  const copy = vm && replicaOf(machine, uuid);
+  const copy = vm && replicaOf(state, uuid);
   if (vm === undefined || copy === undefined) return undefined;
-  const next = successorOf(machine, uuid);
+  const next = successorOf(state, uuid);
   const isInSync = copy.state === "in-sync";
   // `stopped-copy.ts` places the first successor of a stopped VM.
   if (next === undefined)
     return isInSync && processes.has(uuid) && mustMove(worker, vm, copy) ? { kind: "place", vm } : undefined;
-  const hasReason = isLeaving(machine, copy) || isExpired(machine, copy.node) || lastingLack(machine, vm, copy.node);
-  const isFit = isFitSuccessor(machine, vm, next);
+  const hasReason = isLeaving(state, copy) || isExpired(state, copy.node) || lastingLack(state, vm, copy.node);
+  const isFit = isFitSuccessor(state, vm, next);
   if (!hasReason) return { kind: "release", vm };
   // A replica that is not in sync has nothing to lose, so `volume-place` replaces it by a fit successor at once.
   if (!isInSync) return isFit ? undefined : { kind: "release", vm };
-  if ((!isFit || isOverdue) && typeof placeReplica(machine, vm) === "string") return { kind: "place", vm };
-  if (!isFit) return { kind: isExpired(machine, next.node) && !isLeaving(machine, next) ? "wait" : "release", vm };
-  return { kind: swappableSuccessor(machine, vm) === undefined ? "renew" : "fill", vm };
+  if ((!isFit || isOverdue) && typeof placeReplica(state, vm) === "string") return { kind: "place", vm };
+  if (!isFit) return { kind: isExpired(state, next.node) && !isLeaving(state, next) ? "wait" : "release", vm };
+  return { kind: swappableSuccessor(state, vm) === undefined ? "renew" : "fill", vm };
 }
 
 function* keepSuccessor(worker: Worker, uuid: string): Steps {
@@ -86,7 +86,7 @@ function* keepSuccessor(worker: Worker, uuid: string): Steps {
     const before = circumstances(worker, uuid);
     const isOver = (): boolean => circumstances(worker, uuid) !== before;
     try {
-      if (kind === "place") yield* place(worker, vm, replicaOf(worker.machine, uuid));
+      if (kind === "place") yield* place(worker, vm, replicaOf(worker.state, uuid));
       else if (kind === "fill") yield* fill(worker, vm, isOver);
       else if (kind === "wait") yield* sleep(worker, pause.lastMs, isOver);
       else yield* withdraw(worker, vm, kind === "release");
@@ -109,12 +109,12 @@ function* keepSuccessor(worker: Worker, uuid: string): Steps {
  */
 function circumstances(worker: Worker, uuid: string): string {
   const { kind, vm } = dutyOf(worker, uuid) ?? {};
-  const since = successorOf(worker.machine, uuid)?.sinceIndex;
+  const since = successorOf(worker.state, uuid)?.sinceIndex;
   return JSON.stringify([kind, since, worker.processes.get(uuid)?.generation, vm?.spec.diskMib, vm?.spec.disks]);
 }
 
 function* fill(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps {
-  const next = swappableSuccessor(worker.machine, vm);
+  const next = swappableSuccessor(worker.state, vm);
   const running = worker.processes.get(vm.uuid);
   if (next === undefined) return;
   yield* running === undefined ? fillAtRest(worker, vm, next, isOver) : fillBesideLink(worker, running, next, isOver);
@@ -139,7 +139,7 @@ function* seal(worker: Worker, { uuid }: VmRecord): Steps {
 
 /** Repeats that a few times until `node` has the stamp. A new replica takes none before it has applied the swap. */
 function* sealUntil(worker: Worker, vm: VmRecord, node: NodeId): Steps {
-  for (let left = sealAttempts; left > 0 && !hasLatestRun(latestOf(worker.machine, vm), node); left--) {
+  for (let left = sealAttempts; left > 0 && !hasLatestRun(latestOf(worker.state, vm), node); left--) {
     if (node !== worker.options.self) yield* sleep(worker, pause.firstMs);
     yield* seal(worker, vm);
   }
@@ -152,5 +152,5 @@ function* fillBesideLink(worker: Worker, running: Process, next: CopyRecord, isO
   running.filledSuccessor = next;
   wakeAt(worker, worker.nowMs);
   while (running.filledSuccessor !== undefined && worker.processes.get(uuid) === running) yield;
-  if (replicaOf(worker.machine, uuid)?.sinceIndex !== since) throw new RequestFailed("its last round has failed");
+  if (replicaOf(worker.state, uuid)?.sinceIndex !== since) throw new RequestFailed("its last round has failed");
 }

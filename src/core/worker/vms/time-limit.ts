@@ -29,7 +29,7 @@ export function checkTimeLimits(worker: Worker, own: readonly VmRecord[]): void 
  */
 function* endLateTask(worker: Worker, task: VmRecord): Steps {
   const { uuid, generation, spec } = task;
-  if (isSuperseded(worker.machine, task)) return;
+  if (isSuperseded(worker.state, task)) return;
   trace(worker, { event: "TimeOutTask", vm: spec.name, uuid, generation, atMs: Math.floor(worker.nowMs) });
   const exit = yield* endVm(worker, task, "time-limit", false);
   if (!worker.mayRun) return;

@@ -44,10 +44,10 @@ import { checkFreezers } from "./freezer.ts";
 import { isInFreezer } from "./freezer-state.ts";
 
 export function checkVms(worker: Worker): void {
-  const { machine, mayRun, options } = worker;
+  const { state, mayRun, options } = worker;
   checkFreezers(worker);
   checkPinning(worker);
-  for (const action of requiredActions(machine, options.self)) {
+  for (const action of requiredActions(state, options.self)) {
     if (action.kind === "start" && !mayRun) continue;
     const needsGuest = action.kind === "start" || action.kind === "pause";
     if (needsGuest && isInFreezer(worker.processes.get(action.vm.uuid))) continue;
@@ -82,13 +82,13 @@ export function checkVms(worker: Worker): void {
  * Returns the VMs of this worker by name, without those that are at rest and of which it remembers nothing. This runs
  * after each change of any VM, so thousands of stopped VMs must cost no time.
  */
-function vmsToCheck({ machine, options, processes, leaving }: Worker): readonly VmRecord[] {
-  const names = new Set(machine.active.get(options.self));
+function vmsToCheck({ state, options, processes, leaving }: Worker): readonly VmRecord[] {
+  const names = new Set(state.active.get(options.self));
   for (const uuid of [...processes.keys(), ...leaving.keys()]) {
-    const vm = getVmByUuid(machine, uuid);
+    const vm = getVmByUuid(state, uuid);
     if (vm?.owner === options.self) names.add(vm.spec.name);
   }
-  return [...names].sort().flatMap((name) => getVm(machine, name) ?? []);
+  return [...names].sort().flatMap((name) => getVm(state, name) ?? []);
 }
 
 function stepsFor(worker: Worker, { kind, vm }: WorkerAction): Steps {
@@ -121,11 +121,11 @@ function* pauseVm(worker: Worker, vm: VmRecord): Steps {
     if (!ranLast(vm)) return yield* discard(worker, running);
     if (!worker.mayRun) return;
     yield* continueVm(worker, vm, running);
-    if (isSuperseded(worker.machine, vm)) return;
+    if (isSuperseded(worker.state, vm)) return;
   }
   yield* request(worker, { kind: "pause", uuid });
   // The next check handles a newer request, or the end of the process.
-  if (isSuperseded(worker.machine, vm) || worker.processes.get(uuid) !== running) return;
+  if (isSuperseded(worker.state, vm) || worker.processes.get(uuid) !== running) return;
   trace(worker, { event: "PauseVm", vm: spec.name, uuid, generation });
   yield* reportVm(worker, vm, "paused");
 }

@@ -39,7 +39,7 @@ export function* stopVm(worker: Worker, vm: VmRecord): Steps {
 export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   const { uuid, spec } = vm;
   yield* endVm(worker, vm, "requested", true);
-  if (isOnWorker(worker.machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
+  if (isOnWorker(worker.state, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
   yield* asJob(worker, { uuid, kind: "delete" }, request(worker, { kind: "remove-directory", uuid, spec }));
   worker.seen.delete(uuid);
   worker.ended.delete(uuid);
@@ -54,7 +54,7 @@ export function* endAsRequested(worker: Worker, vm: VmRecord, reason: KillReason
   const askedMs = worker.nowMs;
   const exit = yield* endVm(worker, vm, reason, vm.forceStop, stopTimeoutOf(vm));
   if (running?.killAtMs == null || running.isForced || running.isFenced) return exit;
-  const report = stopReportOf(worker.machine, vm, exit?.how === "host-kill" ? running.killAtMs - askedMs : null);
+  const report = stopReportOf(worker.state, vm, exit?.how === "host-kill" ? running.killAtMs - askedMs : null);
   if (report !== null) yield* request(worker, { kind: "submit", command: report });
   return exit;
 }
@@ -92,8 +92,8 @@ function lastExit(worker: Worker, vm: VmRecord): VmExit | null {
 }
 
 /** Whether the latest request is to stop this process. Requests go to the owner only. */
-function isUnwanted({ machine, options }: Worker, { spec, uuid, generation }: VmRecord, running: Process): boolean {
-  const vm = getVm(machine, spec.name);
+function isUnwanted({ state, options }: Worker, { spec, uuid, generation }: VmRecord, running: Process): boolean {
+  const vm = getVm(state, spec.name);
   if (vm?.uuid !== uuid || vm.generation !== generation || vm.owner !== options.self) return false;
   return vm.desired !== "running" || running.generation < (vm.freshFrom ?? 0);
 }

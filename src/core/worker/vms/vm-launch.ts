@@ -44,9 +44,9 @@ export class LaunchOutdated extends RequestFailed {}
 /** Starts a new process for the VM, from its image and its volume. */
 export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const vm = withNextSettings(present);
-  const isOver = (): boolean => isSuperseded(worker.machine, vm);
+  const isOver = (): boolean => isSuperseded(worker.state, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
-  while (isStartBlocked(worker.machine, latestOf(worker.machine, vm))) {
+  while (isStartBlocked(worker.state, latestOf(worker.state, vm))) {
     if (isOver()) throw new RequestFailed("the VM has a newer request");
     yield;
   }
@@ -59,7 +59,7 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
 
 function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Process> {
   const stamps = yield* prepareVolume(worker, vm);
-  const { sharedImage, spec } = latestOf(worker.machine, vm);
+  const { sharedImage, spec } = latestOf(worker.state, vm);
   if (sharedImage === undefined) {
     if (!isSameLayout(vm.spec, spec)) throw new LaunchOutdated(`the disks of ${titleOf(spec.name)} have changed`);
     const linkedSince = yield* prepareCopy(worker, vm);
@@ -75,7 +75,7 @@ function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Proce
 /** Admits a paused process as the writer of its volume, and lets its guest begin. */
 export function* admitAndResume(worker: Worker, vm: VmRecord, running: Process): Steps {
   const { uuid } = running;
-  const isOver = (): boolean => isSuperseded(worker.machine, vm);
+  const isOver = (): boolean => isSuperseded(worker.state, vm);
   yield* admitGuest(worker, vm, running, isOver);
   if (isOver()) throw new RequestFailed("the VM has a newer request");
   if (worker.processes.get(uuid) === running) yield* request(worker, { kind: "resume", uuid });
@@ -143,17 +143,17 @@ function* startProcess(
   stamps?: StampReport,
 ): Steps<Process> {
   const { volume, ...linked } = storage;
-  const { options, mayRun, machine } = worker;
+  const { options, mayRun, state } = worker;
   const { uuid, spec } = vm;
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
   if (incoming === "none") worker.launched.set(uuid, generation);
   const runs = stamps && { runs: { found: stamps.found?.run ?? 0, next: stamps.stamp.run } };
-  if (incoming === "none" && isOnWorker(machine, vm))
+  if (incoming === "none" && isOnWorker(state, vm))
     traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked, ...runs });
   if (volume !== undefined) traceImage(worker, volume, { event: "OpenImage" });
   trace(worker, line);
-  const hasNoDeadline = incoming === "none" && pinningOf(latestOf(machine, vm)) === "never";
+  const hasNoDeadline = incoming === "none" && pinningOf(latestOf(state, vm)) === "never";
   if (hasNoDeadline) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
   const leaseUntilMs = hasNoDeadline ? noDeadlineMs : worker.leaseUntilMs;
   const launching = { uuid, name: spec.name, hasNoDeadline };

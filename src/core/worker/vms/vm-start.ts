@@ -72,7 +72,7 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
   if (boot.kind === "failed") return yield* reportFailedStart(worker, vm, before, boot.reason, "boot-timeout");
   // If the request has changed, the next check handles it. If the guest is suspended, the worker that resumes it
   // reports it.
-  if (isSuperseded(worker.machine, vm) || running.isSuspended) return;
+  if (isSuperseded(worker.state, vm) || running.isSuspended) return;
   if (worker.processes.get(uuid) !== running) return yield* handleOwnEnd(worker, vm);
   if (mustWait()) return;
   trace(worker, { event: "VmReady", vm: spec.name, uuid, generation });
@@ -99,7 +99,7 @@ function* resumeIfPaused(worker: Worker, vm: VmRecord, running: Process): Steps 
   const { uuid } = vm;
   if (!(yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))) return;
   // A pause may have been committed while the driver answered.
-  if (isSuperseded(worker.machine, vm)) throw new RequestFailed("the VM has a newer request");
+  if (isSuperseded(worker.state, vm)) throw new RequestFailed("the VM has a newer request");
   if (worker.processes.get(uuid) === running) yield* request(worker, { kind: "resume", uuid });
 }
 
@@ -124,9 +124,9 @@ type Boot = { readonly kind: "over" } | { readonly kind: "failed"; readonly reas
 /** Waits until the guest is up or has ended, the request has changed, or the guest is suspended for a move. */
 function* awaitGuest(worker: Worker, vm: VmRecord, running: Process): Steps<Boot> {
   const { uuid, spec, generation } = vm;
-  const isSpared = outlivesBootDeadline(worker.machine, spec);
+  const isSpared = outlivesBootDeadline(worker.state, spec);
   const isOver = (): boolean =>
-    isSuperseded(worker.machine, vm) || running.isSuspended || worker.processes.get(uuid) !== running;
+    isSuperseded(worker.state, vm) || running.isSuspended || worker.processes.get(uuid) !== running;
   const wait = function* (deadlineMs: number): Steps<Outcome | null | undefined> {
     const id = send(worker, { kind: "await-guest", uuid, deadlineMs });
     while (worker.outcomes.get(id) === null && !isOver()) yield;
@@ -161,7 +161,7 @@ function* reportFailedStart(
   how?: VmExit["how"],
 ): Steps {
   // The start is repeated when the lease is back, or is not needed any more.
-  if (!worker.mayRun || isSuperseded(worker.machine, vm)) return;
+  if (!worker.mayRun || isSuperseded(worker.state, vm)) return;
   // If a short program has already exited, its exit code says more than the failed start.
   const ended = worker.ended.get(vm.uuid);
   if (ended !== before && ended?.exit.how === "exited") return yield* handleOwnEnd(worker, vm);
@@ -176,13 +176,13 @@ function* reportFailedStart(
  */
 export function* handleOwnEnd(worker: Worker, read: VmRecord): Steps {
   if (!worker.mayRun) return;
-  const { machine } = worker;
-  const vm = latestOf(machine, read);
+  const { state } = worker;
+  const vm = latestOf(state, read);
   const ended = worker.ended.get(vm.uuid);
   const restarts = restartReason(worker, vm, ended);
   // The VM must not boot here while the target of its live migration may resume the guest.
   if (isMigratingLive(vm) && restarts !== null) return yield* giveUpMigration(worker, vm, restarts);
-  const isLost = restarts !== null || endedWithWorker(machine, vm, ended?.exit, worker.seen.has(vm.uuid));
+  const isLost = restarts !== null || endedWithWorker(state, vm, ended?.exit, worker.seen.has(vm.uuid));
   // A validation must see how its test guest has ended.
   if (vm.desired !== "running" || isTask(vm) || isTestGuest(vm) || !isLost) return yield* reportOwnEnd(worker, vm);
   if (isTask(vm)) return yield* startVm(worker, vm);

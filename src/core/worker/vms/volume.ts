@@ -17,7 +17,7 @@ import { isFree } from "../../state-machine/decisions/migrations/migration.ts";
 import type { Migration, VmRecord } from "../../state-machine/model/records.ts";
 import type { StampReport } from "../../state-machine/model/disks/stamp-record.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../../state-machine/model/disks/volume-record.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import { getVm, listCopies, copyInSync } from "../../state-machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../state-machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../state-machine/model/commands.ts";
@@ -43,8 +43,8 @@ interface Moving extends VmRecord {
 }
 
 /** Returns whether the trace follows the volume as a file of a worker. */
-export function isOnWorker(machine: MachineState, vm: VmRecord): boolean {
-  return hasVolume(vm.spec) && latestOf(machine, vm).disk !== "shared";
+export function isOnWorker(state: ReplicatedState, vm: VmRecord): boolean {
+  return hasVolume(vm.spec) && latestOf(state, vm).disk !== "shared";
 }
 
 type DiskStep<Step = TracedDiskStep> = Step extends unknown ? Omit<Step, "vm" | "uuid"> : never;
@@ -58,10 +58,10 @@ export function traceDisk(worker: Worker, { uuid, name }: { uuid: string; name: 
 export function* prepareVolume(worker: Worker, read: VmRecord): Steps<StampReport | undefined> {
   const { uuid, spec } = read;
   if (hasVolume(read.spec) && read.disk === undefined) yield* reportFormerVolume(worker, read);
-  if (latestOf(worker.machine, read).disk === "made") yield* dropOwnDrafts(worker, read);
-  const vm = latestOf(worker.machine, read);
-  if (isOnCephPool(worker.machine, vm))
-    return void (yield* prepareCephVolume(worker, read, () => isSuperseded(worker.machine, read)));
+  if (latestOf(worker.state, read).disk === "made") yield* dropOwnDrafts(worker, read);
+  const vm = latestOf(worker.state, read);
+  if (isOnCephPool(worker.state, vm))
+    return void (yield* prepareCephVolume(worker, read, () => isSuperseded(worker.state, read)));
   const isMade = vm.disk === "made";
   if (!hasVolume(vm.spec) || isMade) {
     const checked = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
@@ -69,7 +69,7 @@ export function* prepareVolume(worker: Worker, read: VmRecord): Steps<StampRepor
     yield* recordStamp(worker, uuid, checked);
     return checked;
   }
-  if (isSuperseded(worker.machine, read)) throw new RequestFailed("the VM has a newer request");
+  if (isSuperseded(worker.state, read)) throw new RequestFailed("the VM has a newer request");
   traceDisk(worker, { uuid, name: spec.name }, { event: "MakeDisk", since: vm.createdIndex });
   const stamps = yield* request(worker, { kind: "make-volume", uuid, spec });
   yield* recordStamp(worker, uuid, stamps);
@@ -91,17 +91,17 @@ export function* report(worker: Worker, command: VolumeCommand | FormerCommand):
 
 /** Starts the work that the state requires: reports about volumes, copies to this worker, and deletions. */
 export function checkVolumes(worker: Worker, own: readonly VmRecord[]): void {
-  const { machine, options, processes } = worker;
+  const { state, options, processes } = worker;
   for (const vm of own)
     if (vm.disk === undefined && hasVolume(vm.spec)) workOn(worker, vm.spec.name, () => reportFormerVolume(worker, vm));
   for (const vm of own)
-    if (vm.disk === "made" && isStartBlocked(machine, vm) && processes.get(vm.uuid)?.isSuspended === false)
+    if (vm.disk === "made" && isStartBlocked(state, vm) && processes.get(vm.uuid)?.isSuspended === false)
       workOn(worker, vm.spec.name, () => reportSurvivor(worker, vm));
-  for (const name of [...machine.migrating].sort()) {
-    const vm = getVm(machine, name);
+  for (const name of [...state.migrating].sort()) {
+    const vm = getVm(state, name);
     if (vm !== undefined && mustCopy(worker, vm)) workOn(worker, name, () => receiveVolume(worker, vm));
   }
-  for (const copy of listCopies(machine))
+  for (const copy of listCopies(state))
     if (copy.node === options.self && copy.isForgotten === true && !processes.has(copy.uuid))
       workOn(worker, copy.vm, () => deleteCopy(worker, copy));
 }
@@ -111,10 +111,10 @@ function* reportSurvivor(worker: Worker, { uuid, spec: { name } }: VmRecord): St
   yield* report(worker, { kind: "former-settle", name, uuid, isAccepted: true });
 }
 
-function mustCopy({ machine, options }: Worker, vm: VmRecord): vm is Moving {
+function mustCopy({ state, options }: Worker, vm: VmRecord): vm is Moving {
   const disk = vm.migration?.disk;
   // The guest has ended, so the volume does not change.
-  return disk?.to === options.self && disk.state === "copying" && isFree(vm) && !isExpired(machine, options.self);
+  return disk?.to === options.self && disk.state === "copying" && isFree(vm) && !isExpired(state, options.self);
 }
 
 /** Copies the volume from the owner. Ends when the copy is complete or the move is over. */
@@ -126,14 +126,14 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
     migration: { sinceIndex: move },
   } = vm;
   const isOver = (): boolean => {
-    const now = getVm(worker.machine, name);
+    const now = getVm(worker.state, name);
     return now?.uuid !== uuid || now.migration?.sinceIndex !== move || !mustCopy(worker, now);
   };
   const reportResult = (failure: string | null): Steps =>
     report(worker, { kind: "volume-copied", name, uuid, node: worker.options.self, move, failure });
   let silentSinceMs = worker.nowMs;
   while (!isOver()) {
-    const isInSync = copyInSync(worker.machine, vm)?.node === worker.options.self;
+    const isInSync = copyInSync(worker.state, vm)?.node === worker.options.self;
     const received = yield* request(worker, { kind: "copy-volume", from, name, uuid, move, isInSync }, isOver);
     if (received.kind === "complete") {
       if (!isOver()) yield* recordStamp(worker, uuid, received.stamps);
@@ -145,7 +145,7 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
     if (received.kind === "impossible") return yield* reportResult(reason);
     log(worker, "info", "the copy of a disk was interrupted, and continues", { vm: name, reason });
     // If the worker of the source has no lease, the move waits for it, because the VM cannot run elsewhere.
-    if (received.hasAdvanced || isExpired(worker.machine, from)) silentSinceMs = worker.nowMs;
+    if (received.hasAdvanced || isExpired(worker.state, from)) silentSinceMs = worker.nowMs;
     if (worker.nowMs - silentSinceMs > sourceSilentMs) return yield* reportResult(reason);
     yield* sleep(worker, retryPauseMs, isOver);
   }
@@ -153,8 +153,8 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
 
 /** Deletes the local files of a volume that has moved to Ceph. Once a guest runs, they would stay until it stops. */
 export function* deleteFormerFiles(worker: Worker, vm: VmRecord): Steps {
-  const copy = worker.machine.copies.get(copyKey(vm.uuid, worker.options.self));
-  if (copy?.isForgotten !== true || latestOf(worker.machine, vm).disk !== "shared") return;
+  const copy = worker.state.copies.get(copyKey(vm.uuid, worker.options.self));
+  if (copy?.isForgotten !== true || latestOf(worker.state, vm).disk !== "shared") return;
   try {
     yield* deleteCopy(worker, copy);
   } catch (error) {
@@ -168,7 +168,7 @@ export function* deleteFormerFiles(worker: Worker, vm: VmRecord): Steps {
  * still exists as a file elsewhere and that file is not confirmed, this copy stays and is reported again.
  */
 function* deleteCopy(worker: Worker, { uuid, node, vm }: CopyRecord): Steps {
-  const needsOwner = standingOf(worker.machine, uuid, node) === "forgotten";
+  const needsOwner = standingOf(worker.state, uuid, node) === "forgotten";
   if (needsOwner && !(yield* request(worker, { kind: "confirm-volume", uuid }))) {
     log(worker, "warn", "a copy of a disk is not deleted, because the file of its VM is not confirmed", { vm, uuid });
     yield* report(worker, { kind: "volume-dropped", uuid, node });
@@ -183,6 +183,6 @@ function* deleteCopy(worker: Worker, { uuid, node, vm }: CopyRecord): Steps {
 /** Reports a local copy of a VM whose primary copy is elsewhere, unless the state has it. It may be the only copy. */
 export function* reportCopy(worker: Worker, { uuid, spec }: VmRecord): Steps {
   const { self: node } = worker.options;
-  if (worker.machine.copies.has(copyKey(uuid, node))) return;
+  if (worker.state.copies.has(copyKey(uuid, node))) return;
   yield* report(worker, { kind: "volume-found", name: spec.name, uuid, node });
 }

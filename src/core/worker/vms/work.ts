@@ -46,7 +46,7 @@ export class CommandRefused extends RequestFailed {}
 
 /** Returns the name that a VM has in the applied state. It may have been renamed since `known` was read. */
 export function presentName<Known extends string>(worker: Worker, uuid: string, known: Known): Known | Name {
-  return getVmByUuid(worker.machine, uuid)?.spec.name ?? known;
+  return getVmByUuid(worker.state, uuid)?.spec.name ?? known;
 }
 
 /** Emits a trace line. The check compares it with the applied state, so the line gets the VM's name in that state. */
@@ -133,7 +133,7 @@ export function* backOffIfRepeated(worker: Worker, report: { readonly name: stri
  * because the waiting work blocks all other work on the VM.
  */
 function changeTest(worker: Worker, name: string): () => boolean {
-  const changedIndex = (): number | undefined => worker.machine.vms.get(name)?.changedIndex;
+  const changedIndex = (): number | undefined => worker.state.vms.get(name)?.changedIndex;
   const before = changedIndex();
   return () => changedIndex() !== before;
 }

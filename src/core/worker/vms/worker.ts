@@ -15,7 +15,7 @@
 import { GrowingPauses } from "../../../base/backoff.ts";
 import type { DriverName, FreezePermit, NodeId, Sighting } from "../../state-machine/model/records.ts";
 import type { CopyRecord, DiskFault } from "../../state-machine/model/disks/volume-record.ts";
-import type { MachineState } from "../../state-machine/state/state.ts";
+import type { ReplicatedState } from "../../state-machine/state/state.ts";
 import type { KillReason } from "../../../trace/lines/traced-cause.ts";
 import type { AskedJob, ProcessEnd, Result, ShutdownPhase, FencedAsk, VmEffect } from "./event.ts";
 import type { JobTable, Refusal } from "./job-table.ts";
@@ -44,7 +44,7 @@ export interface LiveMigrationLimits {
 
 /** The circumstances of an event. */
 export interface StepContext {
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
   /** Time since the boot of the machine, from the clock that watchdogs use as well. */
   readonly nowMs: number;
   /** Whether this worker holds its lease, so that it may start VMs. */
@@ -156,7 +156,7 @@ export type LeasedProcess = Pick<Process, "uuid" | "name" | "hasNoDeadline" | "k
 
 export interface Worker extends StepContext {
   readonly options: WorkerOptions;
-  machine: MachineState;
+  state: ReplicatedState;
   nowMs: number;
   mayRun: boolean;
   /** Whether the running VMs and everything committed before are known, so that VMs may be started. */

@@ -33,12 +33,12 @@ export function traceImage(worker: Worker, { uuid, pool, image }: CephVolumeReco
   trace(worker, { ...step, vm: "unknown", uuid, pool, image });
 }
 
-export function refusal({ machine }: Worker, code: ErrorCode, text: Phrase): RequestFailed {
-  return new RequestFailed(textOf(text, levelOf(machine)), code);
+export function refusal({ state }: Worker, code: ErrorCode, text: Phrase): RequestFailed {
+  return new RequestFailed(textOf(text, levelOf(state)), code);
 }
 
 export function rowOf(worker: Worker, image: string): CephVolumeRecord {
-  const volume = worker.machine.cephVolumes.get(image);
+  const volume = worker.state.cephVolumes.get(image);
   if (volume === undefined) throw refusal(worker, "NOT_FOUND", phrase("image-unknown", image));
   return volume;
 }
@@ -46,7 +46,7 @@ export function rowOf(worker: Worker, image: string): CephVolumeRecord {
 /** Returns the row if this worker may fence and write the image now. */
 export function accessibleRow(worker: Worker, image: string): CephVolumeRecord {
   const volume = rowOf(worker, image);
-  const refused = accessRefusal(worker.machine, volume, worker.options.self);
+  const refused = accessRefusal(worker.state, volume, worker.options.self);
   if (refused !== null) throw refusal(worker, refused.code, refused.message);
   return volume;
 }
@@ -125,12 +125,12 @@ export function* beginFencingEpoch(worker: Worker, image: string, isOver?: () =>
 function* fenceAll(worker: Worker, image: string, strangers: readonly string[], isOver?: () => boolean): Steps<number> {
   for (;;) {
     const volume = accessibleRow(worker, image);
-    const addresses = writersInTheWay(worker.machine, volume).map(({ address }) => address);
+    const addresses = writersInTheWay(worker.state, volume).map(({ address }) => address);
     // Check fenced writers again: an admin may have removed a blocklist entry, and 0.4.0 did not verify them.
     const fenced = volume.writers.filter(({ isFenced }) => isFenced === true).map(({ address }) => address);
     const fencingEpoch = yield* fence(worker, volume, addresses, [...fenced, ...strangers], isOver);
     // An admission that an earlier daemon has submitted may have been committed meanwhile.
-    if (writersInTheWay(worker.machine, accessibleRow(worker, image)).length === 0) return fencingEpoch;
+    if (writersInTheWay(worker.state, accessibleRow(worker, image)).length === 0) return fencingEpoch;
   }
 }
 
@@ -202,7 +202,7 @@ export function* release(
 ): Steps {
   if (addresses.length === 0) return;
   const volume = rowOf(worker, image);
-  if (!isConfirmed(worker.machine, volume.pool))
+  if (!isConfirmed(worker.state, volume.pool))
     throw refusal(worker, "POOL_UNAVAILABLE", phrase("pool-unconfirmed", volume.pool));
   if (!isOrderly) traceImage(worker, volume, { event: "FenceWriters", addresses });
   yield* request(worker, { kind: "release-writers", volume, addresses, isOrderly }, isOver);

@@ -93,7 +93,7 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
 /** Adds the id of the project to the description of a point-in-time view on this worker. */
 function withOwner(parts: VmServiceParts, view: Init<HeldDisk>): Init<HeldDisk> {
   if (view.nodeId !== parts.self || !view.spec) return view;
-  const projectId = projectIdOf(parts.groupMember.machine, (JSON.parse(view.spec) as VmSpec).project);
+  const projectId = projectIdOf(parts.groupMember.state, (JSON.parse(view.spec) as VmSpec).project);
   return projectId === "" ? view : { ...view, projectId, clusterId: parts.clusterId() };
 }
 
@@ -164,7 +164,7 @@ async function* openCopyView(
   context: CallContext,
 ): AsyncGenerator<Init<HeldDisk>> {
   const { name } = vm.spec;
-  const copy = parts.groupMember.machine.copies.get(copyKey(vm.uuid, node));
+  const copy = parts.groupMember.state.copies.get(copyKey(vm.uuid, node));
   if (copy === undefined || copy.isForgotten === true)
     throw new UserError("NOT_FOUND", `node ${node} keeps no copy of the disk of ${titleOf(name)}`, {
       next: `See \`blixard volume list\`.`,
@@ -187,7 +187,7 @@ async function* receiveDisk(
   if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
   if (node === parts.self) {
     // A volume that replaces another one is renamed to it, so both must be in the same pool.
-    const replaced = request.replaces ? getVm(parts.groupMember.machine, request.replacedVm) : undefined;
+    const replaced = request.replaces ? getVm(parts.groupMember.state, request.replacedVm) : undefined;
     const wanted = request.replaces ? {} : specOf(parts, request.spec);
     const storage = replaced === undefined ? storageOf(wanted) : presentPoolOf(replaced);
     const diskMib = Math.ceil(bytes / 2 ** 20);
@@ -207,11 +207,11 @@ async function* receiveDisk(
  */
 function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: ReceiveDiskRequest): NodeId {
   const spec = specOf(parts, text);
-  const { machine } = parts.groupMember;
-  if (!machine.vms.has(spec.name))
-    throwIfRefused(quotaRefusal(machine, spec, shareOfNew(spec)) ?? poolRefusal(machine, spec));
-  if (node === "" && likeNodeId !== "" && planVm(machine, spec, likeNodeId).fits) return likeNodeId;
-  const plan = planVm(machine, spec, node === "" ? undefined : parts.resolveNode(node));
+  const { state } = parts.groupMember;
+  if (!state.vms.has(spec.name))
+    throwIfRefused(quotaRefusal(state, spec, shareOfNew(spec)) ?? poolRefusal(state, spec));
+  if (node === "" && likeNodeId !== "" && planVm(state, spec, likeNodeId).fits) return likeNodeId;
+  const plan = planVm(state, spec, node === "" ? undefined : parts.resolveNode(node));
   if (plan.refusal !== null) throw new UserError(plan.refusal.code, plan.refusal.message, {}, plan.refusal.phrase);
   if (plan.fits && plan.node !== null) return plan.node;
   throw new UserError("NO_CAPACITY", `no worker has capacity for ${titleOf(spec.name)}`, {
@@ -223,9 +223,9 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
 export function specOf(parts: Pick<VmServiceParts, "groupMember">, text: string): VmSpec {
   const parsed = parseJson(text);
   if (parsed === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
-  const spec = withoutLaterNotes(parsed, levelOf(parts.groupMember.machine));
+  const spec = withoutLaterNotes(parsed, levelOf(parts.groupMember.state));
   const command = { kind: "vm-create", spec, uuid: "planned", start: false };
-  const problem = commandProblem(command, levelOf(parts.groupMember.machine));
+  const problem = commandProblem(command, levelOf(parts.groupMember.state));
   if (problem !== null)
     throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${textOf(problem)}`);
   const valid = spec as VmSpec;
@@ -265,18 +265,18 @@ async function createWithDisk(
 ): Promise<Init<VmResponse>> {
   requireCluster(parts);
   const { nodeId: node, uuid, start, chunks, bytes } = request;
-  const spec = withAncestors(specOf(parts, request.spec), request.savedUuid, levelOf(parts.groupMember.machine));
+  const spec = withAncestors(specOf(parts, request.spec), request.savedUuid, levelOf(parts.groupMember.state));
   requireResources(context.caller, spec);
   if (node !== parts.self)
     return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
-  const timed = request.choosesStopTimeout ? withStopTimeout(parts.groupMember.machine, asked) : asked;
-  const command = withDefaultPin(parts.groupMember.machine, timed);
+  const timed = request.choosesStopTimeout ? withStopTimeout(parts.groupMember.state, asked) : asked;
+  const command = withDefaultPin(parts.groupMember.state, timed);
   if (bytes === 0) return changeVm(request, command, context);
   const create = (): Promise<Init<VmResponse>> => changeVm(request, { ...command, hasDisk: true }, context);
   const exists = async (): Promise<boolean> => {
     await readAs(parts, { consistent: true }, context);
-    return parts.groupMember.machine.vmUuids.has(uuid);
+    return parts.groupMember.state.vmUuids.has(uuid);
   };
   return parts.incomingVolumes.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
 }

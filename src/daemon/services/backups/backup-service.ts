@@ -46,7 +46,7 @@ function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snaps
   const { index, term, configuration } = meta.applied;
   // The rows may be older than the state but never newer. So the level in the header is at least that of the rows,
   // and programs that do not support them refuse the backup.
-  const level = levelOf(groupMember.machine);
+  const level = levelOf(groupMember.state);
   const shards = others.map(({ group, applied }) => ({ group, index: applied.index, term: applied.term }));
   return {
     format: layout !== null ? 3 : level === 1 ? 1 : 2,

@@ -78,7 +78,7 @@ export async function openSnapshots(parts: SnapshotParts, reading: Reading): Pro
 
 async function openOnce(parts: SnapshotParts, reading: Reading, opened: GroupSnapshot[]): Promise<Snapshots> {
   const { groupMember, requests } = parts;
-  const before = beforeSnapshots(groupMember.machine);
+  const before = beforeSnapshots(groupMember.state);
   const results = await Promise.allSettled(before.groups.map((group, at) => openShard(parts, at + 1, group, reading)));
   const shards = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
   opened.push(...shards);
@@ -87,11 +87,11 @@ async function openOnce(parts: SnapshotParts, reading: Reading, opened: GroupSna
   const meta = await openHere(parts, groupMember.raft.group, groupMember.appliedIndex, reading);
   opened.push(meta);
   // The state is at least as new as the snapshot.
-  const { machine } = groupMember;
-  const misfit = misfitSince(before, machine);
+  const { state } = groupMember;
+  const misfit = misfitSince(before, state);
   if (misfit !== null)
     throw new UserError("NO_LEADER", `the snapshots of the groups do not fit: ${misfit}`, { next: "Try again." });
-  return { layout: machine.layout.size === 0 ? null : layoutOf(machine), groups: [meta, ...shards] };
+  return { layout: state.layout.size === 0 ? null : layoutOf(state), groups: [meta, ...shards] };
 }
 
 const answerTime = ({ deadline }: Reading): number =>
@@ -101,7 +101,7 @@ const answerTime = ({ deadline }: Reading): number =>
 async function openShard(parts: SnapshotParts, shard: number, group: GroupId | null, reading: Reading) {
   const { groupMember, shards } = parts;
   const { self } = groupMember.raft;
-  const record = getShard(groupMember.machine, shard);
+  const record = getShard(groupMember.state, shard);
   if (group === null || record === undefined) throw unreadable(shard, "it is being recovered");
   let failure: unknown = "it has no members";
   const answers = holdersOf(record).map((member) =>
@@ -127,8 +127,8 @@ async function openShard(parts: SnapshotParts, shard: number, group: GroupId | n
 /** Throws if the shard is ahead of this node's `meta`. Without a quorum, nothing else rules that out. */
 async function requireKnown({ groupMember, shards }: SnapshotParts, member: NodeId, group: GroupId, reading: Reading) {
   const { share } = await shards.progressAt(member, group, false, answerTime(reading));
-  const { machine, appliedIndex: lastIndex } = groupMember;
-  if (hasLaterBatch({ machine, lastIndex }, share) || openShardsIn(share) > layoutOf(machine).count)
+  const { state, appliedIndex: lastIndex } = groupMember;
+  if (hasLaterBatch({ state, lastIndex }, share) || openShardsIn(share) > layoutOf(state).count)
     throw new UserError("WRONG_STATE", "it has applied decisions of meta that this daemon lacks");
 }
 

@@ -27,7 +27,7 @@ import { withNextSettings } from "../../../core/state-machine/model/vms/vm-size.
 import { disksOnlyIn } from "../../../core/state-machine/model/disks/snapshot-layout.ts";
 import { incompleteWarning } from "../snapshots/snapshot-rollback.ts";
 import { disksOf, type Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrasedError } from "../../../core/state-machine/texts/wording.ts";
 import type { ReplaceDiskRequest, ReplaceDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -74,7 +74,7 @@ export async function replaceDisk(
   const begun = request.polls ? parts.incomingVolumes.handoverOf(request.uuid) : undefined;
   if (begun?.vmUuid === vm.uuid)
     return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(parts, begun, pollMs)) };
-  const { layout } = planReplacement(parts.groupMember.machine, vm, saved);
+  const { layout } = planReplacement(parts.groupMember.state, vm, saved);
   const keptDisks = disksOnlyIn(layout, saved.spec).map((disk) => disk.name);
   const answer = { nodeId: vm.owner, layout: JSON.stringify(layout), keptDisks };
   if (request.uuid === "") return answer;
@@ -82,7 +82,7 @@ export async function replaceDisk(
     // The VM may have changed while its volume arrived. From here on, it cannot start.
     await readAs(parts, { consistent: true }, context);
     const now = vmNamed(parts, name);
-    const planned = planReplacement(parts.groupMember.machine, now, saved);
+    const planned = planReplacement(parts.groupMember.state, now, saved);
     if (now.uuid !== vm.uuid || now.owner !== parts.self || JSON.stringify(planned.layout) !== request.layout)
       throw new UserError("CONFLICT", `${titleOf(name)} has changed while its disks were sent`, {
         next: "Its disks were not replaced. Run the command again.",
@@ -120,7 +120,7 @@ async function outcomeOf(
  * have their layout: it only gains the disks and the sizes that it lacks. A disk that the backup lacks keeps its
  * content.
  */
-function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Replacement {
+function planReplacement(state: ReplicatedState, vm: VmRecord, saved: SavedVm): Replacement {
   const { name } = vm.spec;
   const title = titleOf(name);
   const next = withFlags`Restore the backup as a new VM: leave out ${flag("in-place")}, and give ${flag("name")}.`;

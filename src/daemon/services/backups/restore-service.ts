@@ -3,7 +3,7 @@
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { parseName } from "../../../core/state-machine/model/names.ts";
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { SavedVmHead, TargetFile, TargetOfSchedule } from "../../../core/retention/target-task.ts";
 import { ignore, recover } from "../../../base/os/expected-errors.ts";
 import type {
@@ -53,7 +53,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
     async restoreBackup(asked, context) {
       await readAs(parts, { consistent: true }, context);
       const node = parts.resolveNode(asked.worker);
-      if (!parts.groupMember.machine.workers.has(node))
+      if (!parts.groupMember.state.workers.has(node))
         throw new UserError("INVALID_ARGUMENT", `${asked.worker} is not a worker`, {
           next: "Name the worker that has listed the file.",
         });
@@ -63,13 +63,13 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
     },
     async listRestores({ onlyHere }, context) {
       requireCluster(parts);
-      const { machine } = parts.groupMember;
+      const { state } = parts.groupMember;
       const scope = ProjectScope.of(parts.groupMember, context.caller);
       const visible = parts.targetReadings.restores.filter((restore) => scope === null || isOfUser(scope, restore));
       const own = visible.map((restore) => restoreView(parts, scope, restore));
       if (onlyHere) return { restores: own };
-      const isLocal = machine.schedules.keys().some((name) => machine.schedules.get(name)?.settings.local === true);
-      const others = readersOf(machine, isLocal).filter((node) => node !== parts.self.id);
+      const isLocal = state.schedules.keys().some((name) => state.schedules.get(name)?.settings.local === true);
+      const others = readersOf(state, isLocal).filter((node) => node !== parts.self.id);
       const brief = { ...context, deadlineMs: Math.min(context.deadlineMs, restoresMs) };
       const answers = await Promise.allSettled(
         others.map((node) =>
@@ -85,17 +85,15 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
 async function targetOf(parts: Parts, name: string, context: CallContext): Promise<TargetOfSchedule> {
   await readAs(parts, { consistent: true }, context);
   const schedule = parseName(name, "schedule name");
-  const record = parts.groupMember.machine.schedules.get(schedule);
+  const record = parts.groupMember.state.schedules.get(schedule);
   if (record === undefined) throw missingSchedule(schedule);
   const { settings, encryption } = record;
-  const isUsed = settings.local
-    ? hasWritten(parts.groupMember.machine, schedule, parts.self.id)
-    : record.isUsed === true;
+  const isUsed = settings.local ? hasWritten(parts.groupMember.state, schedule, parts.self.id) : record.isUsed === true;
   return { schedule, settings, isUsed, ...(encryption && { encryption }) };
 }
 
 /** Whether the state knows of a backup that this worker has written for the schedule. */
-function hasWritten({ backups }: MachineState, schedule: string, node: NodeId): boolean {
+function hasWritten({ backups }: ReplicatedState, schedule: string, node: NodeId): boolean {
   return backups.keys().some((key) => {
     const backup = backups.peek(key);
     return backup?.schedule === schedule && backup.good?.node === node;
@@ -103,7 +101,7 @@ function hasWritten({ backups }: MachineState, schedule: string, node: NodeId): 
 }
 
 /** Every node chooses the same workers, so each finds the restores that another has begun. */
-function readersOf({ workers, leases }: MachineState, isLocal: boolean): readonly NodeId[] {
+function readersOf({ workers, leases }: ReplicatedState, isLocal: boolean): readonly NodeId[] {
   const nameOf = (node: NodeId): string => workers.get(node)?.name ?? node;
   const alive = workers.keys().filter((node) => leases.get(node)?.held === true);
   return alive
@@ -127,10 +125,10 @@ async function ownFiles(
   { caller }: CallContext,
 ) {
   const scope = ProjectScope.of(parts.groupMember, caller);
-  const forScope = scope === null ? {} : { presentTags: [...namesByTag(parts.groupMember.machine).keys()] };
-  const ordered = { vm: wanted, tag: parts.groupMember.machine.vms.peek(wanted)?.uuid.slice(0, 8) };
+  const forScope = scope === null ? {} : { presentTags: [...namesByTag(parts.groupMember.state).keys()] };
+  const ordered = { vm: wanted, tag: parts.groupMember.state.vms.peek(wanted)?.uuid.slice(0, 8) };
   const listed = await parts.targetReadings.list({ ...target, ...forScope, ...(withOrder && { ordered }) });
-  const names = namesByTag(parts.groupMember.machine);
+  const names = namesByTag(parts.groupMember.state);
   const presentNameOf = ({ vm, tag }: TargetFile): string => (vm === "" ? "" : (names.get(tag) ?? ""));
   const visible = listed.filter(
     (file) => scope === null || mayListFile(scope, parts.clusterId(), file, presentNameOf(file)),
@@ -158,7 +156,7 @@ async function ownFiles(
 }
 
 /** Returns the names of the VMs, by the start of their uuids. */
-function namesByTag({ vms }: MachineState): ReadonlyMap<string, string> {
+function namesByTag({ vms }: ReplicatedState): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const name of vms.keys()) {
     const vm = vms.peek(name);
@@ -168,10 +166,10 @@ function namesByTag({ vms }: MachineState): ReadonlyMap<string, string> {
 }
 
 async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBackupFilesRequest, context: CallContext) {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const { local } = target.settings;
-  const readers = readersOf(machine, local);
-  const nameOf = (node: NodeId): string => machine.workers.get(node)?.name ?? node;
+  const readers = readersOf(state, local);
+  const nameOf = (node: NodeId): string => state.workers.get(node)?.name ?? node;
   const each = { ...context, deadlineMs: (context.deadlineMs * 0.9) / (local ? 1 : sharedReaders) };
   const answers: ListBackupFilesResponse[] = [];
   const failures: string[] = [];
@@ -193,7 +191,7 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
     throw new UserError("FAILED", failures[0] ?? "no worker answers, so the target cannot be read", {
       next: "See `blixard worker list`. `blixard backup list --files` reads the target from your own machine.",
     });
-  const silent = local ? machine.workers.keys().filter((node) => !readers.includes(node)) : [];
+  const silent = local ? state.workers.keys().filter((node) => !readers.includes(node)) : [];
   failures.push(...silent.map((node) => `worker ${nameOf(node)} does not answer, and may have further files`));
   const hasMore = answers.some(({ truncated }) => truncated);
   const files = answers.flatMap((answer) => answer.files).sort((one, other) => one.worker.localeCompare(other.worker));
@@ -209,7 +207,7 @@ async function restoreHere(parts: Parts, schedule: string, order: IdentifiedOrde
   const { name, file } = order;
   const scope = ProjectScope.of(parts.groupMember, context.caller);
   // The reason may name the target, and the users of a project read the events of its VMs.
-  const hidesReason = (): boolean => parts.groupMember.machine.vms.peek(name)?.spec.project !== undefined;
+  const hidesReason = (): boolean => parts.groupMember.state.vms.peek(name)?.spec.project !== undefined;
   let recording: Promise<RecordOutcome> | undefined;
   const record = (): Promise<RecordOutcome> =>
     (recording ??= recordRequest(parts, context, {
@@ -246,7 +244,7 @@ async function beginRestore(
       isOwn = isOwnFile(scope, parts.clusterId(), saved);
       requireRestore(scope, parts.clusterId(), saved, order);
     }
-    const present = parts.groupMember.machine.vms.get(name);
+    const present = parts.groupMember.state.vms.get(name);
     requireResources(caller, saved.wanted ?? saved.spec);
     if (present !== undefined && inPlace) requireResources(caller, present.spec);
     if (present !== undefined && !inPlace)

@@ -19,7 +19,7 @@ import type {
   ScheduleSettings,
 } from "../../../core/state-machine/model/disks/schedule-record.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrase, textOf } from "../../../core/state-machine/texts/wording.ts";
 import { BackupKey } from "../../../base/os/backup-key.ts";
 import type { BackupView, ScheduleView, SetScheduleRequest } from "../../../transport/messages.generated.ts";
@@ -54,7 +54,7 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const name = nameOf(asked);
       const stored = async (): Promise<ScheduleRecord | undefined> => {
         await readAs(parts, { consistent: true }, context);
-        return groupMember.machine.schedules.get(name);
+        return groupMember.state.schedules.get(name);
       };
       const command = commandOf(asked, needsStoredAccess(asked) ? (await stored())?.settings.s3 : undefined);
       const { newKeyId, ...answer } = await execute(asked, { ...command, name }, context);
@@ -67,14 +67,14 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const schedule = scheduleView(name, { ...record, settings });
       const notes = [
         ...missingVmNotes(parts, name, command.settings),
-        ...leftOutNotes(groupMember.machine, name, record),
+        ...leftOutNotes(groupMember.state, name, record),
       ];
       return { ...answer, schedule, notes, recoveryKey: isMade ? (encryption.key ?? "") : "" };
     },
     async removeSchedule(asked, context) {
       const name = nameOf(asked);
       await readAs(parts, { consistent: true }, context);
-      const before = groupMember.machine.schedules.get(name);
+      const before = groupMember.state.schedules.get(name);
       if (before?.encryption?.key !== undefined && !asked.forgetsKey) throw keyLoss(name, before.encryption.keyId);
       const answer = await execute(asked, { kind: "backup-remove", name }, context);
       return { ...answer, ...(before && { schedule: scheduleView(name, before) }) };
@@ -84,7 +84,7 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       if (asked.resumes) requireResumption(parts, context);
       const resumes = asked.resumes ? { resumes: true as const } : {};
       const { caller } = context;
-      const hasAuthor = caller.kind === "user" && levelOf(groupMember.machine) >= requestOutcomeLevel;
+      const hasAuthor = caller.kind === "user" && levelOf(groupMember.state) >= requestOutcomeLevel;
       const author = hasAuthor ? { author: { number: caller.number, name: caller.name } } : {};
       return execute(asked, { kind: "backup-run", name: nameOf(asked), ...alone, ...resumes, ...author }, context);
     },
@@ -94,24 +94,24 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
     },
     async listBackups({ read, prefix, after, onlyProblems }, context) {
       const freshness = await readAs(parts, read, context);
-      const { machine } = groupMember;
+      const { state } = groupMember;
       const isWanted = (key: string): boolean =>
-        key > after && key.startsWith(prefix) && (!onlyProblems || machine.backups.peek(key)?.problem !== undefined);
-      const keys = machine.backups.keys().filter(isWanted);
-      const schedules = after === "" && !onlyProblems ? machine.schedules.keys() : [];
+        key > after && key.startsWith(prefix) && (!onlyProblems || state.backups.peek(key)?.problem !== undefined);
+      const keys = state.backups.keys().filter(isWanted);
+      const schedules = after === "" && !onlyProblems ? state.schedules.keys() : [];
       return {
         freshness,
         schedules: schedules.map((name) => {
-          const record = machine.schedules.get(name) as ScheduleRecord;
-          const renamedVms = followedVms(machine, record).map(({ spec }) => spec.name);
+          const record = state.schedules.get(name) as ScheduleRecord;
+          const renamedVms = followedVms(state, record).map(({ spec }) => spec.name);
           return {
             ...scheduleView(name, record),
             id: record.id,
             renamedVms,
-            version: versionOf(machine, "schedule", name),
+            version: versionOf(state, "schedule", name),
           };
         }),
-        backups: keys.slice(0, pageRows).map((key) => backupView(machine, key)),
+        backups: keys.slice(0, pageRows).map((key) => backupView(state, key)),
         truncated: keys.length > pageRows,
       };
     },
@@ -142,23 +142,23 @@ function missingVmNotes(
   name: string,
   { vms = [] }: ScheduleSettings,
 ): readonly string[] {
-  const missing = [...new Set(vms)].filter((vm) => !groupMember.machine.vms.has(vm));
+  const missing = [...new Set(vms)].filter((vm) => !groupMember.state.vms.has(vm));
   if (missing.length === 0) return [];
   const fact = `schedule ${name} names VMs that do not exist: ${missing.join(", ")}`;
   return [`${fact}. It backs them up once they exist; compare the names with \`blixard vm list\``];
 }
 
-function leftOutNotes(machine: MachineState, name: string, record: ScheduleRecord | undefined): readonly string[] {
+function leftOutNotes(state: ReplicatedState, name: string, record: ScheduleRecord | undefined): readonly string[] {
   return (record?.settings.vms ?? []).flatMap((vm) => {
-    const found = machine.vms.peek(vm);
+    const found = state.vms.peek(vm);
     if (record === undefined || found === undefined || covers(record, found) || !isLeftOut(record, found)) return [];
-    return textOf(phrase("backup-of", name, phrase("backup-name-taken", vm)), levelOf(machine));
+    return textOf(phrase("backup-of", name, phrase("backup-name-taken", vm)), levelOf(state));
   });
 }
 
 async function readKeys(parts: ServiceParts, name: string, context: CallContext) {
   await readAs(parts, { consistent: true }, context);
-  const { settings: { s3 } = {}, encryption } = parts.groupMember.machine.schedules.get(name) ?? {};
+  const { settings: { s3 } = {}, encryption } = parts.groupMember.state.schedules.get(name) ?? {};
   if (s3 === undefined && encryption === undefined)
     throw new UserError("NOT_FOUND", `there is no schedule ${name} with a target in S3 or with encryption`, {
       next: "See `blixard backup list`.",
@@ -278,10 +278,10 @@ function scheduleView(
   };
 }
 
-function backupView(machine: MachineState, key: string): BackupView {
-  const record = machine.backups.peek(key) as BackupRecord;
+function backupView(replicated: ReplicatedState, key: string): BackupView {
+  const record = replicated.backups.peek(key) as BackupRecord;
   const { schedule, vm, uuid, runMs, state, turn, problem, good, effort, failedTests = [] } = record;
-  const present = getVmByUuid(machine, uuid);
+  const present = getVmByUuid(replicated, uuid);
   return {
     key,
     schedule,
@@ -289,11 +289,11 @@ function backupView(machine: MachineState, key: string): BackupView {
     runMs,
     state,
     vm: present?.spec.name ?? vm,
-    isBlocked: problem !== undefined && workerFor(machine, record, present) === undefined,
+    isBlocked: problem !== undefined && workerFor(replicated, record, present) === undefined,
     turn: turn?.index ?? 0,
-    worker: machine.workers.get(turn?.node ?? "")?.name ?? "",
+    worker: replicated.workers.get(turn?.node ?? "")?.name ?? "",
     problem: problem?.kind ?? "",
-    why: textOf(problem?.text ?? "", levelOf(machine)),
+    why: textOf(problem?.text ?? "", levelOf(replicated)),
     file: "",
     takenMs: 0,
     bytes: 0,

@@ -31,7 +31,7 @@ export function addressesFor(
   const member = caller.kind === "stranger" ? undefined : members(configuration).find(({ id }) => id === node);
   const voters = caller.kind === "node" ? [...configuration.voters, ...(configuration.outgoing ?? [])] : [];
   const voterKeys = voters.flatMap(({ id }) => {
-    const keys = groupMember.machine.credentials.get(nodeSubject(id))?.keys;
+    const keys = groupMember.state.credentials.get(nodeSubject(id))?.keys;
     return keys === undefined ? [] : [{ nodeId: id, keys: [...keys] }];
   });
   return {

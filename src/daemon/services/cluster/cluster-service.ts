@@ -122,7 +122,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
         epoch: epoch(),
         instance: parts.duplicateCheck().instance,
         program: parts.levels.program(),
-        removedIndex: groupMember.machine.former.get(asked.nodeId)?.removedIndex ?? 0,
+        removedIndex: groupMember.state.former.get(asked.nodeId)?.removedIndex ?? 0,
         timeMs: Date.now(),
         ...addressesFor(parts, asked.nodeId, context),
       };
@@ -156,27 +156,24 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       const { id, index } = await recorded(parts, context, access, () =>
         changes.remove(node, timeoutOf(context), keepDisks, parts.checkDuty.archive),
       );
-      return { nodeId: id, configurationIndex: index, credentials: heldCredentials(groupMember.machine) };
+      return { nodeId: id, configurationIndex: index, credentials: heldCredentials(groupMember.state) };
     },
     ...memberChanges(parts),
     ...orders(parts),
     async clusterStatus({ read, withCopies }, context) {
       const status = statusOf(parts, await readAs(parts, read, context));
       if (!withCopies) return status;
-      const failingTargets = targetViews(groupMember.machine).filter(({ failure }) => failure !== "");
-      const [missing, damaged] = await Promise.all([
-        missingCopies(groupMember.machine),
-        damagedDisks(groupMember.machine),
-      ]);
-      const blocked = await failoverSurveys.view(groupMember.machine);
+      const failingTargets = targetViews(groupMember.state).filter(({ failure }) => failure !== "");
+      const [missing, damaged] = await Promise.all([missingCopies(groupMember.state), damagedDisks(groupMember.state)]);
+      const blocked = await failoverSurveys.view(groupMember.state);
       return {
         ...status,
         failingTargets,
         blockedFailovers: blocked,
         missingCopies: missing,
         damagedDisks: damaged,
-        lackingCredentials: lackingCredentials(groupMember.machine),
-        isCheckUnchosen: isCheckUnchosen(groupMember.machine),
+        lackingCredentials: lackingCredentials(groupMember.state),
+        isCheckUnchosen: isCheckUnchosen(groupMember.state),
       };
     },
 
@@ -195,11 +192,11 @@ function statusOf(parts: ClusterServiceParts, freshness: Init<Freshness>): Init<
     group: groupStatus(groupMember),
     level: parts.levels.program().level,
     ...votersOf(parts),
-    checkpoints: listCheckpoints(groupMember.machine),
-    checkOn: isCheckOn(groupMember.machine),
-    acknowledgements: listAcknowledgements(groupMember.machine),
-    tree: wholeTreeOf(groupMember.machine),
-    sharding: shardingOf(groupMember.machine),
+    checkpoints: listCheckpoints(groupMember.state),
+    checkOn: isCheckOn(groupMember.state),
+    acknowledgements: listAcknowledgements(groupMember.state),
+    tree: wholeTreeOf(groupMember.state),
+    sharding: shardingOf(groupMember.state),
   };
 }
 
@@ -325,7 +322,7 @@ function daemonItself(
         forRestart ? parts.prepareRestart() : undefined,
       );
       parts.stopSoon("asked to stop");
-      const vms = listVms(parts.groupMember.machine, parts.self.id).filter((vm) => !hasNoProcess(vm));
+      const vms = listVms(parts.groupMember.state, parts.self.id).filter((vm) => !hasNoProcess(vm));
       const namesOf = (wanted: readonly VmRecord[]) => wanted.map(({ spec }) => spec.name);
       return {
         leaseMs: parts.leaseLeftMs(),
@@ -360,9 +357,9 @@ async function statusOfMember(
 }
 
 function votersOf({
-  groupMember: { machine },
+  groupMember: { state },
 }: ClusterServiceParts): Pick<ClusterStatusResponse, "wantedVoters" | "votersHeld"> {
-  const { count, isHeld } = wantedVoters(machine);
+  const { count, isHeld } = wantedVoters(state);
   return { wantedVoters: count, votersHeld: isHeld };
 }
 
@@ -400,7 +397,7 @@ function memberChanges(
     },
     async setVoters(asked, context) {
       requireCluster(parts);
-      const { count: present } = wantedVoters(parts.groupMember.machine);
+      const { count: present } = wantedVoters(parts.groupMember.state);
       const count = asked.count === 0 ? present : asked.count;
       const command = { kind: "voters-set", count, isHeld: asked.hold } as const;
       await executeAsked(parts, asked, command, context);
@@ -410,7 +407,7 @@ function memberChanges(
       requireCluster(parts);
       const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
       await executeAsked(parts, asked, command, context);
-      return { tree: wholeTreeOf(parts.groupMember.machine) };
+      return { tree: wholeTreeOf(parts.groupMember.state) };
     },
     async preferLeader(asked, context) {
       requireCluster(parts);

@@ -5,7 +5,7 @@ import { fingerprintOf } from "../../../audit/signature.ts";
 import { hasNoProcess } from "../../../core/state-machine/decisions/vms/vm-patch.ts";
 import type { DriverName, NodeId } from "../../../core/state-machine/model/records.ts";
 import { copyInSync, getVmByUuid } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { GroupMember } from "../../../core/member/group-member.ts";
 import type { Loop } from "../../../core/loops/loop.ts";
 import type { Storage } from "../../../log-store/storage.ts";
@@ -93,10 +93,10 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     traceBudget: parts.notices.status,
     certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
     authorities: parts.keys.authorities.map(fingerprintOf),
-    tree: treeSizeOf(groupMember.machine, ...shards.map(({ machine }) => machine)),
-    secondCopies: replicasOf(groupMember.machine, nodeId),
-    diskWaits: diskWaitsOf(groupMember.machine, parts.executor.handles()),
-    troubles: troublesOfNode(groupMember.machine, nodeId, { leaderlessMs, suspendsFailovers, clockOffsetMs }),
+    tree: treeSizeOf(groupMember.state, ...shards.map(({ state }) => state)),
+    secondCopies: replicasOf(groupMember.state, nodeId),
+    diskWaits: diskWaitsOf(groupMember.state, parts.executor.handles()),
+    troubles: troublesOfNode(groupMember.state, nodeId, { leaderlessMs, suspendsFailovers, clockOffsetMs }),
     clockOffsetMs,
     ...parts.maintenance.status,
     canSign: parts.certificates.canSign,
@@ -106,22 +106,22 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
   };
 }
 
-export function replicasOf(machine: MachineState, self: NodeId): readonly Init<SecondCopyStatus>[] {
-  return [...machine.replicaHolders].flatMap(([uuid, nodeId]) => {
-    const vm = getVmByUuid(machine, uuid);
+export function replicasOf(state: ReplicatedState, self: NodeId): readonly Init<SecondCopyStatus>[] {
+  return [...state.replicaHolders].flatMap(([uuid, nodeId]) => {
+    const vm = getVmByUuid(state, uuid);
     if (vm === undefined || (vm.owner !== self && nodeId !== self)) return [];
     // A replica is resynced only while its VM runs.
     if (vm.desired !== "running" || hasNoProcess(vm)) return [];
-    const inSync = copyInSync(machine, vm) !== undefined;
-    const lacks = worded("lacks", takeoverProblem(machine, vm) ?? "", levelOf(machine));
+    const inSync = copyInSync(state, vm) !== undefined;
+    const lacks = worded("lacks", takeoverProblem(state, vm) ?? "", levelOf(state));
     return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync, ...lacks }];
   });
 }
 
-function diskWaitsOf(machine: MachineState, guests: ReadonlyMap<string, WatchedGuest>): readonly Init<DiskWait>[] {
+function diskWaitsOf(state: ReplicatedState, guests: ReadonlyMap<string, WatchedGuest>): readonly Init<DiskWait>[] {
   return [...guests].flatMap(([uuid, guest]) => {
     const reason = guest.blocked ?? guest.diskStall ?? null;
-    const vm = reason === null ? undefined : getVmByUuid(machine, uuid);
+    const vm = reason === null ? undefined : getVmByUuid(state, uuid);
     return reason === null || vm === undefined ? [] : [{ vm: vm.spec.name, reason }];
   });
 }

@@ -23,14 +23,14 @@ export async function preferLeader(
     const prefer = () => changes.prefer(node === "" ? null : node, timeoutMs);
     // The first call validates the node. The leader may undo it while a region is preferred, so it is then repeated.
     let changed = await prefer();
-    if (preferredRegionOf(groupMember.machine) !== "") changed = await setRegion({}).then(prefer);
+    if (preferredRegionOf(groupMember.state) !== "") changed = await setRegion({}).then(prefer);
     return { nodeId: changed.id ?? "", configurationIndex: changed.index, region };
   }
   if (node !== "") throw new UserError("INVALID_ARGUMENT", "a node and a region cannot be combined");
   requireCluster(parts);
   await requests.linearize(timeoutMs);
   const { configuration, index } = committedConfiguration(groupMember.raft);
-  if (!configuration.voters.some(({ id }) => regionOf(groupMember.machine, id) === region))
+  if (!configuration.voters.some(({ id }) => regionOf(groupMember.state, id) === region))
     throw new UserError("NOT_FOUND", `no voter is in the region ${JSON.stringify(region.slice(0, 70))}`, {
       next: `Give a voter there the label with \`blixard worker register --label ${regionLabel}NAME\`.`,
     });

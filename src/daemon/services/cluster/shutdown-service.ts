@@ -18,7 +18,7 @@ export function shutdownHandlers(
   };
   const execute = async (asked: Asked, command: ClusterShutdownCommand, context: CallContext) => {
     await executeAsked(parts, asked, command, context);
-    return shutdownStatus(parts.groupMember.machine);
+    return shutdownStatus(parts.groupMember.state);
   };
   return {
     async beginShutdown(asked, context) {
@@ -36,7 +36,7 @@ export function shutdownHandlers(
       return execute(asked, { kind: "cluster-startup" }, context);
     },
     async getShutdown({ read }, context) {
-      return { freshness: await readAs(parts, read, context), ...shutdownStatus(parts.groupMember.machine) };
+      return { freshness: await readAs(parts, read, context), ...shutdownStatus(parts.groupMember.state) };
     },
   };
 }

@@ -56,10 +56,10 @@ export function validationHandlers(
     },
     async getValidation(_asked, context) {
       await readAs(parts, { consistent: true }, context);
-      const { machine } = parts.groupMember;
+      const { state } = parts.groupMember;
       return {
-        run: validationOf(machine)?.run ?? "",
-        leftGuests: leftTestGuests(machine).map(({ spec }) => spec.name),
+        run: validationOf(state)?.run ?? "",
+        leftGuests: leftTestGuests(state).map(({ spec }) => spec.name),
       };
     },
     probeNode: (asked, context) => probeNode(parts, asked, context),

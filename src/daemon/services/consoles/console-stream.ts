@@ -81,14 +81,14 @@ class ConsoleStream {
    * state could forward the request to each other.
    */
   async #latest(): Promise<VmRecord | undefined> {
-    const known = (): VmRecord | undefined => getVm(this.#parts.groupMember.machine, this.#request.name);
+    const known = (): VmRecord | undefined => getVm(this.#parts.groupMember.state, this.#request.name);
     if (known()?.owner !== this.#parts.self) await this.#parts.requests.linearize(latestMs).catch(ignore("no-quorum"));
     return known();
   }
 
   /** Returns true if nothing more will be written. */
   #isEnded({ uuid }: VmRecord): boolean {
-    const vm = getVm(this.#parts.groupMember.machine, this.#request.name);
+    const vm = getVm(this.#parts.groupMember.state, this.#request.name);
     return vm?.uuid !== uuid || isOver(vm);
   }
 
@@ -103,9 +103,7 @@ class ConsoleStream {
     );
     for (;;) {
       const isLast =
-        !follow ||
-        this.#isEnded(vm) ||
-        getVm(this.#parts.groupMember.machine, vm.spec.name)?.owner !== this.#parts.self;
+        !follow || this.#isEnded(vm) || getVm(this.#parts.groupMember.state, vm.spec.name)?.owner !== this.#parts.self;
       const bytes = await console.read();
       if (bytes.length > 0) yield this.#recordSent(vm, bytes);
       if (isLast || this.#context.signal.aborted) return;
@@ -124,7 +122,7 @@ class ConsoleStream {
   }
 
   #recordSent(vm: VmRecord, bytes: Buffer): Buffer {
-    const run = runOf(getVm(this.#parts.groupMember.machine, vm.spec.name) ?? vm);
+    const run = runOf(getVm(this.#parts.groupMember.state, vm.spec.name) ?? vm);
     const before = this.#sent?.run === run ? this.#sent.bytes : Buffer.alloc(0);
     this.#sent = { run, bytes: Buffer.concat([before, bytes]).subarray(-rememberedBytes) };
     return bytes;

@@ -59,7 +59,7 @@ export async function addCephPool(
   const { cephPool, user, key, config } = checkedAccess(name, asked.ceph);
   const request = { name, ceph: asked.ceph, examines: false, claims: false };
   const trials = await Promise.all(
-    listWorkers(parts.groupMember.machine).map(async ({ worker }) => {
+    listWorkers(parts.groupMember.state).map(async ({ worker }) => {
       const { problem = "" } = await tryAt(parts, worker.node, request, Math.min(trialMs, leftMs()));
       return { worker, problem };
     }),
@@ -68,23 +68,23 @@ export async function addCephPool(
   const examiner = reaching.find(({ node }) => node === parts.self.id) ?? (reaching[0] as WorkerRecord);
   const found = await tryAt(parts, examiner.node, { ...request, examines: true }, leftMs());
   if (found.problem) throw unusable(name, [{ worker: examiner, problem: found.problem }]);
-  const sizeMib = asked.sizeMib || parts.groupMember.machine.cephPools.get(name)?.sizeMib || found.freeMib;
+  const sizeMib = asked.sizeMib || parts.groupMember.state.cephPools.get(name)?.sizeMib || found.freeMib;
   if (!sizeMib)
     throw new UserError("INVALID_ARGUMENT", `Ceph does not say how much capacity its pool ${cephPool} has`, {
       next: either("Check with `ceph df` that a manager runs", withFlags`give ${flag("size")}`),
     });
   const command = { name, fsid: found.fsid ?? "", cephPool, user, secretKey: key, config, sizeMib };
   await submit(parts, { kind: "pool-set", ...command }, context, leftMs());
-  const haveReported = () => reaching.every(({ node }) => reachesPool(parts.groupMember.machine, node, name));
+  const haveReported = () => reaching.every(({ node }) => reachesPool(parts.groupMember.state, node, name));
   await waitUntil(haveReported, Math.min(reportsMs, leftMs() / 2));
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const notes = causesOf(name, trials).map((cause) => `${cause}; its VMs run on the other workers`);
   if (found.readOnly === true)
     notes.push(
       `no disk was tried, because another cluster may use pool ${name}; ` +
         `this one changes nothing there until \`blixard pool confirm ${name}\` takes the disks over`,
     );
-  return { index: machine.lastIndex, pool: cephPoolView(machine, name), notes };
+  return { index: state.lastIndex, pool: cephPoolView(state, name), notes };
 }
 
 export async function changeCephPool(
@@ -92,14 +92,14 @@ export async function changeCephPool(
   command: Extract<Command, { kind: "pool-remove" | "pool-confirm" }>,
   context: CallContext,
 ): Promise<Init<PoolResponse>> {
-  const before = cephPoolView(parts.groupMember.machine, command.name);
+  const before = cephPoolView(parts.groupMember.state, command.name);
   const endMs = monotonicClock() + timeoutOf(context);
   if (command.kind === "pool-remove" && command.leavesImages !== true)
     await waitUntil(() => !awaitsDeletions(parts, command.name), timeoutOf(context) / 2);
   if (command.kind === "pool-confirm" && before !== null) await claimAnywhere(parts, command.name, endMs);
   await submit(parts, command, context, Math.max(1, endMs - monotonicClock()));
-  const { machine } = parts.groupMember;
-  return { index: machine.lastIndex, pool: cephPoolView(machine, command.name) ?? before };
+  const { state } = parts.groupMember;
+  return { index: state.lastIndex, pool: cephPoolView(state, command.name) ?? before };
 }
 
 /**
@@ -107,17 +107,17 @@ export async function changeCephPool(
  * that lets workers use the pool.
  */
 async function claimAnywhere(parts: CephParts, name: Name, endMs: number): Promise<void> {
-  const { machine } = parts.groupMember;
-  const others = [...machine.workers.keys()].filter((node) => node !== parts.self.id && !isExpired(machine, node));
-  const reaching = others.filter((node) => reachesPool(machine, node, name));
+  const { state } = parts.groupMember;
+  const others = [...state.workers.keys()].filter((node) => node !== parts.self.id && !isExpired(state, node));
+  const reaching = others.filter((node) => reachesPool(state, node, name));
   const { self } = parts;
-  const nodes = reachesPool(machine, self.id, name) ? [self.id, ...reaching] : [...reaching, self.id];
+  const nodes = reachesPool(state, self.id, name) ? [self.id, ...reaching] : [...reaching, self.id];
   const problems: string[] = [];
   for (const node of nodes.slice(0, mostClaimants)) {
     const timeoutMs = Math.max(1, Math.min(trialMs, endMs - monotonicClock()));
     const { problem = "" } = await tryAt(parts, node, { name, ceph: null, examines: false, claims: true }, timeoutMs);
     if (problem === "") return;
-    problems.push(`on ${node === self.id ? self.name : workerName(machine, node)}, it ${problem}`);
+    problems.push(`on ${node === self.id ? self.name : workerName(state, node)}, it ${problem}`);
   }
   throw new UserError("POOL_UNAVAILABLE", `pool ${name} must be confirmed in Ceph, too: ${problems.join("; ")}`, {
     next: "Run the command again when a worker reaches Ceph, and Ceph has free space.",
@@ -136,9 +136,9 @@ async function claimHere(parts: CephParts, name: string): Promise<Init<TryCephRe
 }
 
 /** Returns whether the pool has only images that a worker is deleting. That takes longer than `vm delete --wait`. */
-function awaitsDeletions({ groupMember: { machine } }: CephParts, name: Name): boolean {
-  const images = listCephVolumes(machine).filter(({ pool }) => pool === name);
-  const isUsable = ["available", "filling"].includes(cephPoolView(machine, name)?.state ?? "");
+function awaitsDeletions({ groupMember: { state } }: CephParts, name: Name): boolean {
+  const images = listCephVolumes(state).filter(({ pool }) => pool === name);
+  const isUsable = ["available", "filling"].includes(cephPoolView(state, name)?.state ?? "");
   return isUsable && images.length > 0 && images.every(({ state }) => state === "dropped");
 }
 
@@ -154,7 +154,7 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
     if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
     // Write nothing if the pool is unconfirmed (this may be a trial recovery), or if another cluster has claimed it.
     const mayWrite = async (): Promise<boolean> =>
-      parts.groupMember.machine.cephPools.get(asked.name)?.isUnconfirmed !== true &&
+      parts.groupMember.state.cephPools.get(asked.name)?.isUnconfirmed !== true &&
       !(await promiseOf(hasLostPool(new PoolObject(ceph, parts.clusterId()), parts.epoch())));
     const found = await examineCeph(ceph, mayWrite);
     if ("problem" in found) return found;
@@ -168,7 +168,7 @@ const failedWorker = "was not tried: the worker has failed";
 async function tryAt(parts: CephParts, node: NodeId, request: TryCephRequest, timeoutMs: number) {
   if (node === parts.self.id) return tryCeph(parts, request);
   const notTried = (why: string): Init<TryCephResponse> => ({ problem: `was not tried: ${why}` });
-  const worker = isExpired(parts.groupMember.machine, node) ? null : parts.dialNode(node, Math.ceil(timeoutMs));
+  const worker = isExpired(parts.groupMember.state, node) ? null : parts.dialNode(node, Math.ceil(timeoutMs));
   if (worker === null) return { problem: failedWorker };
   return worker.worker
     .tryCeph(request)
@@ -182,12 +182,12 @@ function reachingWorkers(parts: CephParts, name: Name, trials: readonly Trial[])
     throw new UserError("NOT_FOUND", "the cluster has no worker that could try the pool", {
       next: "Run `blixard worker register` first.",
     });
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const reaching = trials.filter(({ problem }) => problem === "").map(({ worker }) => worker);
   if (reaching.length === 0) throw unusable(name, trials);
   const losing = trials.filter(
     ({ worker: { node }, problem }) =>
-      problem !== "" && problem !== failedWorker && reachesPool(machine, node, name) && !isExpired(machine, node),
+      problem !== "" && problem !== failedWorker && reachesPool(state, node, name) && !isExpired(state, node),
   );
   if (losing.length > 0) throw unusable(name, losing);
   return reaching;
@@ -225,5 +225,5 @@ function checkedAccess(name: string, source: CephSource | null): CephAccess {
 }
 
 function submit({ requests, groupMember }: CephParts, command: Command, { caller }: CallContext, timeoutMs: number) {
-  return requests.execute(clientEnvelope(groupMember.machine, command, caller), timeoutMs);
+  return requests.execute(clientEnvelope(groupMember.state, command, caller), timeoutMs);
 }

@@ -28,7 +28,7 @@ export function damageHandlers(
 async function acknowledge(parts: VmServiceParts, request: VmNameRequest, context: CallContext) {
   await readAs(parts, { consistent: true }, context);
   const name = parseWorkload("vm", request.name);
-  const damages = damageViews(parts.groupMember.machine, vmNamed(parts, name));
+  const damages = damageViews(parts.groupMember.state, vmNamed(parts, name));
   const { index } = await executeAsked<VmAnswered>(parts, request, { kind: "volume-acknowledge", name }, context);
   return { index, damages };
 }

@@ -2,7 +2,7 @@
 
 import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { listVms, workerName } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { DamagedDisks, DiskDamage } from "../../../transport/messages.generated.ts";
 import { slicesOf } from "../slices.ts";
 import type { DamageRecord } from "../../../core/state-machine/model/disks/damage-record.ts";
@@ -11,12 +11,12 @@ import { enlargementIn } from "../../../core/state-machine/texts/former-texts.ts
 
 const namedLimit = 50;
 
-export function damageViews(machine: MachineState, { spec, damages = [] }: VmRecord): DiskDamage[] {
+export function damageViews(state: ReplicatedState, { spec, damages = [] }: VmRecord): DiskDamage[] {
   return damages.map((damage, at) => {
     const { node, kind, timeMs } = damage;
     const detail = presentDetail(spec, damage, damages.slice(at + 1));
     const enlarged = enlargementIn(damage) !== undefined;
-    return { vm: spec.name, worker: workerName(machine, node), kind, detail, timeMs, enlarged };
+    return { vm: spec.name, worker: workerName(state, node), kind, detail, timeMs, enlarged };
   });
 }
 
@@ -29,9 +29,9 @@ function presentDetail(spec: VmRecord["spec"], damage: DamageRecord, later: read
   return (disk?.diskMib ?? 0) < resize.diskMib ? damage.detail : `${cause}; the VM has the new space now`;
 }
 
-export async function damagedDisks(machine: MachineState): Promise<DamagedDisks> {
+export async function damagedDisks(state: ReplicatedState): Promise<DamagedDisks> {
   const damaged: VmRecord[] = [];
-  for await (const vms of slicesOf(listVms(machine), 1_000))
+  for await (const vms of slicesOf(listVms(state), 1_000))
     damaged.push(...vms.filter(({ damages }) => damages !== undefined));
-  return { count: damaged.length, first: damaged.slice(0, namedLimit).flatMap((vm) => damageViews(machine, vm)) };
+  return { count: damaged.length, first: damaged.slice(0, namedLimit).flatMap((vm) => damageViews(state, vm)) };
 }

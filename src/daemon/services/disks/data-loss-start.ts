@@ -9,7 +9,7 @@ import { presentPoolOf } from "../../../core/state-machine/model/disks/pool-reco
 import type { NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
 import { isStartBlocked } from "../../../core/state-machine/state/former-disks.ts";
 import { copyInSync, getVm, isAlive, workerName } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrasedError } from "../../../core/state-machine/texts/wording.ts";
 import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -26,27 +26,27 @@ export async function giveUpVolume(
 ): Promise<string> {
   await readAs(parts, { consistent: true }, context);
   requireCluster(parts);
-  const { machine } = parts.groupMember;
-  const vm = getVm(machine, parseWorkload("vm", request.name));
+  const { state } = parts.groupMember;
+  const vm = getVm(state, parseWorkload("vm", request.name));
   requireUuid(parts, request.name, request.expected?.uuid);
   if (vm?.disk === "shared")
     return `VM ${vm.spec.name} loses nothing: its disks are in the pool ${presentPoolOf(vm)}, and on no worker`;
   if (vm?.disk !== "made" && vm?.disk !== "given-up") return "";
   const { name } = vm.spec;
-  const inSync = copyInSync(machine, vm)?.node;
-  const isLost = isExpired(machine, vm.owner);
-  if (!isLost && isStartBlocked(machine, vm)) return chooseAfterRecovery(parts, vm, request, context);
+  const inSync = copyInSync(state, vm)?.node;
+  const isLost = isExpired(state, vm.owner);
+  if (!isLost && isStartBlocked(state, vm)) return chooseAfterRecovery(parts, vm, request, context);
   const salvaged = isLost || request.from !== "" ? "" : await salvageAtOwner(parts, vm, context);
   if (salvaged !== "") return salvaged;
-  if (inSync !== undefined && (!isLost || isAlive(machine, inSync)))
-    return isLost ? `VM ${name} loses nothing: its copy on ${workerName(machine, inSync)} is in sync` : "";
+  if (inSync !== undefined && (!isLost || isAlive(state, inSync)))
+    return isLost ? `VM ${name} loses nothing: its copy on ${workerName(state, inSync)} is in sync` : "";
   // The state machine refuses a VM whose worker has a lease.
-  const from = isLost ? sourceOf(machine, vm, request.from === "" ? undefined : parts.resolveNode(request.from)) : null;
+  const from = isLost ? sourceOf(state, vm, request.from === "" ? undefined : parts.resolveNode(request.from)) : null;
   if (from !== null) await requireAnswer(parts, vm, from, context);
   const named = from === null ? {} : { from };
   await executeStep(parts, request, { kind: "volume-give-up", name, ...named }, context);
-  const source = from === null ? "with an empty disk" : `from the copy on ${workerName(machine, from)}`;
-  return `VM ${name} starts ${source}; its disk on ${workerName(machine, vm.owner)} is kept`;
+  const source = from === null ? "with an empty disk" : `from the copy on ${workerName(state, from)}`;
+  return `VM ${name} starts ${source}; its disk on ${workerName(state, vm.owner)} is kept`;
 }
 
 /** Ends the wait of a VM on the recovered node: with the disk there, or with the one on the worker `named`. */
@@ -57,21 +57,21 @@ async function chooseAfterRecovery(
   context: CallContext,
 ): Promise<string> {
   const named = request.from;
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const { name } = vm.spec;
-  const worker = workerName(machine, vm.owner);
+  const worker = workerName(state, vm.owner);
   const from = named === "" ? (vm.source ?? vm.owner) : parts.resolveNode(named);
   if (from === vm.owner && vm.disk === "made") {
     await executeStep(parts, request, { kind: "former-settle", name, uuid: vm.uuid, isAccepted: true }, context);
     return `VM ${name} starts with its disk on ${worker}, although a former worker may have a newer one`;
   }
   await executeStep(parts, request, { kind: "volume-give-up", name, from }, context);
-  return `VM ${name} starts from the copy on ${workerName(machine, from)}; its disk on ${worker} is kept`;
+  return `VM ${name} starts from the copy on ${workerName(state, from)}; its disk on ${worker} is kept`;
 }
 
 /** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */
-function sourceOf(machine: MachineState, vm: VmRecord, from: NodeId | undefined): NodeId | null {
-  const source = chooseSource(machine, vm, from);
+function sourceOf(state: ReplicatedState, vm: VmRecord, from: NodeId | undefined): NodeId | null {
+  const source = chooseSource(state, vm, from);
   if (isRefusal(source)) throw phrasedError(source.code, source.message);
   return source.copy?.node ?? null;
 }
@@ -80,7 +80,7 @@ function sourceOf(machine: MachineState, vm: VmRecord, from: NodeId | undefined)
 async function requireAnswer(parts: VmServiceParts, vm: VmRecord, node: NodeId, context: CallContext): Promise<void> {
   const silent = await callRoll(parts, memberTimeOf(context), (hasAnswered) => (hasAnswered(node) ? null : node));
   if (silent === null) return;
-  const worker = workerName(parts.groupMember.machine, node);
+  const worker = workerName(parts.groupMember.state, node);
   throw new UserError(
     "WRONG_STATE",
     `VM ${vm.spec.name} would start from its copy on ${worker}, which does not answer`,

@@ -85,7 +85,7 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
         {
           kind: "image-add",
           name,
-          digest: digestFor(parts.groupMember.machine.images.get(name), manifest),
+          digest: digestFor(parts.groupMember.state.images.get(name), manifest),
           manifest,
           node: parts.self,
           ...(request.newVersion ? { isNewVersion: true } : {}),
@@ -117,7 +117,7 @@ async function* fetchFromHolder(
   sha256: string,
   offset: number,
 ): AsyncGenerator<Init<ImagePiece>> {
-  const image = listImages(groupMember.machine).find(({ manifest }) =>
+  const image = listImages(groupMember.state).find(({ manifest }) =>
     imageParts.some((part) => manifest[part]?.sha256 === sha256),
   );
   const holders = image?.holders ?? [];
@@ -181,9 +181,9 @@ async function checkPresence({ images, self }: ImageServiceParts, manifest: Imag
 }
 
 function importedViews(parts: ImageServiceParts): readonly Init<ImageView>[] {
-  const { machine } = parts.groupMember;
-  const users = usersOfImages(machine);
-  return listImages(machine).map((image) => viewOf(parts, image, users.get(image.name) ?? []));
+  const { state } = parts.groupMember;
+  const users = usersOfImages(state);
+  return listImages(state).map((image) => viewOf(parts, image, users.get(image.name) ?? []));
 }
 
 function viewOf({ groupMember }: ImageServiceParts, image: ImageRecord, vms: readonly string[]): Init<ImageView> {
@@ -191,7 +191,7 @@ function viewOf({ groupMember }: ImageServiceParts, image: ImageRecord, vms: rea
   return {
     name,
     digest,
-    version: versionOf(groupMember.machine, "image", name),
+    version: versionOf(groupMember.state, "image", name),
     createdIndex,
     origin,
     manifest: JSON.stringify(manifest),
@@ -199,7 +199,7 @@ function viewOf({ groupMember }: ImageServiceParts, image: ImageRecord, vms: rea
     vms,
     ...holdersOf(
       groupMember,
-      holders.filter((node) => !groupMember.machine.former.has(node)),
+      holders.filter((node) => !groupMember.state.former.has(node)),
     ),
   };
 }
@@ -213,11 +213,11 @@ function digestFor(present: ImageRecord | undefined, manifest: ImageManifest): s
 /** Describes the built-in image. Every worker with QEMU builds it itself, so digest and size are those of this node. */
 async function builtInView({ groupMember, builtIn }: ImageServiceParts): Promise<Init<ImageView>> {
   const made = await builtIn();
-  const { machine } = groupMember;
-  const holders = listWorkers(machine)
+  const { state } = groupMember;
+  const holders = listWorkers(state)
     .filter(({ worker }) => worker.drivers.includes("qemu"))
     .map(({ worker }) => worker.node);
-  const vms = listVms(machine)
+  const vms = listVms(state)
     .filter(({ spec }) => spec.driver === "qemu" && spec.image === builtInImage)
     .map(({ spec }) => spec.name);
   const content =
@@ -232,10 +232,10 @@ async function builtInView({ groupMember, builtIn }: ImageServiceParts): Promise
 }
 
 function holdersOf(
-  { machine, raft }: ImageServiceParts["groupMember"],
+  { state, raft }: ImageServiceParts["groupMember"],
   ids: readonly NodeId[],
 ): Pick<Init<ImageView>, "holderIds" | "holderNames"> {
-  const names = new Map(listWorkers(machine).map(({ worker }) => [worker.node, worker.name as string]));
+  const names = new Map(listWorkers(state).map(({ worker }) => [worker.node, worker.name as string]));
   const configured = new Map(
     raft.configurations.flatMap(({ configuration }) => configuration.voters).map(({ id, name }) => [id, name]),
   );
@@ -255,7 +255,7 @@ async function* pull(
   requireCluster(parts);
   const target = node === "" ? parts.self : parts.resolveNode(node);
   if (target !== parts.self) return yield* pullThere(parts, name, target, context);
-  const image = getImage(parts.groupMember.machine, name);
+  const image = getImage(parts.groupMember.state, name);
   if (image === undefined)
     throw new UserError("NOT_FOUND", `there is no image ${name} that could be pulled`, {
       node: parts.self,

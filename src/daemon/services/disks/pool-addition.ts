@@ -22,7 +22,7 @@ const mostListed = 2_000;
 
 export function membersOf({ groupMember, clusterId }: ServiceParts): Members {
   const { configuration } = configurationInForce(groupMember.raft);
-  const { leases, former } = groupMember.machine;
+  const { leases, former } = groupMember.state;
   // The state machine goes by `leases` and `former`, so a removal is complete only when these show it, too.
   const isPresent = (node: NodeId): boolean => isMember(configuration, node) || (leases.has(node) && !former.has(node));
   return { clusterId: clusterId(), isMember: isPresent };
@@ -34,10 +34,10 @@ export async function addLocalPool(
   submit: SubmitReport,
 ): Promise<Pick<PoolResponse, "sharesBlocks" | "notes" | "foundDisks">> {
   const { poolDuty, groupMember } = parts;
-  const named = { name: asked.pool, path: asked.path, worker: workerName(groupMember.machine, asked.node) };
+  const named = { name: asked.pool, path: asked.path, worker: workerName(groupMember.state, asked.node) };
   const before = await poolDuty.findLeft(asked, membersOf(parts));
   const wanted = asked.keepsDisks ? await disksToBring(parts, before, named) : [];
-  const usable = before.filter(({ state, node }) => state !== "member" || !isAlive(groupMember.machine, node ?? ""));
+  const usable = before.filter(({ state, node }) => state !== "member" || !isAlive(groupMember.state, node ?? ""));
   const foundBytes = usable.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
   const { sharesBlocks, notes } = await poolDuty.add({ ...asked, foundMib: Math.floor(foundBytes / mebibyte) }, submit);
   if (wanted.length > 0) await poolDuty.bring(asked.pool, wanted, parts.epoch());
@@ -45,16 +45,16 @@ export async function addLocalPool(
   const staying = new Set(left.map(({ directory }) => directory));
   const brought = wanted.filter(({ directory }) => !staying.has(directory));
   const found = [...brought.map((disk): LeftDisk => ({ ...disk, state: "brought" })), ...left];
-  const { machine } = groupMember;
+  const { state } = groupMember;
   return {
     sharesBlocks,
     notes: [
       ...notes,
       ...(asked.keepsDisks && brought.length === 0 ? [`no disk in ${asked.path} was left to bring`] : []),
-      ...leftDiskNotes(machine, found, named),
-      ...poolDuty.formerPools.awaited.map((former) => deathNote(machine, former)),
+      ...leftDiskNotes(state, found, named),
+      ...poolDuty.formerPools.awaited.map((former) => deathNote(state, former)),
     ],
-    foundDisks: found.slice(0, mostListed).map((disk) => foundDiskView(machine, disk)),
+    foundDisks: found.slice(0, mostListed).map((disk) => foundDiskView(state, disk)),
   };
 }
 
@@ -64,7 +64,7 @@ async function disksToBring(parts: AdditionParts, found: readonly LeftDisk[], po
   const ofMembers = found.filter(({ state }) => state === "member");
   if (disks.length === 0 && ofMembers.length > 0)
     throw new UserError("WRONG_STATE", `the disks in ${pool.path} belong to a node that is still a member`, {
-      next: `${leftDiskNotes(parts.groupMember.machine, ofMembers, pool).join(". ")}.`,
+      next: `${leftDiskNotes(parts.groupMember.state, ofMembers, pool).join(". ")}.`,
     });
   const other = disks.find(({ parent }) => parent.pool !== pool.name)?.parent;
   if (other !== undefined)

@@ -37,7 +37,7 @@ export function poolHandlers(parts: Parts): PoolHandlers {
       changeCephPool(parts, { kind: "pool-confirm", name: await nameAskedFor(parts, asked, context) }, context),
     tryCeph: (asked) => tryCeph(parts, asked),
     async listPools({ read }, context) {
-      return { freshness: await readAs(parts, read, context), pools: poolViews(parts.groupMember.machine) };
+      return { freshness: await readAs(parts, read, context), pools: poolViews(parts.groupMember.state) };
     },
   };
 }
@@ -49,7 +49,7 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
       next: withFlags`Leave out ${flag("keep-disks")}.`,
     });
   if (asked.ceph !== null) return addCephPool(parts, name, asked, context);
-  if (parts.groupMember.machine.cephPools.has(name))
+  if (parts.groupMember.state.cephPools.has(name))
     throw new UserError("ALREADY_EXISTS", `${name} is the name of a Ceph pool`, { next: "Choose another name." });
   const worker = workerAskedFor(parts, asked);
   const { node } = worker;
@@ -63,14 +63,14 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
   const added = await addLocalPool(parts, { ...pool, ...wishes }, submitAs(parts, context)).catch((error: unknown) =>
     Promise.reject(atNode(node, error)),
   );
-  const { machine } = parts.groupMember;
-  const view = poolView(machine, machine.workers.get(node) ?? worker, name);
-  return { index: machine.lastIndex, pool: view, ...added };
+  const { state } = parts.groupMember;
+  const view = poolView(state, state.workers.get(node) ?? worker, name);
+  return { index: state.lastIndex, pool: view, ...added };
 }
 
 async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
   const name = await nameAskedFor(parts, asked, context);
-  if (parts.groupMember.machine.cephPools.has(name)) {
+  if (parts.groupMember.state.cephPools.has(name)) {
     if (asked.node !== "")
       throw new UserError("INVALID_ARGUMENT", `the Ceph pool ${name} belongs to the whole cluster`, {
         next: withFlags`Leave out ${flag("node")}.`,
@@ -87,16 +87,16 @@ async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallC
     return forwardCall(parts, node, context, (to) => to.worker.removePool({ ...asked, node }));
   if (poolOn(worker, name) === undefined)
     throw new UserError("NOT_FOUND", `worker ${worker.name} has no pool ${name}`, { next: "See `blixard pool list`." });
-  const users = poolUsers(parts.groupMember.machine, node, name);
+  const users = poolUsers(parts.groupMember.state, node, name);
   if (users.length > 0) {
     const named = `${users.slice(0, namedUsers).join(", ")}${users.length > namedUsers ? " and others" : ""}`;
     throw new UserError("WRONG_STATE", `the pool ${name} of worker ${worker.name} has disks or copies of ${named}`, {
       next: "Move the VMs with `blixard vm migrate --storage`. `blixard volume list` shows the older copies.",
     });
   }
-  const pool = poolView(parts.groupMember.machine, worker, name);
+  const pool = poolView(parts.groupMember.state, worker, name);
   await parts.poolDuty.remove(name, submitAs(parts, context)).catch((error) => Promise.reject(atNode(node, error)));
-  return { index: parts.groupMember.machine.lastIndex, pool };
+  return { index: parts.groupMember.state.lastIndex, pool };
 }
 
 async function nameAskedFor(parts: Parts, asked: { readonly name: string }, context: CallContext): Promise<Name> {
@@ -110,9 +110,7 @@ async function nameAskedFor(parts: Parts, asked: { readonly name: string }, cont
 }
 
 function workerAskedFor(parts: Parts, asked: { readonly node: string }): WorkerRecord {
-  const worker = parts.groupMember.machine.workers.get(
-    asked.node === "" ? parts.self.id : parts.resolveNode(asked.node),
-  );
+  const worker = parts.groupMember.state.workers.get(asked.node === "" ? parts.self.id : parts.resolveNode(asked.node));
   if (worker !== undefined) return worker;
   throw new UserError("NOT_FOUND", `node ${asked.node || parts.self.name} is not a worker`, {
     next: withFlags`Name a worker with ${flag("node")}, or run \`blixard worker register\` first.`,
@@ -120,6 +118,5 @@ function workerAskedFor(parts: Parts, asked: { readonly node: string }): WorkerR
 }
 
 function submitAs({ requests, groupMember }: Parts, context: CallContext): SubmitReport {
-  return (command) =>
-    requests.execute(clientEnvelope(groupMember.machine, command, context.caller), timeoutOf(context));
+  return (command) => requests.execute(clientEnvelope(groupMember.state, command, context.caller), timeoutOf(context));
 }

@@ -18,7 +18,7 @@ import {
   workerName,
 } from "../../../core/state-machine/state/query.ts";
 import { replicaLack } from "../../../core/state-machine/model/troubles/vm-troubles.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrase, worded } from "../../../core/state-machine/texts/wording.ts";
 import type { MissingCopies, WorkerView } from "../../../transport/messages.generated.ts";
 import { slicesOf } from "../slices.ts";
@@ -42,69 +42,68 @@ export interface ReplicaView {
 const namedLimit = 10;
 
 /** Returns undefined for a VM that needs no replica. */
-export function replicaView(machine: MachineState, vm: VmRecord): ReplicaView | undefined {
+export function replicaView(state: ReplicatedState, vm: VmRecord): ReplicaView | undefined {
   if (!wantsReplica(vm.spec)) return undefined;
-  const copy = replicaOf(machine, vm.uuid);
+  const copy = replicaOf(state, vm.uuid);
   if (copy?.state !== undefined) {
-    const lacks = takeoverProblem(machine, vm);
-    const awaitsImage = lacks !== null && lastingLack(machine, vm, copy.node) === null;
-    const next = successorOf(machine, vm.uuid);
+    const lacks = takeoverProblem(state, vm);
+    const awaitsImage = lacks !== null && lastingLack(state, vm, copy.node) === null;
+    const next = successorOf(state, vm.uuid);
     return {
-      worker: workerName(machine, copy.node),
+      worker: workerName(state, copy.node),
       state: copy.state,
-      ...(lacks !== null && worded("lacks", lacks, levelOf(machine))),
+      ...(lacks !== null && worded("lacks", lacks, levelOf(state))),
       ...(awaitsImage && { awaitsImage }),
-      ...(next && { movesTo: workerName(machine, next.node) }),
+      ...(next && { movesTo: workerName(state, next.node) }),
     };
   }
-  return { worker: "", state: "none", ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) };
+  return { worker: "", state: "none", ...worded("reason", whyUnprotected(state, vm), levelOf(state)) };
 }
 
-function whyUnprotected(machine: MachineState, vm: VmRecord): Text {
-  const copy = replicaOf(machine, vm.uuid);
+function whyUnprotected(state: ReplicatedState, vm: VmRecord): Text {
+  const copy = replicaOf(state, vm.uuid);
   if (copy?.state === "in-sync")
-    return phrase("copy-worker-unfit", workerName(machine, copy.node), takeoverProblem(machine, vm) ?? "");
-  if (copy?.state !== undefined) return `the copy on ${workerName(machine, copy.node)} is ${copy.state}`;
-  const place = placeReplica(machine, vm);
+    return phrase("copy-worker-unfit", workerName(state, copy.node), takeoverProblem(state, vm) ?? "");
+  if (copy?.state !== undefined) return `the copy on ${workerName(state, copy.node)} is ${copy.state}`;
+  const place = placeReplica(state, vm);
   if (typeof place !== "string") return place.message;
-  return `${workerName(machine, place)} has capacity, but ${workerName(machine, vm.owner)} has not begun the copy yet`;
+  return `${workerName(state, place)} has capacity, but ${workerName(state, vm.owner)} has not begun the copy yet`;
 }
 
 /** An in-sync replica grows with the volume, but its row still has the size at the last resync. */
-export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: CopyRecord): number {
-  const vm = state === "in-sync" ? getVmByUuid(machine, uuid) : undefined;
+export function copySizeMib(replicated: ReplicatedState, { uuid, state, diskMib }: CopyRecord): number {
+  const vm = state === "in-sync" ? getVmByUuid(replicated, uuid) : undefined;
   return vm === undefined ? diskMib : usedMib(vm.spec);
 }
 
 /** Returns whether the VM has the trouble `no-replica`. */
-export function lacksReplica(machine: MachineState, vm: VmRecord): boolean {
+export function lacksReplica(state: ReplicatedState, vm: VmRecord): boolean {
   const { observed, desired } = vm;
-  const secondCopy = replicaView(machine, vm);
+  const secondCopy = replicaView(state, vm);
   return replicaLack({ observed, desired, hasData: mayHaveData(vm), secondCopy }) !== undefined;
 }
 
-export async function missingCopies(machine: MachineState): Promise<Init<MissingCopies>> {
+export async function missingCopies(state: ReplicatedState): Promise<Init<MissingCopies>> {
   const missing: VmRecord[] = [];
-  for await (const vms of slicesOf(listVms(machine), 1_000))
-    missing.push(...vms.filter((vm) => lacksReplica(machine, vm)));
+  for await (const vms of slicesOf(listVms(state), 1_000)) missing.push(...vms.filter((vm) => lacksReplica(state, vm)));
   const first = missing
     .slice(0, namedLimit)
-    .map((vm) => ({ vm: vm.spec.name, ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) }));
+    .map((vm) => ({ vm: vm.spec.name, ...worded("reason", whyUnprotected(state, vm), levelOf(state)) }));
   return { count: missing.length, first };
 }
 
 /** Names the VMs that depend on a worker although it has failed, or takes no VMs. */
 export function copyWarnings(
-  machine: MachineState,
+  state: ReplicatedState,
   { node, admin }: WorkerRecord,
 ): Pick<WorkerView, "lastCopies" | "blockedFailovers"> {
   const names = (stored: readonly StoredCopy[]): string[] => stored.slice(0, namedLimit).map(({ vm }) => vm.spec.name);
-  if (!isAlive(machine, node)) {
-    const only = copiesOn(machine, node).filter(({ copy }) => copy.isOnly === true);
-    return { lastCopies: [...new Set(names([...lastCopiesOn(machine, node), ...only]))], blockedFailovers: [] };
+  if (!isAlive(state, node)) {
+    const only = copiesOn(state, node).filter(({ copy }) => copy.isOnly === true);
+    return { lastCopies: [...new Set(names([...lastCopiesOn(state, node), ...only]))], blockedFailovers: [] };
   }
-  const staying = (admin === "active" ? [] : copiesOn(machine, node)).filter(
-    ({ vm, copy }) => copy.state === "in-sync" && typeof nextReplicaNode(machine, vm) !== "string",
+  const staying = (admin === "active" ? [] : copiesOn(state, node)).filter(
+    ({ vm, copy }) => copy.state === "in-sync" && typeof nextReplicaNode(state, vm) !== "string",
   );
   return { lastCopies: [], blockedFailovers: names(staying) };
 }

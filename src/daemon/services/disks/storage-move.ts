@@ -10,7 +10,7 @@ import { presentPoolOf } from "../../../core/state-machine/model/disks/pool-reco
 import type { Name, NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
 import { hasVolume, isVolumeMade } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { wantsCephPool } from "../../../core/state-machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 
 export interface StorageMove {
   readonly storage: Name;
@@ -20,7 +20,7 @@ export interface StorageMove {
 
 /** Returns the commands that move the disks on the owner, in their order. Null: the VM moves to another worker. */
 export function localMoveOf(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   { storage, to, live }: StorageMove,
 ): readonly VmCommand[] | null {
@@ -51,7 +51,7 @@ export function localMoveOf(
   return [set, { kind: "vm-restart", name, force: false }];
 }
 
-function crossesCephPool(state: MachineState, vm: VmRecord, storage: Name): boolean {
+function crossesCephPool(state: ReplicatedState, vm: VmRecord, storage: Name): boolean {
   const isInCeph = vm.disk === "shared" || wantsCephPool(state, { storage });
   return isInCeph && isVolumeMade(vm) && presentPoolOf(vm) !== storage;
 }

@@ -16,41 +16,41 @@ import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { type DiskFault, hasVolume, wantsReplica } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { isStartBlocked } from "../../../core/state-machine/state/former-disks.ts";
 import { copyInSync, isAlive, listCopies, workerName } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrase } from "../../../core/state-machine/texts/wording.ts";
 import { formerWorkerAdvice } from "./brought-view.ts";
 import { survivingPoolAdvice } from "./left-disk-view.ts";
 import type { Text } from "../../../core/state-machine/texts/phrase.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
-export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
-  const brought = broughtSource(machine, vm)?.kind;
-  if (brought !== undefined && isStartBlocked(machine, vm) && isAlive(machine, vm.owner))
-    return adviceOnFounder(machine, vm, brought);
-  if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
-  if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForPinned(machine, vm);
+export function volumeAdvice(state: ReplicatedState, vm: VmRecord): Text {
+  const brought = broughtSource(state, vm)?.kind;
+  if (brought !== undefined && isStartBlocked(state, vm) && isAlive(state, vm.owner))
+    return adviceOnFounder(state, vm, brought);
+  if (brought === "waiting" || brought === "found") return formerWorkerAdvice(state, vm);
+  if (mayRunUnseen(state, vm) && vm.desired !== "stopped") return adviceForPinned(state, vm);
   if (!hasVolume(vm.spec)) return "";
-  const isLost = volumeWait(machine, vm) !== null && isExpired(machine, vm.owner);
-  const copy = copyInSync(machine, vm);
-  if (vm.disk === "given-up" && isExpired(machine, vm.owner)) {
-    const placed = placeWithoutVolume(machine, vm);
-    const again = isRefusal(chooseSource(machine, vm)) ? "loss-start-later" : "loss-start-again";
+  const isLost = volumeWait(state, vm) !== null && isExpired(state, vm.owner);
+  const copy = copyInSync(state, vm);
+  if (vm.disk === "given-up" && isExpired(state, vm.owner)) {
+    const placed = placeWithoutVolume(state, vm);
+    const again = isRefusal(chooseSource(state, vm)) ? "loss-start-later" : "loss-start-again";
     return isRefusal(placed) ? phrase(again, placed.message, vm.spec.name) : "";
   }
-  if (isLost && copy !== undefined && isAlive(machine, copy.node)) {
-    const placed = placeBeside(machine, vm, copy);
+  if (isLost && copy !== undefined && isAlive(state, copy.node)) {
+    const placed = placeBeside(state, vm, copy);
     return isRefusal(placed) ? placed.message : "";
   }
-  return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
+  return isLost ? adviceForLostWorker(state, vm) : adviceForOtherVolumes(state, vm);
 }
 
 /** Returns what happens to a VM that stands still because of its own disk, or what its user can do. */
-export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): Text {
+export function faultAdvice(state: ReplicatedState, vm: VmRecord, fault: DiskFault): Text {
   const { name } = vm.spec;
-  const worker = workerName(machine, vm.owner);
-  const command = rescueOf(machine, vm, fault);
-  const decision = decideRescue(machine, command, 0);
-  const to = `its replica on ${workerName(machine, command.to ?? "")}`;
+  const worker = workerName(state, vm.owner);
+  const command = rescueOf(state, vm, fault);
+  const decision = decideRescue(state, command, 0);
+  const to = `its replica on ${workerName(state, command.to ?? "")}`;
   if (decision.accepted) return `it restarts from ${to} by itself`;
   if (vm.migration !== undefined) return "";
   const why = wantsReplica(vm.spec) ? decision.message : "";
@@ -59,43 +59,43 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
   return phrase("clauses", why, repair);
 }
 
-function adviceOnFounder(machine: MachineState, vm: VmRecord, brought: BroughtSource["kind"]): Text {
-  const advice = formerWorkerAdvice(machine, vm);
+function adviceOnFounder(state: ReplicatedState, vm: VmRecord, brought: BroughtSource["kind"]): Text {
+  const advice = formerWorkerAdvice(state, vm);
   if (brought === "own" || brought === "found") return advice;
-  return phrase("loss-start-here", advice, vm.spec.name, workerName(machine, vm.owner));
+  return phrase("loss-start-here", advice, vm.spec.name, workerName(state, vm.owner));
 }
 
-function adviceForPinned(machine: MachineState, vm: VmRecord): string {
+function adviceForPinned(state: ReplicatedState, vm: VmRecord): string {
   const { owner } = vm;
-  const worker = workerName(machine, owner);
-  const back = machine.former.has(owner)
+  const worker = workerName(state, owner);
+  const back = state.former.has(owner)
     ? `\`blixard join TOKEN --keep-disks\` on ${worker} ends it there, and keeps its disk`
     : `start the daemon on ${worker}, which adopts it or starts it again`;
   const dead = `If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
-  return `${back}${survivingPoolAdvice(machine, vm)}. ${dead}`;
+  return `${back}${survivingPoolAdvice(state, vm)}. ${dead}`;
 }
 
-function adviceForLostWorker(machine: MachineState, vm: VmRecord): Text {
+function adviceForLostWorker(state: ReplicatedState, vm: VmRecord): Text {
   const { owner } = vm;
   const { name } = vm.spec;
-  const worker = workerName(machine, owner);
-  const restart = machine.former.has(owner)
-    ? formerWorkerAdvice(machine, vm)
+  const worker = workerName(state, owner);
+  const restart = state.former.has(owner)
+    ? formerWorkerAdvice(state, vm)
     : `start the daemon on ${worker}, and ${name} starts there with all its data`;
-  const back = `${restart}${survivingPoolAdvice(machine, vm)}`;
-  const source = chooseSource(machine, vm);
+  const back = `${restart}${survivingPoolAdvice(state, vm)}`;
+  const source = chooseSource(state, vm);
   if (isRefusal(source)) return phrase("loss-start-refused", back, name, source.message);
-  return phrase("loss-start", back, name, source.copy && workerName(machine, source.copy.node));
+  return phrase("loss-start", back, name, source.copy && workerName(state, source.copy.node));
 }
 
 /** The VM has started without these volumes, which may therefore have data that its present volume lacks. */
-function adviceForOtherVolumes(machine: MachineState, vm: VmRecord): string {
+function adviceForOtherVolumes(state: ReplicatedState, vm: VmRecord): string {
   const { name } = vm.spec;
-  const newer = newerBroughtDisk(machine, vm);
-  return listCopies(machine, vm.uuid)
+  const newer = newerBroughtDisk(state, vm);
+  return listCopies(state, vm.uuid)
     .filter(({ isOnly, isForgotten }) => isOnly === true && isForgotten !== true)
     .map(({ node }) => {
-      const worker = workerName(machine, node);
+      const worker = workerName(state, node);
       const use = `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with it`;
       const age = node === newer ? "is newer than the one with which it went on" : "may have data which this one lacks";
       return `worker ${worker} keeps a disk of ${name} that ${age}: ${use}`;

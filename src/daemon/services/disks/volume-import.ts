@@ -62,9 +62,9 @@ async function importFromPool(parts: Parts, request: VolumeImportRequest, contex
   const disk = await chooseInPools(parts, request);
   const name = freeName(parts, request, disk.description.spec.name);
   const uuid = (await poolDuty.left.keepsUuid(disk)) ? disk.uuid : randomUUID();
-  const spec = importedSpec(groupMember.machine, disk, { name, uuid, pool: disk.pool.name as Name });
+  const spec = importedSpec(groupMember.state, disk, { name, uuid, pool: disk.pool.name as Name });
   const command = { kind: "vm-create", spec, uuid, start: false, node, hasDisk: true } as const;
-  const refusal = validateCommand(groupMember.machine, command, wallClock());
+  const refusal = validateCommand(groupMember.state, command, wallClock());
   if (refusal !== undefined)
     throw new UserError(refusal.code, `VM ${name} cannot have its former settings: ${refusal.message}`, {
       next: "Give the cluster what the VM had, such as its image, its network, its project or capacity in its pool. Then repeat the command.",
@@ -76,15 +76,15 @@ async function importFromPool(parts: Parts, request: VolumeImportRequest, contex
 }
 
 async function chooseInPools(parts: Parts, request: VolumeImportRequest) {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const isAsked = (disk: PoolDisk): boolean => {
-    const { vm, uuid, path } = foundDiskView(machine, disk);
+    const { vm, uuid, path } = foundDiskView(state, disk);
     return [vm, uuid, path].includes(request.vm);
   };
   const asked = (await parts.poolDuty.left.findAll(membersOf(parts))).filter(isAsked);
   const [disk, other] = asked.filter(({ state }) => state === "importable");
   if (disk !== undefined && other !== undefined) {
-    const paths = [disk, other].map((one) => foundDiskView(machine, one).path);
+    const paths = [disk, other].map((one) => foundDiskView(state, one).path);
     throw ambiguity(request, `path in place of the name: ${paths.join(" or ")}`);
   }
   if (disk?.description != null) return { ...disk, description: disk.description };
@@ -93,9 +93,9 @@ async function chooseInPools(parts: Parts, request: VolumeImportRequest) {
     throw new UserError("NOT_FOUND", `worker ${request.node} has no disk of an unknown VM ${request.vm}`, {
       next: "See `blixard volume list --filter state=unknown`. For a pool, `blixard pool add` names the disks in it.",
     });
-  const pool = { name: unfit.pool.name, path: unfit.pool.path, worker: workerName(machine, parts.self) };
+  const pool = { name: unfit.pool.name, path: unfit.pool.path, worker: workerName(state, parts.self) };
   throw new UserError("WRONG_STATE", `the disk of ${request.vm} on worker ${pool.worker} cannot be imported`, {
-    next: `${leftDiskNotes(machine, [unfit], pool).join()}.`,
+    next: `${leftDiskNotes(state, [unfit], pool).join()}.`,
   });
 }
 
@@ -107,7 +107,7 @@ function ambiguity({ node, vm }: VolumeImportRequest, choice: string): UserError
 
 function freeName({ groupMember }: Parts, { newName }: VolumeImportRequest, former: Name): Name {
   const name = parseWorkload("vm", newName === "" ? former : newName);
-  if (!groupMember.machine.vms.has(name)) return name;
+  if (!groupMember.state.vms.has(name)) return name;
   throw new UserError("ALREADY_EXISTS", `there is a VM ${name} already`, {
     next: withFlags`Give another name with ${flag("as")}.`,
   });

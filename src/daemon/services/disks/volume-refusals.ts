@@ -17,7 +17,7 @@ import {
   workerName,
 } from "../../../core/state-machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { levelOf } from "../../../core/state-machine/model/level.ts";
 import {
   hasVolume,
@@ -32,7 +32,7 @@ import type { VmHere } from "../../peers.ts";
 import { slicesOf } from "../slices.ts";
 
 export interface RefusalParts {
-  readonly groupMember: { readonly machine: MachineState };
+  readonly groupMember: { readonly state: ReplicatedState };
   readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
 }
 
@@ -40,10 +40,10 @@ export type ConfirmationParts = RefusalParts & RollCallParts;
 
 /** Throws if VM `name` has a volume on its worker. A move to the same worker is allowed, since it changes nothing. */
 export async function refuseMigrationFromVolume(parts: RefusalParts, name: string, to?: NodeId): Promise<void> {
-  const { machine } = parts.groupMember;
-  const vm = getVm(machine, name);
+  const { state } = parts.groupMember;
+  const vm = getVm(state, name);
   if (vm === undefined || to === vm.owner || !(await hasDataAtOwner(parts, vm))) return;
-  const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;
+  const worker = state.workers.get(vm.owner)?.name ?? vm.owner;
   throw new UserError(
     "WRONG_STATE",
     `VM ${name} has a disk on worker ${worker}, and a disk cannot be moved to another worker yet`,
@@ -56,18 +56,18 @@ export async function refuseMigrationFromVolume(parts: RefusalParts, name: strin
 
 /** Throws if a worker has a file of another VM in the place of this one. The gate stops one that is silent now. */
 export async function refuseForeignFile(parts: RefusalParts, name: string, mostMs: number): Promise<void> {
-  const { machine } = parts.groupMember;
-  const vm = getVm(machine, name);
+  const { state } = parts.groupMember;
+  const vm = getVm(state, name);
   if (vm?.stamps === undefined) return;
-  const nodes = [vm.owner, ...listCopies(machine, vm.uuid).map(({ node }) => node)];
-  const asked = [...new Set(nodes)].filter((node) => isAlive(machine, node));
+  const nodes = [vm.owner, ...listCopies(state, vm.uuid).map(({ node }) => node)];
+  const asked = [...new Set(nodes)].filter((node) => isAlive(state, node));
   const answers = await Promise.all(asked.map((owner) => parts.askOwner({ ...vm, owner }, mostMs)));
   for (const [index, node] of asked.entries()) {
     const uuid = answers[index]?.stampedFor;
     if (uuid === undefined) continue;
-    const otherName = getVmByUuid(machine, uuid)?.spec.name;
+    const otherName = getVmByUuid(state, uuid)?.spec.name;
     const other = otherName === undefined ? `the unknown VM ${uuid}` : `VM ${otherName}`;
-    const worker = workerName(machine, node);
+    const worker = workerName(state, node);
     throw new UserError("CONFLICT", `VM ${name} is not deleted: its disk on ${worker} has the stamp of ${other}`, {
       node,
       next: `On ${worker}, move disk.raw and disk.raw.stamp.json out of the directory ${vm.uuid}. Then run the command again.`,
@@ -77,11 +77,11 @@ export async function refuseForeignFile(parts: RefusalParts, name: string, mostM
 
 /** Throws if worker `node` has VMs with volumes, because they could not leave it. */
 export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId): Promise<void> {
-  const { machine } = parts.groupMember;
-  const worker = machine.workers.get(node);
+  const { state } = parts.groupMember;
+  const worker = state.workers.get(node);
   if (worker?.admin !== "active") return;
   const names: string[] = [];
-  for await (const vms of slicesOf(listVms(machine, node))) {
+  for await (const vms of slicesOf(listVms(state, node))) {
     const haveData = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
     names.push(...vms.filter((_, index) => haveData[index]).map(({ spec }) => spec.name));
   }
@@ -102,14 +102,14 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
  * left.
  */
 export async function refuseLastCopy(parts: ConfirmationParts, copy: CopyRecord, mostMs: number): Promise<void> {
-  const { machine } = parts.groupMember;
-  const vm = getVmByUuid(machine, copy.uuid);
+  const { state } = parts.groupMember;
+  const vm = getVmByUuid(state, copy.uuid);
   const answer = vm?.disk === "made" ? await confirmedAnswer(parts, vm, mostMs) : undefined;
-  if (vm !== undefined) refuseUnsoundFile(machine, vm, copy, answer);
+  if (vm !== undefined) refuseUnsoundFile(state, vm, copy, answer);
   const isConfirmed = answer?.hasData === true;
   const sacrifice = { kind: "forget", node: copy.node, uuid: copy.uuid } as const;
-  const objection = copyObjection(machine, sacrifice, () => isConfirmed);
-  if (objection !== null) throw errorOf(machine, sacrifice, objection);
+  const objection = copyObjection(state, sacrifice, () => isConfirmed);
+  if (objection !== null) throw errorOf(state, sacrifice, objection);
 }
 
 /** Throws if the settings give up the replica or the failover, and the owner gives no answer within `mostMs`. */
@@ -118,27 +118,32 @@ export async function refuseLostFailover(
   command: Extract<VmCommand, { kind: "vm-set" }>,
   mostMs: number,
 ): Promise<void> {
-  const { machine } = parts.groupMember;
-  const vm = getVm(machine, command.name);
+  const { state } = parts.groupMember;
+  const vm = getVm(state, command.name);
   // Leave an unknown VM or an invalid command for the state machine to refuse.
-  if (vm === undefined || commandProblem(command, levelOf(machine)) !== null) return;
-  const decision = decideSet(machine, command, 0);
+  if (vm === undefined || commandProblem(command, levelOf(state)) !== null) return;
+  const decision = decideSet(state, command, 0);
   const changed = decision.accepted ? decision.writes.find((write) => write.table === "vm")?.record : undefined;
-  const objection = changed == null ? null : failoverObjection(machine, vm, changed);
+  const objection = changed == null ? null : failoverObjection(state, vm, changed);
   if (objection === null) return;
   const answer = await confirmedAnswer(parts, vm, mostMs);
-  const replica = changed != null && !wantsReplica(changed.spec) ? replicaOf(machine, vm.uuid) : undefined;
-  if (replica !== undefined && containsData(replica)) refuseUnsoundFile(machine, vm, replica, answer);
+  const replica = changed != null && !wantsReplica(changed.spec) ? replicaOf(state, vm.uuid) : undefined;
+  if (replica !== undefined && containsData(replica)) refuseUnsoundFile(state, vm, replica, answer);
   const isConfirmed = vm.disk === "made" ? answer?.hasData === true : answer !== undefined;
-  if (!isConfirmed) throw errorOf(machine, { node: vm.owner }, objection);
+  if (!isConfirmed) throw errorOf(state, { node: vm.owner }, objection);
 }
 
 /** Throws if the owner has a file, but cannot vouch for it. */
-function refuseUnsoundFile(machine: MachineState, vm: VmRecord, copy: CopyRecord, answer: VmHere | undefined): void {
+function refuseUnsoundFile(
+  replicated: ReplicatedState,
+  vm: VmRecord,
+  copy: CopyRecord,
+  answer: VmHere | undefined,
+): void {
   const state = answer?.isChecking === true ? "busy" : (answer?.ownFile ?? "sound");
   if (answer?.hasData !== true || state === "sound") return;
   const { name } = vm.spec;
-  const [owner, holder] = [vm.owner, copy.node].map((node) => workerName(machine, node));
+  const [owner, holder] = [vm.owner, copy.node].map((node) => workerName(replicated, node));
   const [finding, next] = {
     busy: ["cannot be checked at the moment", "Run the command again."],
     doubtful: [
@@ -160,7 +165,7 @@ function refuseUnsoundFile(machine: MachineState, vm: VmRecord, copy: CopyRecord
  */
 async function confirmedAnswer(parts: ConfirmationParts, vm: VmRecord, mostMs: number): Promise<VmHere | undefined> {
   const { groupMember, requests } = parts;
-  if (!isAlive(groupMember.machine, vm.owner)) return undefined;
+  if (!isAlive(groupMember.state, vm.owner)) return undefined;
   const deadlineMs = requests.clock() + mostMs;
   const answer = await parts.askOwner(vm, mostMs);
   if (answer.hasData === undefined) return undefined;

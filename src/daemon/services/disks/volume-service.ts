@@ -8,7 +8,7 @@ import { presentPoolOf, storageOf } from "../../../core/state-machine/model/disk
 import { isOnCephPool, unsettledVolumes } from "../../../core/state-machine/state/ceph-volumes.ts";
 import { hasVolume, type CopyRecord } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { getVmByUuid, listCopies, listVms } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type {
   VolumeChangeRequest,
   VolumeChangeResponse,
@@ -63,42 +63,42 @@ async function listVolumes(
   context: CallContext,
 ): Promise<Init<VolumeListResponse>> {
   const freshness = await readAs(parts, read, context);
-  const { machine } = parts.groupMember;
-  const names = workerNames(machine);
+  const { state } = parts.groupMember;
+  const names = workerNames(state);
   const view = (vm: string, uuid: string, node: NodeId, diskMib: number, state: string): Init<VolumeView> => {
     return { vm, uuid, nodeId: node, nodeName: names.get(node) ?? node, diskMib, state };
   };
-  const copies = listCopies(machine).map((copy) => ({
-    ...view(copy.vm, copy.uuid, copy.node, copySizeMib(machine, copy), stateOf(copy)),
+  const copies = listCopies(state).map((copy) => ({
+    ...view(copy.vm, copy.uuid, copy.node, copySizeMib(state, copy), stateOf(copy)),
     pool: storageOf(copy),
   }));
   const volumes: Init<VolumeView>[] = [];
-  for await (const vms of slicesOf(listVms(machine), 1_000)) {
+  for await (const vms of slicesOf(listVms(state), 1_000)) {
     for (const vm of vms.filter(({ spec }) => hasVolume(spec))) {
       const { spec, uuid, owner, disk, migration } = vm;
       const name = spec.name;
       const diskMib = usedMib(spec);
       const own = view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk");
       const pool = presentPoolOf(vm);
-      const isInCeph = isOnCephPool(machine, vm);
+      const isInCeph = isOnCephPool(state, vm);
       volumes.push(isInCeph ? { ...own, nodeId: "", nodeName: "", sharedPool: pool } : { ...own, pool });
       if (migration?.disk !== undefined)
         volumes.push({ ...view(name, uuid, migration.disk.to, diskMib, "copying"), pool: storageOf(spec) });
     }
   }
-  const unknown = unknownDisks(machine).map(({ name, uuid, node, diskMib }) =>
+  const unknown = unknownDisks(state).map(({ name, uuid, node, diskMib }) =>
     view(name, uuid, node, diskMib, "unknown"),
   );
-  const all = [...volumes, ...copies, ...unknown, ...droppedImages(machine)];
+  const all = [...volumes, ...copies, ...unknown, ...droppedImages(state)];
   const sorted = all.sort((one, other) => compare(one.vm, other.vm));
   return { freshness, ...volumePage(sorted, after) };
 }
 
 /** Returns the Ceph images whose deletion is pending. If the VM is unknown, the image name is shown instead. */
-function droppedImages(machine: MachineState): readonly Init<VolumeView>[] {
-  const dropped = unsettledVolumes(machine).filter(({ state }) => state === "dropped");
+function droppedImages(state: ReplicatedState): readonly Init<VolumeView>[] {
+  const dropped = unsettledVolumes(state).filter(({ state }) => state === "dropped");
   return dropped.map(({ image, uuid, deletedVm, diskMib, pool }) => {
-    const vm = getVmByUuid(machine, uuid)?.spec.name ?? deletedVm ?? image;
+    const vm = getVmByUuid(state, uuid)?.spec.name ?? deletedVm ?? image;
     return { vm, uuid, nodeId: "", nodeName: "", diskMib, state: "deleting", sharedPool: pool };
   });
 }
@@ -133,7 +133,7 @@ async function forgetVolume(
   requireCluster(parts);
   const vm = parseWorkload("vm", request.vm);
   const node = parts.resolveNode(request.node);
-  const copies = listCopies(parts.groupMember.machine).filter((copy) => copy.vm === vm && copy.node === node);
+  const copies = listCopies(parts.groupMember.state).filter((copy) => copy.vm === vm && copy.node === node);
   const copy = copies.find(({ isForgotten }) => isForgotten !== true) ?? copies[0];
   if (copy === undefined)
     throw new UserError("NOT_FOUND", `worker ${request.node} keeps no copy of the disk of VM ${request.vm}`, {
@@ -142,7 +142,7 @@ async function forgetVolume(
   await refuseLastCopy(parts, copy, memberTimeOf(context));
   const command = { kind: "volume-forget", uuid: copy.uuid, node } as const;
   // A client moves the snapshots after this refusal, so it comes after those of the state machine.
-  if (decideVolume(parts.groupMember.machine, command, 0).accepted) await refuseLostSnapshots(parts, copy, context);
+  if (decideVolume(parts.groupMember.state, command, 0).accepted) await refuseLostSnapshots(parts, copy, context);
   const { index } = await execute(parts, request, command, context);
   return { index };
 }

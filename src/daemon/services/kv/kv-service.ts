@@ -132,8 +132,8 @@ function errorIn({ groupMember }: ServiceParts, group: string, { code, message, 
 }
 
 /** Returns the group of a key for an error, if the cluster has shards. */
-function detailsOf({ groupMember: { machine }, shards }: ServiceParts, key: string): { readonly group?: string } {
-  return shards.keys.isSharded ? { group: shardName(shardOf(key, layoutOf(machine))) } : {};
+function detailsOf({ groupMember: { state }, shards }: ServiceParts, key: string): { readonly group?: string } {
+  return shards.keys.isSharded ? { group: shardName(shardOf(key, layoutOf(state))) } : {};
 }
 
 function itemOf(record: KvRecord | null, key: string, parts: ServiceParts): KvRecord {
@@ -267,9 +267,9 @@ class ProgramSession implements SessionHandler {
     const { groupMember, attempts } = group;
     const consistent = needsLeader(groupMember, read);
     const answer = (): void => {
-      const { machine } = groupMember;
-      if (machine.share.size > 0 && writeBlocker(machine, key) !== null) return slow();
-      this.#found(sequence, { freshness: freshness(groupMember, consistent), item: kvGet(machine, key) ?? null });
+      const { state } = groupMember;
+      if (state.share.size > 0 && writeBlocker(state, key) !== null) return slow();
+      this.#found(sequence, { freshness: freshness(groupMember, consistent), item: kvGet(state, key) ?? null });
     };
     if (!consistent) return answer();
     attempts.read(sessionTimeoutMs, (attempt) => (attempt.kind === "readable" ? answer() : slow()));

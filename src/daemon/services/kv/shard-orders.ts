@@ -5,7 +5,7 @@ import { flag, withFlags } from "../../../base/flagged-text.ts";
 import { shardName, shardOf } from "../../../core/state-machine/model/kv/shard-layout.ts";
 import type { ShardRecord } from "../../../core/state-machine/model/kv/shard-record.ts";
 import { layoutOf } from "../../../core/state-machine/state/shards.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { Member } from "../../../core/raft/configuration.ts";
 import type {
   PreferLeaderRequest,
@@ -27,7 +27,7 @@ const indexWithinMs = 1_000;
 export const isShardName = (group: string): boolean => group !== "" && group !== shardName(0);
 
 /** Returns the size of all keys; null if `meta` does not have them. */
-export function wholeTreeOf(meta: MachineState): TreeSize | null {
+export function wholeTreeOf(meta: ReplicatedState): TreeSize | null {
   return layoutOf(meta).count === 0 ? treeSizeOf(meta) : null;
 }
 
@@ -42,7 +42,7 @@ export async function openedFor(
 ): Promise<number | null> {
   if (keys.length === 0 || !shards.keys.isSharded) return null;
   const { calls } = shards.keys;
-  const layout = layoutOf(groupMember.machine);
+  const layout = layoutOf(groupMember.state);
   const owners = new Set(keys.map((key) => shardOf(key, layout)));
   // A batch over several shards is an entry of `meta`, too.
   const groups = owners.size > 1 ? [0, ...owners] : [...owners];
@@ -58,7 +58,7 @@ export async function transferInShard(
   context: CallContext,
 ): Promise<TransferLeadershipResponse> {
   const { keys } = parts.shards;
-  const { shard } = ledBy(parts.groupMember.machine, group, member);
+  const { shard } = ledBy(parts.groupMember.state, group, member);
   const subject = member === null ? group : `${group} to ${member.name}`;
   const question = { kind: "transfer", to: member?.id ?? null } as const;
   const leader = await recorded(parts, context, { what: "cluster-transfer", subject }, () =>
@@ -78,7 +78,7 @@ export async function preferInShard(
       next: withFlags`Leave out ${flag("group")}.`,
     });
   await parts.requests.linearize(timeoutOf(context));
-  const { shard } = ledBy(parts.groupMember.machine, group, member);
+  const { shard } = ledBy(parts.groupMember.state, group, member);
   const subject = `${member?.name ?? "none"} in ${group}`;
   const command = { kind: "shard-prefer", shard, node: member?.id ?? null } as const;
   const { index } = await recorded(parts, context, { what: "cluster-prefer", subject }, () =>
@@ -88,7 +88,7 @@ export async function preferInShard(
 }
 
 /** Returns the shard. Throws if the member cannot lead it. */
-function ledBy(meta: MachineState, group: string, member: Member | null): ShardRecord {
+function ledBy(meta: ReplicatedState, group: string, member: Member | null): ShardRecord {
   const record = shardNamed(meta, group);
   if (member === null || record.voters.includes(member.id)) return record;
   throw new UserError("WRONG_STATE", `${member.name} does not vote in ${group}, and only a voter can lead`, {

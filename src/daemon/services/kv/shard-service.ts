@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { shardName } from "../../../core/state-machine/model/kv/shard-layout.ts";
 import type { ShardRecord } from "../../../core/state-machine/model/kv/shard-record.ts";
 import { listShards, wantedLayout } from "../../../core/state-machine/state/shards.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { Sharding } from "../../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -29,13 +29,13 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
       const { count, depth, voters } = asked;
       const more = { ...(depth === null ? {} : { depth }), ...(voters === null ? {} : { voters }) };
       await executeAsked(parts, asked, { kind: "shards-set", count, ...more }, context);
-      return { sharding: shardingOf(groupMember.machine) };
+      return { sharding: shardingOf(groupMember.state) };
     },
 
     async recoverShard(asked, context) {
       requireCluster(parts);
       await requests.linearize(timeoutOf(context));
-      const record = shardNamed(groupMember.machine, asked.group);
+      const record = shardNamed(groupMember.state, asked.group);
       const survivors = await shards.survivors(record, memberTimeOf(context));
       const command = recoveryOf(record, survivors, groupMember.raft.self, asked.empty);
       if (!asked.dryRun) {
@@ -50,7 +50,7 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
 }
 
 /** Returns the shard with this name, or throws. */
-export function shardNamed(meta: MachineState, name: string): ShardRecord {
+export function shardNamed(meta: ReplicatedState, name: string): ShardRecord {
   const record = meta.shards.get(name);
   if (record !== undefined) return record;
   throw new UserError("NOT_FOUND", `there is no shard ${JSON.stringify(name)}`, {
@@ -59,7 +59,7 @@ export function shardNamed(meta: MachineState, name: string): ShardRecord {
 }
 
 /** Returns null for a cluster that has not asked for shards. */
-export function shardingOf(meta: MachineState): Init<Sharding> | null {
+export function shardingOf(meta: ReplicatedState): Init<Sharding> | null {
   const { count, depth, voters } = wantedLayout(meta);
   if (count === 0) return null;
   const shards = listShards(meta).map((record) => ({

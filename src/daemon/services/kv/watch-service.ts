@@ -26,9 +26,9 @@ export async function* watchKeys(
   const { signal } = context;
   const isInMeta = (): boolean => !keys.isSharded && position === "";
   await checkStart(parts, request.since ?? 0, request.epoch, context, isInMeta);
-  if (isAhead(groupMember.machine, request.since, position)) await parts.requests.linearize(timeoutOf(context));
+  if (isAhead(groupMember.state, request.since, position)) await parts.requests.linearize(timeoutOf(context));
   const identity = { epoch: parts.epoch(), nodeId: groupMember.raft.self };
-  let cursors = isInMeta() ? undefined : firstCursors(groupMember.machine, prefix, request.since, position);
+  let cursors = isInMeta() ? undefined : firstCursors(groupMember.state, prefix, request.since, position);
   const feed: Feed<Init<KvWatchResponse>> = {
     page(after) {
       if (keys.isSharded) {
@@ -48,7 +48,7 @@ export async function* watchKeys(
     yield* followers.read(feed, { since: request.since ?? groupMember.appliedIndex, follow, signal });
   if (cursors === undefined) return;
   const timeoutMs = Math.min(timeoutOf(context), firstAnswerMs);
-  const watch = { keys, meta: () => groupMember.machine, clock: monotonicClock, prefix, follow, signal, timeoutMs };
+  const watch = { keys, meta: () => groupMember.state, clock: monotonicClock, prefix, follow, signal, timeoutMs };
   for await (const watched of followers.counted(watchShards(watch, cursors)))
     yield { ...watched, changes: watched.changes.map(changeOf), ...identity };
 }

@@ -101,17 +101,17 @@ export async function* recordedStream<T>(
 export async function recordRequest(parts: RecordParts, context: RecordedCall, access: Access): Promise<RecordOutcome> {
   const { groupMember, requests } = parts;
   const { caller } = context;
-  const { machine } = groupMember;
-  if (parts.clusterId() === "" || levelOf(machine) < auditLevel || !isClient(caller)) return noOutcome;
+  const { state } = groupMember;
+  if (parts.clusterId() === "" || levelOf(state) < auditLevel || !isClient(caller)) return noOutcome;
   const { leader, role, self: node } = groupMember.raft;
   const mayFail = access.isAlwaysAllowed === true || caller.kind === "local";
   if (mayFail && leader === null && role !== "Leader") return noOutcome;
-  const hasOutcome = levelOf(machine) >= requestOutcomeLevel;
+  const hasOutcome = levelOf(state) >= requestOutcomeLevel;
   const { what, subject } = access;
   const fields = { what, subject, node, ...(hasOutcome && partOf(access)) };
   const workload = workloadOf({ kind: "access", what, subject, node, text: "" });
-  const uuid = workload === null ? undefined : machine.vms.peek(workload)?.uuid;
-  const envelope = clientEnvelope(machine, { kind: "access", ...fields }, caller);
+  const uuid = workload === null ? undefined : state.vms.peek(workload)?.uuid;
+  const envelope = clientEnvelope(state, { kind: "access", ...fields }, caller);
   const commitTimeoutMs = Math.min(timeoutOf(context), mayFail ? optionalRecordMs : ownCommitMs);
   await requests.execute(envelope, commitTimeoutMs).catch((error: unknown) => {
     if (mayFail) return;

@@ -61,7 +61,7 @@ async function createToken(
   if (first.value.sha256 === command.sha256) return { token, info: apiTokenInfo(first.value) };
   // This is a repeated request, whose first response was lost together with the token.
   const another = { ...command, replaces: first.value.sha256 };
-  const envelope = clientEnvelope(parts.groupMember.machine, another, context.caller);
+  const envelope = clientEnvelope(parts.groupMember.state, another, context.caller);
   const { value } = await requests.execute<ApiToken>(envelope, timeoutOf(context));
   return { token, info: apiTokenInfo(value) };
 }

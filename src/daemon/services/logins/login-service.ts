@@ -62,7 +62,7 @@ export type LoginHandlers = Pick<
 export function loginHandlers(parts: LoginParts): LoginHandlers {
   const { groupMember, requests } = parts;
   const logins = new Logins(parts, monotonicClock);
-  const holder = (secret: string) => webCallerOf(groupMember.machine, secret);
+  const holder = (secret: string) => webCallerOf(groupMember.state, secret);
   return {
     async checkLogin({ secret }, context) {
       // A follower may not have applied a login that another node has just opened.
@@ -80,16 +80,16 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
     async createLoginTicket({ secret }) {
       const login = hashOfSecret(secret);
       const { sealKey } = parts.keys;
-      const isValid = sealKey !== null && groupMember.machine.logins.has(login);
+      const isValid = sealKey !== null && groupMember.state.logins.has(login);
       return { ticket: isValid ? ticketOf(login, groupMember.raft.self, sealKey) : "" };
     },
     moveLogin: (asked, context) => logins.byTicket(asked, context),
     async logout({ secret, source }, context) {
       const user = holder(secret);
       const login = hashOfSecret(secret);
-      if (user === undefined || !groupMember.machine.logins.has(login)) return {};
+      if (user === undefined || !groupMember.state.logins.has(login)) return {};
       const envelope = oneTimeEnvelope({ kind: "web-logout", login }, clientOfUser(user.number, randomUUID()));
-      await requests.execute(withOrigin(groupMember.machine, envelope, { ...user, source }), timeoutOf(context));
+      await requests.execute(withOrigin(groupMember.state, envelope, { ...user, source }), timeoutOf(context));
       await requests.linearize(timeoutOf(context));
       return {};
     },
@@ -120,7 +120,7 @@ class Logins {
   /** An unknown name gets the same answer as a wrong password, after the same time. */
   async byPassword({ name, password, source, device }: PasswordRequest, context: CallContext): Promise<Init<WebLogin>> {
     await this.#parts.requests.linearize(timeoutOf(context));
-    const user = getUser(this.#parts.groupMember.machine, name)?.user;
+    const user = getUser(this.#parts.groupMember.state, name)?.user;
     const hash = user?.password;
     const guesser = { source, name, device: isDeviceToken(device, hash) ? device : null };
     this.#begin(guesser);
@@ -149,13 +149,13 @@ class Logins {
     const commandWith = (hash: string, login: string): WebCommand => {
       return { kind: "web-password", name: name as Name, sha256, password: hash, login };
     };
-    if (!isName(name) || validateCommand(groupMember.machine, commandWith("", sha256), wallClock()) !== undefined)
+    if (!isName(name) || validateCommand(groupMember.state, commandWith("", sha256), wallClock()) !== undefined)
       throw new UserError("UNAUTHENTICATED", "this link was used, has expired, or is incomplete", {
         next: "Ask an admin for a new one, which `blixard user token NAME` prints.",
       });
     requireGoodPassword(password);
     const hash = await this.#queue.run(true, () => hashPassword(password));
-    const number = getUser(groupMember.machine, name)?.user.number;
+    const number = getUser(groupMember.state, name)?.user.number;
     const opened = await this.#open((login) => commandWith(hash, login), number, source, context);
     return { ...opened, device: deviceToken(hash) };
   }
@@ -164,7 +164,7 @@ class Logins {
     const { groupMember, requests, keys, dialNode } = this.#parts;
     const from = await loginOfTicket(ticket, keys.sealKey, dialNode);
     await requests.linearize(timeoutOf(context));
-    const user = holderOf(groupMember.machine, from, wallClock());
+    const user = holderOf(groupMember.state, from, wallClock());
     if (user === undefined) throw notMoved("it has ended");
     return this.#open((login) => ({ kind: "web-move", from, login }), user.number, source, context);
   }
@@ -183,7 +183,7 @@ class Logins {
     this.#begin(guesser);
     const { subject, names, groups, role, projects } = await this.#provider.finish(settings, seed, url);
     this.#limit.succeed(guesser);
-    const known = oidcUserOf(groupMember.machine, issuer, subject);
+    const known = oidcUserOf(groupMember.state, issuer, subject);
     if (role !== null) {
       const command = { kind: "web-oidc-login", issuer, subject, names, role, ...projectsField(projects) } as const;
       return this.#open((login) => ({ ...command, login }), known?.user.number, source, context);
@@ -197,7 +197,7 @@ class Logins {
   }
 
   #oidc(): OidcSettings {
-    const { oidc } = webSettingsOf(this.#parts.groupMember.machine);
+    const { oidc } = webSettingsOf(this.#parts.groupMember.state);
     if (oidc !== undefined) return oidc;
     throw new UserError("WRONG_STATE", "this cluster has no provider of OpenID Connect", { next: "Use a password." });
   }
@@ -234,7 +234,7 @@ class Logins {
     const command = commandWith(login);
     if (number !== undefined) this.#count(number, command.kind);
     const sender = { credential: credentialId("login", login), source };
-    const envelope = withOrigin(groupMember.machine, oneTimeEnvelope(command, client), sender);
+    const envelope = withOrigin(groupMember.state, oneTimeEnvelope(command, client), sender);
     const { value } = await requests.execute<LoginOpened>(envelope, timeoutOf(context));
     await requests.linearize(timeoutOf(context));
     log.info("a user has logged in", { user: value.name, source });

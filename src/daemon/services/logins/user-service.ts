@@ -59,9 +59,9 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     },
     async listUsers({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const users = listUsers(groupMember.machine).map(({ name, keys, user }) => ({
+      const users = listUsers(groupMember.state).map(({ name, keys, user }) => ({
         name,
-        version: versionOf(groupMember.machine, "user", name),
+        version: versionOf(groupMember.state, "user", name),
         role: user.role,
         projects: user.projects,
         keys,
@@ -120,7 +120,7 @@ async function issueToken(
   const { certificates, requests, groupMember } = parts;
   // The user verifies this node by the pin, so wait until it has a certificate.
   await certificates.settle(timeoutOf(context));
-  const pin = signingPin(groupMember.machine);
+  const pin = signingPin(groupMember.state);
   if (pin === null)
     throw new UserError("WRONG_STATE", "the nodes of this cluster have no keys, so users cannot connect by TLS", {
       next: "Run `blixard cluster secure`.",
@@ -135,7 +135,7 @@ async function issueToken(
   if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };
   // This is a repeated request, whose first response was lost together with the secret.
   const another: Command = { kind: "user-token", name: parseName(asked.name), sha256, ttlMs };
-  const envelope = clientEnvelope(groupMember.machine, another, context.caller);
+  const envelope = clientEnvelope(groupMember.state, another, context.caller);
   const { expiresAtMs } = (await requests.execute<TokenIssued>(envelope, timeoutOf(context))).value;
   return { token, link, expiresAtMs };
 }
@@ -157,27 +157,27 @@ async function login(
       throw new UserError("UNAUTHENTICATED", "the connection proves no new key", { next: "Use `blixard login`." });
     const command: Command = { kind: "user-login", name: parseName(name), sha256: hashOfSecret(secret), publicKey };
     // Check the token before it is proposed, so that invalid tokens cannot fill the log. Time 0 means the log's time.
-    const refusal = validateCommand(groupMember.machine, command, 0);
+    const refusal = validateCommand(groupMember.state, command, 0);
     if (refusal !== undefined) throw new UserError(refusal.code, refusal.message, { node: groupMember.raft.self });
-    const { number = 0 } = getUser(groupMember.machine, name)?.user ?? {};
+    const { number = 0 } = getUser(groupMember.state, name)?.user ?? {};
     const envelope = oneTimeEnvelope(command, clientOfUser(number, randomUUID()));
     const sender = { ...caller, credential: credentialId("key", publicKey) };
-    await requests.execute(withOrigin(groupMember.machine, envelope, sender), timeoutOf(context));
+    await requests.execute(withOrigin(groupMember.state, envelope, sender), timeoutOf(context));
   }
-  return { role: getUser(groupMember.machine, name)?.user.role ?? "", contacts: contactsOf(parts) };
+  return { role: getUser(groupMember.state, name)?.user.role ?? "", contacts: contactsOf(parts) };
 }
 
 function contactsOf({ groupMember, clusterId }: ServiceParts): Init<ContactsResponse> {
-  const { machine, raft } = groupMember;
+  const { state, raft } = groupMember;
   const { configuration } = committedConfiguration(raft);
   return {
     clusterId: clusterId(),
-    authorities: listAuthorities(machine).map(({ certificate }) => Buffer.from(certificate, "base64")),
+    authorities: listAuthorities(state).map(({ certificate }) => Buffer.from(certificate, "base64")),
     nodes: members(configuration).map(({ id, name, address }) => ({
       id,
       name,
       address,
-      keys: machine.credentials.get(nodeSubject(id))?.keys ?? [],
+      keys: state.credentials.get(nodeSubject(id))?.keys ?? [],
     })),
   };
 }

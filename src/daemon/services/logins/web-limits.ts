@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { userOfApiToken } from "../../../core/state-machine/model/access/api-token.ts";
 import { holderOfApiToken } from "../../../core/state-machine/state/api-tokens.ts";
 import { holderOf } from "../../../core/state-machine/state/logins.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { credentialId } from "../../../transport/access/caller.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
@@ -12,7 +12,7 @@ import { hashOfSecret } from "../../../transport/tls/login-token.ts";
 import type { IdentifySecret } from "../../../transport/access/web-secrets.ts";
 import { wallClock } from "../../host/clocks.ts";
 
-export function webCallerOf(state: MachineState, secret: string): ReturnType<IdentifySecret> {
+export function webCallerOf(state: ReplicatedState, secret: string): ReturnType<IdentifySecret> {
   const sha256 = hashOfSecret(secret);
   const nowMs = wallClock();
   const owner = userOfApiToken(secret);

@@ -39,16 +39,16 @@ export function webHandlers(parts: WebParts): WebHandlers {
     async setWeb(asked, context) {
       await readAs(parts, { consistent: true }, context);
       for (const { projects } of asked.oidc?.roles ?? []) askedProjects(projects);
-      const { oidc } = changedSettings(webSettingsOf(groupMember.machine), asked);
+      const { oidc } = changedSettings(webSettingsOf(groupMember.state), asked);
       if (asked.oidc !== null && oidc !== undefined) await new OidcProvider().check(oidc);
       if (asked.isOn === true) await certificates.settle(timeoutOf(context));
-      if (asked.isOn === true && signingPin(groupMember.machine) === null)
+      if (asked.isOn === true && signingPin(groupMember.state) === null)
         throw new UserError("WRONG_STATE", "the nodes of this cluster have no keys, so it can have no users", {
           next: "Run `blixard cluster secure`.",
         });
       const command = {
         kind: "web-set",
-        settings: changedSettings(webSettingsOf(groupMember.machine), asked),
+        settings: changedSettings(webSettingsOf(groupMember.state), asked),
       } as const;
       const { value } = await executeAsked<{ readonly changed: boolean }>(parts, asked, command, context);
       await requests.linearize(timeoutOf(context));
@@ -64,7 +64,7 @@ export async function welcomeLink(
   secret: string,
   context: CallContext,
 ): Promise<string> {
-  const { isOn, urls = [] } = webSettingsOf(parts.groupMember.machine);
+  const { isOn, urls = [] } = webSettingsOf(parts.groupMember.state);
   if (!isOn) return "";
   const url =
     urls[0] ?? (parts.webDuty.status.url || (await serversOf(parts, context)).find((server) => server.url)?.url);
@@ -72,10 +72,10 @@ export async function welcomeLink(
 }
 
 async function statusOf(parts: WebParts, context: CallContext): Promise<Init<messages.WebStatus>> {
-  const { machine } = parts.groupMember;
-  const servers = webSettingsOf(machine).isOn ? await serversOf(parts, context) : [];
-  const { isOn, port, loginMs, urls = [], proxies = [], files = null, oidc } = webSettingsOf(machine);
-  const authority = files === null ? machine.web.get(webKey)?.authority : undefined;
+  const { state } = parts.groupMember;
+  const servers = webSettingsOf(state).isOn ? await serversOf(parts, context) : [];
+  const { isOn, port, loginMs, urls = [], proxies = [], files = null, oidc } = webSettingsOf(state);
+  const authority = files === null ? state.web.get(webKey)?.authority : undefined;
   return {
     isOn,
     port,
@@ -95,7 +95,7 @@ function serversOf(
   { groupMember, dialNode, webDuty }: WebParts,
   context: CallContext,
 ): Promise<readonly Partial<messages.WebServer>[]> {
-  const settingsIndex = groupMember.machine.web.get(webKey)?.settingsIndex ?? 0;
+  const settingsIndex = groupMember.state.web.get(webKey)?.settingsIndex ?? 0;
   const ask = async ({ id, name }: Member): Promise<Partial<messages.WebServer>> => {
     const member = id === groupMember.raft.self ? null : dialNode(id, memberTimeOf(context));
     const status = await tryCall(member, ({ cluster }) => cluster.nodeStatus({}));

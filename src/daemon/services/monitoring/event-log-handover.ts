@@ -40,7 +40,7 @@ async function handOver(
     [...nameOf].filter(([id, name]) => names.includes(id) || names.includes(name)).map(([id]) => id);
   const losesVoter = allVoters(configuration).some(({ id }) => named(leaving).includes(id));
   // Until the state deletes events, every member has all of them.
-  if (!losesVoter || eventFloor(groupMember.machine) === 0) return context;
+  if (!losesVoter || eventFloor(groupMember.state) === 0) return context;
   const beganMs = requests.clock();
   const timeoutMs = memberTimeOf(context);
   const asked = askNextVoters(parts, {

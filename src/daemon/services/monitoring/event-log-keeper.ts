@@ -54,7 +54,7 @@ export class EventLogKeeper {
     const path = join(inForce.config.dataDir, "history", self);
     const onDamage = (file: string, reason: string): void =>
       log.warn("a file of the history is damaged; this node asks the other voters for a copy", { file, reason });
-    return new EventLogKeeper(parts, await EventLog.open({ path, epoch, onDamage }, groupMember.machine));
+    return new EventLogKeeper(parts, await EventLog.open({ path, epoch, onDamage }, groupMember.state));
   }
 
   private constructor(parts: KeeperParts, eventLog: EventLog) {
@@ -85,7 +85,7 @@ export class EventLogKeeper {
 
   record(): void {
     const { groupMember } = this.#parts;
-    if (this.#isKeeping) this.eventLog.record(groupMember.machine, groupMember.appliedIndex);
+    if (this.#isKeeping) this.eventLog.record(groupMember.state, groupMember.appliedIndex);
   }
 
   /** Keeps the event log for `standbyMs`, even if this node is a learner. */
@@ -141,7 +141,7 @@ export class EventLogKeeper {
   /** Both this machine and the log must say that events are old, so one wrong clock does not delete every copy. */
   get #retention(): Retention {
     const { groupMember, inForce, wallClock } = this.#parts;
-    const nowMs = Math.min(wallClock(), momentOf(groupMember.machine, groupMember.appliedIndex, 0).dateMs);
+    const nowMs = Math.min(wallClock(), momentOf(groupMember.state, groupMember.appliedIndex, 0).dateMs);
     return { sinceMs: nowMs - inForce.config.auditRetentionMs, budgetBytes: inForce.config.eventBudgetBytes };
   }
 
@@ -196,7 +196,7 @@ export class EventLogKeeper {
     const { groupMember } = this.#parts;
     const { learners } = configurationInForce(groupMember.raft).configuration;
     if (learners.length === 0) return this.otherVoters;
-    const { events } = eventsAfter(groupMember.machine, 0, Infinity);
+    const { events } = eventsAfter(groupMember.state, 0, Infinity);
     const demoted = new Set(events.filter(({ what }) => what === "demoted").map(({ node }) => node));
     return [
       ...this.otherVoters,

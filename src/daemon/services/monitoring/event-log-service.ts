@@ -103,8 +103,8 @@ async function findLives(
   scope: ProjectScope | null,
 ): Promise<readonly Life[]> {
   const all = await reader.lives(id, (one) => {
-    const { machine } = parts.groupMember;
-    const vm = machine.vms.get(one) ?? getVmByUuid(machine, one);
+    const { state } = parts.groupMember;
+    const vm = state.vms.get(one) ?? getVmByUuid(state, one);
     return vm && { uuid: vm.uuid, name: vm.spec.name };
   });
   const lives = scope === null ? all : all.filter((life) => hasLife(scope, life));

@@ -7,7 +7,7 @@ import { waitingForVolumesOf } from "../../../core/state-machine/decisions/disks
 import { keyEventsOf } from "../../../core/state-machine/key-requests.ts";
 import { eventFloor, eventsAfter, type ShownEvent, withPhrase } from "../../../core/state-machine/state/events.ts";
 import { getShard, layoutOf } from "../../../core/state-machine/state/shards.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { GroupMember } from "../../../core/member/group-member.ts";
 import type { ClusterEvent, EventsRequest, EventsResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -48,7 +48,7 @@ export async function* readEvents(
   // Only operators may read keys.
   const mayReadKeys = context.caller.kind !== "user" || context.caller.role !== "viewer";
   const wanted = { kinds, by, hasKeys: mayReadKeys && (kinds.has("key") || (by !== "" && kinds.size === 0)) };
-  if (wanted.hasKeys) checkCursors(groupMember.machine, cursors, position !== "");
+  if (wanted.hasKeys) checkCursors(groupMember.state, cursors, position !== "");
   const epoch = parts.epoch();
   const shown = (event: ShownEvent): ClusterEvent => eventOf(event, context.caller);
   let needsShards = false;
@@ -57,7 +57,7 @@ export async function* readEvents(
       cursors.set(0, after);
       needsShards = wanted.hasKeys && shards.keys.isSharded;
       if (needsShards) return { messages: [], reached: after, more: false, isOver: true };
-      const floor = eventFloor(groupMember.machine);
+      const floor = eventFloor(groupMember.state);
       if (after < floor) throw compacted(groupMember, "events", after, floor, "Older ones were deleted.");
       const { entries, reached, more } = pageOfMeta(groupMember, after, wanted);
       const messages = entries.map((events) => ({ index: events[0]?.index ?? 0, epoch, events: events.map(shown) }));
@@ -73,7 +73,7 @@ export async function* readEvents(
 }
 
 /** Throws if the cursors do not say where each shard continues. */
-function checkCursors(meta: MachineState, cursors: ReadonlyMap<number, number>, isPosition: boolean): void {
+function checkCursors(meta: ReplicatedState, cursors: ReadonlyMap<number, number>, isPosition: boolean): void {
   const next = withFlags`Continue with ${flag("position")}, which every message has.`;
   const unknown = [...cursors.keys()].find((shard) => shard > layoutOf(meta).count);
   if (unknown !== undefined)
@@ -88,14 +88,14 @@ function logsOf({ groupMember, shards: { keys } }: ServiceParts, wanted: Wanted,
   const ask = (shard: number, cursor: number, mayOmit: boolean) =>
     promiseOf(
       keys.persist(timeoutMs, (leftMs) => {
-        const { parted = 0, quiet = 0, opened = 0 } = getShard(groupMember.machine, shard)?.indexes ?? {};
+        const { parted = 0, quiet = 0, opened = 0 } = getShard(groupMember.state, shard)?.indexes ?? {};
         // A shard gets no requests before it is open.
         const after = Math.max(cursor, parted) >= quiet ? Math.max(cursor, opened) : cursor;
         return keys.calls.attempt(shard, { kind: "requests", after, mayOmit }, leftMs);
       }),
     );
   return {
-    shards: () => layoutOf(groupMember.machine).count,
+    shards: () => layoutOf(groupMember.state).count,
     pause: () => new Promise((resolve) => setTimeout(resolve, pauseMs)),
     async page(shard, after) {
       if (shard === 0) return pageOfMeta(groupMember, after, wanted);
@@ -103,25 +103,25 @@ function logsOf({ groupMember, shards: { keys } }: ServiceParts, wanted: Wanted,
       const { requests, ...page } = await ask(shard, after, false).catch((error: unknown) =>
         error instanceof UserError && error.code === "COMPACTED" ? ask(shard, after, true) : Promise.reject(error),
       );
-      const entries = requests.map((request) => keyEventsOf(groupMember.machine, request, wanted.by));
+      const entries = requests.map((request) => keyEventsOf(groupMember.state, request, wanted.by));
       return { ...page, entries: entries.filter((events) => events.length > 0) };
     },
   };
 }
 
 function pageOfMeta(groupMember: GroupMember, after: number, { kinds, by, hasKeys }: Wanted): EventPage {
-  const { machine } = groupMember;
-  const { events, reached, more } = eventsAfter(machine, after, eventsPerPage);
+  const { state } = groupMember;
+  const { events, reached, more } = eventsAfter(state, after, eventsPerPage);
   const end = more ? reached : Math.max(after, groupMember.appliedIndex);
   const keys = hasKeys ? requestPage(groupMember, after, end) : { requests: [], reached: end, missingUpTo: 0 };
   const shown = events.filter(
     (event) =>
       (kinds.size === 0 || kinds.has(event.kind)) && (by === "" || event.by === by) && event.index <= keys.reached,
   );
-  const ofKeys = keys.requests.flatMap((request) => keyEventsOf(machine, request, by));
-  const floor = kinds.size === 1 && kinds.has("key") ? 0 : eventFloor(machine);
+  const ofKeys = keys.requests.flatMap((request) => keyEventsOf(state, request, by));
+  const floor = kinds.size === 1 && kinds.has("key") ? 0 : eventFloor(state);
   return {
-    entries: byEntry([...shown.map((event) => withWaiting(machine, withPhrase(machine, event))), ...ofKeys]),
+    entries: byEntry([...shown.map((event) => withWaiting(state, withPhrase(state, event))), ...ofKeys]),
     reached: keys.reached,
     more: more || keys.reached < end,
     missingUpTo: Math.max(keys.missingUpTo, after < floor ? floor : 0),
@@ -129,11 +129,11 @@ function pageOfMeta(groupMember: GroupMember, after: number, { kinds, by, hasKey
 }
 
 /** Adds the VMs that wait for a failed worker to the event of its failure. */
-function withWaiting(machine: MachineState, event: ShownEvent): ShownEvent {
+function withWaiting(state: ReplicatedState, event: ShownEvent): ShownEvent {
   if (event.kind !== "worker" || event.what !== "failed" || event.node === null) return event;
   // The epoch of a lease is the index of its log entry, so an earlier event concerns an earlier lease.
-  if (event.index < (machine.leases.get(event.node)?.epoch ?? 0)) return event;
-  const names = waitingForVolumesOf(machine, event.node);
+  if (event.index < (state.leases.get(event.node)?.epoch ?? 0)) return event;
+  const names = waitingForVolumesOf(state, event.node);
   if (names.length === 0) return event;
   const wait =
     names.length === 1

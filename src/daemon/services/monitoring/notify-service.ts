@@ -12,7 +12,7 @@ import type {
 import { mostAuthorities } from "../../../core/state-machine/model/cluster/incident-record.ts";
 import { parseName } from "../../../core/state-machine/model/names.ts";
 import { changesAfter } from "../../../core/state-machine/state/incidents.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { defaultFormat, formatOfAddress } from "../../../monitoring/notify/format-choice.ts";
 import { messageOf, testMessage } from "../../../monitoring/notify/message.ts";
 import {
@@ -61,8 +61,8 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
       const name = nameOf(asked);
       // The default format depends on the present settings.
       await readAs(parts, { consistent: true }, context);
-      const settings = settingsOf(groupMember.machine, asked);
-      const before = groupMember.machine.targets.get(name)?.settings;
+      const settings = settingsOf(groupMember.state, asked);
+      const before = groupMember.state.targets.get(name)?.settings;
       const answer = await execute(asked, { kind: "notify-set", name, settings }, context);
       // A repeated request finds the settings of its first attempt.
       const isReplaced = before !== undefined && !isDeepStrictEqual(before, settings);
@@ -78,7 +78,7 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
       await readAs(parts, { consistent: true }, context);
       const name = nameOf(asked);
       requireVersion(parts, "notification target", name, asked);
-      const settings = groupMember.machine.targets.get(name)?.settings;
+      const settings = groupMember.state.targets.get(name)?.settings;
       if (settings === undefined)
         throw new UserError("NOT_FOUND", `there is no notification target ${name}`, {
           next: "See `blixard notify list`.",
@@ -94,14 +94,14 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
     },
     async listNotifyTargets({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const open = changesAfter(groupMember.machine, 0).filter(({ incident }) => incident.over === undefined);
+      const open = changesAfter(groupMember.state, 0).filter(({ incident }) => incident.over === undefined);
       const { notices = [] } = open.length === 0 ? {} : messageOf("", parts.epoch(), open.slice(0, mostListed));
-      return { freshness, targets: targetViews(groupMember.machine), incidents: notices, incidentCount: open.length };
+      return { freshness, targets: targetViews(groupMember.state), incidents: notices, incidentCount: open.length };
     },
   };
 }
 
-export function settingsOf(machine: MachineState, asked: SetNotifyTargetRequest): TargetSettings {
+export function settingsOf(state: ReplicatedState, asked: SetNotifyTargetRequest): TargetSettings {
   const { webhook, mailTo: to, mailFrom, smtpServer, smtpUser: user, smtpPassword: password, everyMs } = asked;
   const mail = { to, from: mailFrom || (to[0] ?? ""), server: smtpServer || "smtp://127.0.0.1:25" };
   const settings = {
@@ -111,7 +111,7 @@ export function settingsOf(machine: MachineState, asked: SetNotifyTargetRequest)
     everyMs: everyMs || 60_000,
   };
   checkTarget(settings);
-  const usual = webhook !== "" ? defaultFormat(webhook, machine.targets.get(asked.name)?.settings) : "json";
+  const usual = webhook !== "" ? defaultFormat(webhook, state.targets.get(asked.name)?.settings) : "json";
   const format = asked.format === "" ? usual : parseFormat(asked.format, settings);
   return format === "json" ? settings : { ...settings, format };
 }
@@ -133,16 +133,16 @@ function settingsView(
 }
 
 /** The views never contain a secret. */
-export function targetViews(machine: MachineState): readonly NotifyTargetView[] {
-  const changes = changesAfter(machine, 0);
-  return machine.targets.keys().map((name) => {
-    const { settings, sentIndex, failure = "" } = machine.targets.get(name) as TargetRecord;
+export function targetViews(state: ReplicatedState): readonly NotifyTargetView[] {
+  const changes = changesAfter(state, 0);
+  return state.targets.keys().map((name) => {
+    const { settings, sentIndex, failure = "" } = state.targets.get(name) as TargetRecord;
     const unsent = changes.filter(({ index }) => index > sentIndex).length;
     return {
       ...settingsView(name, settings),
       unsent,
       failure,
-      version: versionOf(machine, "notification target", name) ?? "",
+      version: versionOf(state, "notification target", name) ?? "",
     };
   });
 }

@@ -3,7 +3,7 @@
 import { statfsSync } from "node:fs";
 import { levelOf } from "../../../core/state-machine/model/level.ts";
 import { groupName } from "../../../core/state-machine/model/kv/shard-layout.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { type WorkerView, listCopies, listVms, listWorkers } from "../../../core/state-machine/state/query.ts";
 import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { reportCheck } from "../../../monitoring/metrics/check-report.ts";
@@ -63,15 +63,15 @@ export function reportState(parts: ReportParts, report: Report): void {
   // For a moment, a node may have a lost shard beside the recovered one.
   const shards = new Map(parts.shards.groups.shards.map(({ id, groupMember: own }) => [groupName(id), own]));
   for (const shard of shards.values()) reportGroup(shard, report);
-  reportShards(groupMember.machine, report);
-  reportCluster(groupMember.machine, parts.waiting, report);
+  reportShards(groupMember.state, report);
+  reportCluster(groupMember.state, parts.waiting, report);
   const { ownOffsetMs, frozenGuests } = parts.reports;
   report("blixard_vms_frozen", {}, frozenGuests);
   if (ownOffsetMs !== undefined) report("blixard_clock_offset_seconds", {}, ownOffsetMs / 1000);
   if (groupMember.raft.role !== "Leader") return;
   reportWorkers(parts, report);
   reportTroubles(surveyTroubles(parts), report);
-  reportFailovers(groupMember.machine, parts.failovers, report);
+  reportFailovers(groupMember.state, parts.failovers, report);
 }
 
 function reportGroup(groupMember: GroupMember, report: Report): void {
@@ -83,7 +83,7 @@ function reportGroup(groupMember: GroupMember, report: Report): void {
   report("blixard_raft_term", { group }, raft.currentTerm);
   report("blixard_raft_applied_index", { group }, appliedIndex);
   const lagMs = lagOf(groupMember);
-  const tree = treeSizeOf(groupMember.machine);
+  const tree = treeSizeOf(groupMember.state);
   if (lagMs !== null) report("blixard_raft_lag_seconds", { group }, lagMs / 1000);
   report("blixard_keys_bytes", { group }, tree.bytes);
   report("blixard_keys_limit_bytes", { group }, tree.limitBytes);
@@ -124,7 +124,7 @@ export function spareVoters(
   return Math.min(spareOf(configuration.voters), spareOf(configuration.outgoing ?? configuration.voters));
 }
 
-function reportShards(meta: MachineState, report: Report): void {
+function reportShards(meta: ReplicatedState, report: Report): void {
   const sharding = shardingOf(meta);
   if (sharding === null) return;
   const { count = 0, shards = [] } = sharding;
@@ -135,21 +135,21 @@ function reportShards(meta: MachineState, report: Report): void {
   report("blixard_cluster_pending_batches", {}, meta.batches.size);
 }
 
-function reportCluster(machine: MachineState, waiting: WaitingVms, report: Report): void {
-  report("blixard_cluster_level", {}, levelOf(machine));
-  const vms = listVms(machine);
-  const states = vms.map((vm) => ({ vm, kind: kindOf(vm.spec.name), state: stateInWords(machine, vm) }));
+function reportCluster(replicated: ReplicatedState, waiting: WaitingVms, report: Report): void {
+  report("blixard_cluster_level", {}, levelOf(replicated));
+  const vms = listVms(replicated);
+  const states = vms.map((vm) => ({ vm, kind: kindOf(vm.spec.name), state: stateInWords(replicated, vm) }));
   for (const { of, count } of countEqual(states, ({ kind, state }) => ({ kind, state })))
     report("blixard_cluster_vms", of, count);
   for (const [kind, seconds] of waiting.longest(states)) report("blixard_cluster_vm_wait_seconds", { kind }, seconds);
-  for (const [state, count] of Object.entries(copyStates(machine, vms)))
+  for (const [state, count] of Object.entries(copyStates(replicated, vms)))
     report("blixard_cluster_volume_copies", { state }, count);
-  report("blixard_cluster_vms_without_copy", {}, vms.filter((vm) => lacksReplica(machine, vm)).length);
-  reportBackups(machine, report);
-  reportCapacity(listWorkers(machine), report);
+  report("blixard_cluster_vms_without_copy", {}, vms.filter((vm) => lacksReplica(replicated, vm)).length);
+  reportBackups(replicated, report);
+  reportCapacity(listWorkers(replicated), report);
 }
 
-function reportBackups({ backups }: MachineState, report: Report): void {
+function reportBackups({ backups }: ReplicatedState, report: Report): void {
   const counts = { good: 0, pending: 0, failed: 0, missing: 0 };
   let oldestMs = Infinity;
   for (const key of backups.keys()) {
@@ -162,9 +162,9 @@ function reportBackups({ backups }: MachineState, report: Report): void {
 }
 
 /** Counts the copies of volumes other than the primary ones. */
-function copyStates(machine: MachineState, vms: readonly VmRecord[]): Readonly<Record<string, number>> {
+function copyStates(replicated: ReplicatedState, vms: readonly VmRecord[]): Readonly<Record<string, number>> {
   const states = { copying: 0, complete: 0, failed: 0, kept: 0, only: 0, empty: 0, behind: 0, "in-sync": 0 };
-  for (const { isOnly, isSuccessor, state = "kept" } of listCopies(machine))
+  for (const { isOnly, isSuccessor, state = "kept" } of listCopies(replicated))
     states[isOnly === true ? "only" : isSuccessor === true ? "copying" : state] += 1;
   for (const { migration } of vms) if (migration?.disk !== undefined) states[migration.disk.state] += 1;
   return states;
@@ -197,15 +197,15 @@ export function reportCapacity(workers: readonly WorkerCapacity[], report: Repor
   report("blixard_cluster_spare_memory_bytes", {}, (memory - largest - reserved) * mib);
 }
 
-export function reportFailovers(machine: MachineState, surveys: BlockedFailoverSurveys, report: Report): void {
-  const isDraining = listWorkers(machine).some(({ worker }) => worker.admin === "draining");
-  if (machine.workers.size < 2 || isDraining || isPlannedOutage(machine)) return;
-  const { first, isPending } = surveys.latest(machine);
+export function reportFailovers(state: ReplicatedState, surveys: BlockedFailoverSurveys, report: Report): void {
+  const isDraining = listWorkers(state).some(({ worker }) => worker.admin === "draining");
+  if (state.workers.size < 2 || isDraining || isPlannedOutage(state)) return;
+  const { first, isPending } = surveys.latest(state);
   if (!isPending) report("blixard_cluster_failover_blocked", {}, Number(first.length > 0));
 }
 
 function reportWorkers({ groupMember, health }: ReportParts, report: Report): void {
-  const workers = listWorkers(groupMember.machine).map(({ worker: { node, name, admin } }) => ({
+  const workers = listWorkers(groupMember.state).map(({ worker: { node, name, admin } }) => ({
     name,
     admin,
     ...health(node),

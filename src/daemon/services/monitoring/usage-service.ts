@@ -40,8 +40,8 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
         const { name, localId } = asked;
         const vm =
           localId === ""
-            ? getVm(groupMember.machine, parseName(name, "VM name"))
-            : getVmByUuid(groupMember.machine, localId);
+            ? getVm(groupMember.state, parseName(name, "VM name"))
+            : getVmByUuid(groupMember.state, localId);
         if (vm !== undefined) return usageOf(parts, { node: vm.owner, vm }, asked, context);
         throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
       },
@@ -50,11 +50,11 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
       async usage(asked, context) {
         requireCluster(parts);
         const node = asked.localId === "" ? resolveNode(asked.name) : parts.self.id;
-        if (groupMember.machine.workers.has(node)) return usageOf(parts, { node }, asked, context);
+        if (groupMember.state.workers.has(node)) return usageOf(parts, { node }, asked, context);
         throw new UserError("NOT_FOUND", `node ${asked.name} is not a worker`, { next: "See `blixard worker list`." });
       },
       async handOverSamples({ uuid, samples }, context) {
-        const isOwner = (): boolean => getVmByUuid(groupMember.machine, uuid)?.owner === parts.self.id;
+        const isOwner = (): boolean => getVmByUuid(groupMember.state, uuid)?.owner === parts.self.id;
         if (!isOwner()) await requests.linearize(timeoutOf(context));
         if (!isOwner()) throw new UserError("WRONG_STATE", "this worker does not have the VM of these samples");
         const timeSeries = TimeSeries.decode(samples);
@@ -71,7 +71,7 @@ export function usageHandlers(parts: UsageParts, resolveNode: (node: string) => 
 async function usageOf(parts: UsageParts, subject: Subject, asked: UsageRequest, context: CallContext) {
   const { node, vm } = subject;
   const range = rangeOf(asked.range);
-  const worker = parts.groupMember.machine.workers.get(node)?.name ?? node;
+  const worker = parts.groupMember.state.workers.get(node)?.name ?? node;
   const { stepMs, points } = ranges[range];
   const untilMs = Date.now();
   const empty = {
@@ -138,11 +138,8 @@ async function localUsage(parts: UsageParts, { vm }: Subject, worker: string, ra
 
 const natNote = "traffic through NAT is not counted, because no guest agent (qemu-guest-agent) reports it";
 
-function absentWorkers(
-  { groupMember: { machine } }: UsageParts,
-  annotations: readonly Annotation[],
-): readonly string[] {
-  const workers = new Set<string | undefined>(machine.workers.keys().map((node) => machine.workers.get(node)?.name));
+function absentWorkers({ groupMember: { state } }: UsageParts, annotations: readonly Annotation[]): readonly string[] {
+  const workers = new Set<string | undefined>(state.workers.keys().map((node) => state.workers.get(node)?.name));
   return [...new Set(annotations.flatMap(({ from, isComplete }) => (isComplete ? [] : from)))].map((name) =>
     workers.has(name)
       ? `earlier samples are still on ${name}, which sends them when it can`

@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { guestAccessOf } from "../../../core/state-machine/decisions/networks/guest-access.ts";
 import { guestWallLevel, levelOf } from "../../../core/state-machine/model/level.ts";
 import { exceptionText, parseException } from "../../../core/state-machine/model/networks/guest-access.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { members } from "../../../core/raft/configuration.ts";
 import { committedConfiguration } from "../../../core/raft/state.ts";
 import type { GuestAccess } from "../../../transport/messages.generated.ts";
@@ -18,7 +18,7 @@ export function guestAccessHandlers(parts: ServiceParts): GuestAccessHandlers {
   return {
     async getGuestAccess(_request, context) {
       await readAs(parts, { consistent: true }, context);
-      return viewOf(groupMember.machine);
+      return viewOf(groupMember.state);
     },
     async setGuestAccess(asked, context) {
       const allow = asked.allow.map(parseException);
@@ -39,12 +39,12 @@ export function guestAccessHandlers(parts: ServiceParts): GuestAccessHandlers {
       } as const;
       await executeAsked(parts, asked, command, context);
       await readAs(parts, { consistent: true }, context);
-      return viewOf(groupMember.machine);
+      return viewOf(groupMember.state);
     },
   };
 }
 
-function viewOf(state: MachineState): GuestAccess {
+function viewOf(state: ReplicatedState): GuestAccess {
   const { allowed = [], trialUntilMs = 0 } = guestAccessOf(state);
   const isDue = Date.now() >= trialUntilMs;
   return { allowed, isEnforced: isDue && levelOf(state) >= guestWallLevel, trialUntilMs: isDue ? 0 : trialUntilMs };

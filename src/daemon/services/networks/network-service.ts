@@ -9,7 +9,7 @@ import {
   overlayProblem,
   vmAddresses,
 } from "../../../core/state-machine/model/networks/network-record.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { listNetworks } from "../../../core/state-machine/state/query.ts";
 import { textOf } from "../../../core/state-machine/texts/wording.ts";
 import type { NetworkRequest, NetworkSettings, NetworkView } from "../../../transport/messages.generated.ts";
@@ -30,16 +30,16 @@ export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandle
     if (kind === "network-create" && asked.settings?.poolFirst)
       refuseNodeInPool(knownNodes(parts), asked.settings.poolFirst, asked.settings.poolLast);
     const { index } = await executeAsked<WorkerAnswered>(parts, asked, { kind, name, ...settings }, context);
-    const network = groupMember.machine.networks.get(name);
-    return { index, network: network === undefined ? null : viewOf(groupMember.machine, network) };
+    const network = groupMember.state.networks.get(name);
+    return { index, network: network === undefined ? null : viewOf(groupMember.state, network) };
   };
   return {
     createNetwork: change("network-create"),
     deleteNetwork: change("network-delete"),
     async listNetworks({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const { machine } = groupMember;
-      return { freshness, networks: listNetworks(machine).map((network) => viewOf(machine, network)) };
+      const { state } = groupMember;
+      return { freshness, networks: listNetworks(state).map((network) => viewOf(state, network)) };
     },
   };
 }
@@ -53,19 +53,19 @@ function settingsOf(asked: NetworkSettings): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value)));
 }
 
-function viewOf(machine: MachineState, network: NetworkRecord): Init<NetworkView> {
+function viewOf(state: ReplicatedState, network: NetworkRecord): Init<NetworkView> {
   const { name, number, pool, lastAddress: _, ...settings } = network;
   const { first, last } = vmAddresses(network);
-  const absent = machine.workers.keys().flatMap((node) => {
-    const worker = machine.workers.get(node);
+  const absent = state.workers.keys().flatMap((node) => {
+    const worker = state.workers.get(node);
     const problem = worker?.drivers.includes("qemu") === true ? overlayProblem(worker, network) : null;
-    return problem === null ? [] : [{ name: worker?.name ?? node, reason: textOf(problem, levelOf(machine)) }];
+    return problem === null ? [] : [{ name: worker?.name ?? node, reason: textOf(problem, levelOf(state)) }];
   });
   return {
     name,
     number,
-    version: versionOf(machine, "network", name),
-    vms: machine.networkVms.get(name)?.size ?? 0,
+    version: versionOf(state, "network", name),
+    vms: state.networkVms.get(name)?.size ?? 0,
     addresses: last - first + 1,
     absent,
     settings: { ...settings, poolFirst: pool?.first ?? "", poolLast: pool?.last ?? "" },

@@ -45,12 +45,12 @@ export async function networkStatus(
 ): Promise<Init<NetworkStatusResponse>> {
   requireCluster(parts);
   const name = parseName(asked.name, "network name");
-  const isKnown = parts.groupMember.machine.networks.get(name) !== undefined;
+  const isKnown = parts.groupMember.state.networks.get(name) !== undefined;
   await parts.requests
     .linearize(Math.min(isKnown ? catchUpMs : Infinity, memberTimeOf(context)))
     .catch(ignore("no-quorum"));
-  const { machine } = parts.groupMember;
-  const network = machine.networks.get(name);
+  const { state } = parts.groupMember;
+  const network = state.networks.get(name);
   if (network === undefined)
     throw new UserError("NOT_FOUND", `there is no network ${name}`, { next: "See `blixard network list`." });
   if (network.bridge !== undefined)
@@ -61,11 +61,11 @@ export async function networkStatus(
     const { findings, ...own } = await ownPart(parts, name);
     return { workers: [own], findings };
   }
-  const vms = vmsIn(machine, name);
+  const vms = vmsIn(state, name);
   const workers = await Promise.all(
-    membersOf(machine, network, vms).map(async (member) => ({
+    membersOf(state, network, vms).map(async (member) => ({
       ...member,
-      name: machine.workers.get(member.node)?.name ?? member.node,
+      name: state.workers.get(member.node)?.name ?? member.node,
       vms: vms.filter(({ owner }) => owner === member.node).length,
       ...(await partOf(parts, member, name, context)),
     })),
@@ -77,19 +77,19 @@ export async function networkStatus(
 }
 
 /** A worker that cannot take part has no published ports either. */
-function absences({ groupMember: { machine } }: NetworkStatusParts, network: NetworkRecord): readonly NetworkFinding[] {
-  return machine.workers.keys().flatMap((node) => {
-    const worker = machine.workers.get(node);
+function absences({ groupMember: { state } }: NetworkStatusParts, network: NetworkRecord): readonly NetworkFinding[] {
+  return state.workers.keys().flatMap((node) => {
+    const worker = state.workers.get(node);
     const problem = worker?.drivers.includes("qemu") === true ? overlayProblem(worker, network) : null;
     if (worker === undefined || problem === null) return [];
-    const text = `${worker.name} ${textOf(problem, levelOf(machine))}`;
+    const text = `${worker.name} ${textOf(problem, levelOf(state))}`;
     return finding("absent", worker.name, text, "Until that changes, it has no VMs and no ports of this network.");
   });
 }
 
 async function partOf(parts: NetworkStatusParts, { node }: NetworkMember, name: string, context: CallContext) {
   if (node === parts.self.id) return ownPart(parts, name);
-  const worker = parts.groupMember.machine.workers.get(node)?.name ?? node;
+  const worker = parts.groupMember.state.workers.get(node)?.name ?? node;
   const there = parts.dialNode(node, Math.ceil(timeoutOf(context) * 0.75), context.caller);
   try {
     if (there === null) throw new UserError("UNREACHABLE", "it is not a member of the cluster");
@@ -107,7 +107,7 @@ async function partOf(parts: NetworkStatusParts, { node }: NetworkMember, name: 
 async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part> {
   const { name } = parts.self;
   // Only a guest that ran before the check must have its tap.
-  const running = vmsIn(parts.groupMember.machine, network).filter(
+  const running = vmsIn(parts.groupMember.state, network).filter(
     ({ uuid, observed }) => observed === "running" && parts.localPid(uuid) !== 0,
   );
   const pids = new Map(running.map(({ uuid }) => [uuid, parts.localPid(uuid)]));
@@ -130,10 +130,10 @@ async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part
   return { pid: here.pid, probes: [...here.probes], findings: [...ports, ...cutOff, ...keyFindings(parts, network)] };
 }
 
-function keyFindings({ groupMember: { machine }, self, encryption }: NetworkStatusParts, network: string) {
-  const problems = machine.networks.get(network)?.encrypted === true ? encryption.keys.problems() : [];
+function keyFindings({ groupMember: { state }, self, encryption }: NetworkStatusParts, network: string) {
+  const problems = state.networks.get(network)?.encrypted === true ? encryption.keys.problems() : [];
   return problems.map(({ node, problem }): NetworkFinding => {
-    const peer = machine.workers.get(node)?.name ?? node;
+    const peer = state.workers.get(node)?.name ?? node;
     const text = `${self.name} → ${peer}: there is no new key for the packets: ${problem}`;
     return {
       ...finding("key", self.name, text, `See the log of the daemon of ${peer}. A former key goes on working.`),

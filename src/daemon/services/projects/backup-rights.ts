@@ -15,7 +15,7 @@ function foreignBackup(): UserError {
 
 /** The VM must have been in one of the user's projects at backup time, and still be in one if it exists. */
 function namesOwnVm(scope: ProjectScope, { uuid, spec }: Pick<SavedVmHead, "uuid" | "spec">): boolean {
-  const present = getVmByUuid(scope.machine, uuid);
+  const present = getVmByUuid(scope.state, uuid);
   return scope.hasProject(spec.project) && (present === undefined || scope.hasVm(present));
 }
 
@@ -43,7 +43,7 @@ export function requireRestore(scope: ProjectScope, clusterId: string, saved: Sa
   requireSettings(scope, spec);
   requireQuota(scope, spec, 0);
   const { imageDigest } = spec;
-  if (imageDigest === undefined || listImages(scope.machine).some(({ digest }) => digest === imageDigest)) return;
+  if (imageDigest === undefined || listImages(scope.state).some(({ digest }) => digest === imageDigest)) return;
   throw new UserError("FORBIDDEN", `the restore would import the image ${spec.image}, which the cluster lacks`, {
     next: "Ask an operator of the whole cluster to import the image, or to restore the VM.",
   });

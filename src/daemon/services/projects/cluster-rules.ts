@@ -175,10 +175,10 @@ export const imageRules: Rules<"image"> = {
 
 /** `blocked` is the result for the whole cluster, which is too expensive to compute again for each user. */
 export async function ownRisks(scope: ProjectScope, blocked: Risks["blockedFailovers"]): Promise<Risks> {
-  const { machine } = scope;
+  const { state } = scope;
   // The lists are truncated, so compute them from the user's VMs instead of filtering them afterwards.
-  const keys = () => machine.vms.keys().filter((name) => scope.hasName(name));
-  const own = { ...machine, vms: { ...withRows(machine.vms, new Map()), keys } };
+  const keys = () => state.vms.keys().filter((name) => scope.hasName(name));
+  const own = { ...state, vms: { ...withRows(state.vms, new Map()), keys } };
   const first = (blocked?.first ?? []).flatMap(({ worker, vms: all = [] }) => {
     const vms = all.filter((name) => scope.hasName(name));
     return vms.length === 0 ? [] : { worker, vms, count: vms.length };

@@ -17,15 +17,15 @@ export function throwIfRefused(refusal: Refused | null): void {
 
 /** `before` is the VM, if it exists. */
 export function requireSettings(scope: ProjectScope, spec: VmSpec, before?: VmRecord): void {
-  throwIfRefused(settingsRefusal(scope.machine, spec, scope.projects, before));
-  throwIfRefused(poolRefusal(scope.machine, spec));
+  throwIfRefused(settingsRefusal(scope.state, spec, scope.projects, before));
+  throwIfRefused(poolRefusal(scope.state, spec));
 }
 
 /** Throws unless a disk of `bytes` fits into a quota. Without `spec`, the disk is for a VM that exists. */
 export function requireQuota(scope: ProjectScope, spec: VmSpec | null, bytes: number): void {
-  const { machine, projects } = scope;
-  if (spec !== null) throwIfRefused(quotaRefusal(machine, spec, shareOfNew(spec)));
-  const limits = projects.map((name) => machine.projects.get(name)?.diskMib ?? Infinity);
+  const { state, projects } = scope;
+  if (spec !== null) throwIfRefused(quotaRefusal(state, spec, shareOfNew(spec)));
+  const limits = projects.map((name) => state.projects.get(name)?.diskMib ?? Infinity);
   // A volume keeps the ranges that its disks had before they grew, which no quota counts.
   const mostMib = spec?.diskMib ?? Math.max(...limits, largestVolumeMib(scope));
   if (bytes <= mostMib * mebibyte) return;
@@ -35,7 +35,7 @@ export function requireQuota(scope: ProjectScope, spec: VmSpec | null, bytes: nu
 }
 
 function largestVolumeMib(scope: ProjectScope): number {
-  const { vms } = scope.machine;
+  const { vms } = scope.state;
   return vms
     .keys()
     .reduce((most, name) => (scope.hasName(name) ? Math.max(most, vms.peek(name)?.spec.diskMib ?? 0) : most), 0);

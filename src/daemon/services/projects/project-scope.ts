@@ -6,7 +6,7 @@ import { isInProjects, type Projects } from "../../../core/state-machine/model/a
 import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { projectIdOf } from "../../../core/state-machine/state/project-ids.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { type BackupOrigin, isOfProject } from "../../../core/retention/backup-owner.ts";
 import type { Caller } from "../../../transport/access/caller.ts";
 import { MissingVm } from "./missing-vm.ts";
@@ -15,7 +15,7 @@ type User = Extract<Caller, { kind: "user" }>;
 
 /** A snapshot replaces the state of a replica, so a scope asks for it each time. */
 interface StateSource {
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
 }
 
 interface EventFacts {
@@ -44,8 +44,8 @@ export class ProjectScope {
     this.projects = projects;
   }
 
-  get machine(): MachineState {
-    return this.#source.machine;
+  get state(): ReplicatedState {
+    return this.#source.state;
   }
 
   hasProject(project = ""): boolean {
@@ -57,25 +57,25 @@ export class ProjectScope {
   }
 
   hasName(name = ""): boolean {
-    return this.hasVm(this.machine.vms.peek(name));
+    return this.hasVm(this.state.vms.peek(name));
   }
 
   hasUuid(uuid = ""): boolean {
-    return this.hasVm(getVmByUuid(this.machine, uuid));
+    return this.hasVm(getVmByUuid(this.state, uuid));
   }
 
   /** Returns whether a workload has this full name, and is not one of the user. */
   isForeign(name: string): boolean {
-    return this.machine.vms.has(name) && !this.hasName(name);
+    return this.state.vms.has(name) && !this.hasName(name);
   }
 
   get projectIds(): readonly string[] {
-    return this.projects.map((name) => projectIdOf(this.machine, name)).filter((id) => id !== "");
+    return this.projects.map((name) => projectIdOf(this.state, name)).filter((id) => id !== "");
   }
 
   /** Returns whether a backup belongs to one of the user's projects, and not to an earlier project of that name. */
   hasBackup(project: string | undefined, origin: BackupOrigin): boolean {
-    const { identity } = this.machine.projects.peek(project ?? "") ?? {};
+    const { identity } = this.state.projects.peek(project ?? "") ?? {};
     return this.hasProject(project) && (identity === undefined || isOfProject(origin, identity));
   }
 
@@ -87,9 +87,9 @@ export class ProjectScope {
     const { index = 0, kind, subject = "", vmUuid = "", project = "" } = event;
     if (vmUuid === "" || kind === "service" || kind === "task" || kindOf(subject) !== "vm") return false;
     if (isOfOutsider(event)) return false;
-    const vm = getVmByUuid(this.machine, vmUuid);
+    const vm = getVmByUuid(this.state, vmUuid);
     if (vm !== undefined) return this.hasVm(vm);
-    return this.hasProject(project) && index > (this.machine.projects.peek(project)?.identity?.createdIndex ?? 0);
+    return this.hasProject(project) && index > (this.state.projects.peek(project)?.identity?.createdIndex ?? 0);
   }
 
   /** The VM of another project gets the same refusal as one that does not exist. */

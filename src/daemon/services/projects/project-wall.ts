@@ -120,7 +120,7 @@ class ProjectWall {
     await this.#parts.requests.linearize(timeoutOf(context));
     if (scope.hasName(vm)) return run(context);
     const envelope = requestId && envelopeOf(requestId, { kind: "vm-delete", name: vm as Name }, context.caller);
-    if (envelope === null || findReply(scope.machine, envelope, 0) === undefined) throw scope.missingVm(vm);
+    if (envelope === null || findReply(scope.state, envelope, 0) === undefined) throw scope.missingVm(vm);
     return (run(context) as Promise<unknown>).catch((error: unknown) => {
       const isAboutName = error instanceof UserError && (error.code === "NOT_FOUND" || error.code === "FORBIDDEN");
       throw isAboutName ? scope.missingVm(vm) : error;
@@ -143,11 +143,11 @@ class ProjectWall {
   async *#whileOwn(call: Call, vm: string): AsyncGenerator<unknown> {
     const { scope, context } = call;
     await this.#requireVm(call, vm);
-    const uuid = scope.machine.vms.get(vm)?.uuid ?? "";
+    const uuid = scope.state.vms.get(vm)?.uuid ?? "";
     const left = new AbortController();
     let interrupt = (): void => {};
     const check = (): void => {
-      const hasLeft = scope.isForeign(vm) || (scope.machine.vmUuids.has(uuid) && !scope.hasUuid(uuid));
+      const hasLeft = scope.isForeign(vm) || (scope.state.vmUuids.has(uuid) && !scope.hasUuid(uuid));
       if (!hasLeft) return;
       left.abort(leftProjects(vm));
       interrupt();

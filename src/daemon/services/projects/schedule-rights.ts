@@ -18,7 +18,7 @@ function ownNames(scope: ProjectScope, { settings: { vms = [] }, holders }: Sche
 }
 
 export function maySeeSchedule(scope: ProjectScope, name: string): boolean {
-  const schedule = scope.machine.schedules.peek(name);
+  const schedule = scope.state.schedules.peek(name);
   if (schedule === undefined) return false;
   const { all, project } = schedule.settings;
   return all || scope.hasProject(project) || ownNames(scope, schedule).length > 0;
@@ -27,7 +27,7 @@ export function maySeeSchedule(scope: ProjectScope, name: string): boolean {
 /** Returns the schedule without the VMs and the project of others, or nothing if it is hidden. */
 export function ownSchedule(scope: ProjectScope, view: Init<ScheduleView>): readonly Init<ScheduleView>[] {
   const { name = "", project } = view;
-  const schedule = scope.machine.schedules.peek(name);
+  const schedule = scope.state.schedules.peek(name);
   if (schedule === undefined || !maySeeSchedule(scope, name)) return [];
   const renamedVms = (view.renamedVms ?? []).filter((vm) => scope.hasName(vm));
   // The version covers the names of foreign VMs.
@@ -51,9 +51,9 @@ export function missingSchedule(name: string): UserError {
 
 /** Returns the first VMs of the user that no schedule backs up. */
 export function unscheduledVms(scope: ProjectScope): readonly string[] {
-  const { machine } = scope;
-  const schedules = machine.schedules.keys().flatMap((name) => machine.schedules.peek(name) ?? []);
-  return listVms(machine)
+  const { state } = scope;
+  const schedules = state.schedules.keys().flatMap((name) => state.schedules.peek(name) ?? []);
+  return listVms(state)
     .filter((vm) => scope.hasVm(vm) && isAmongAll(vm) && !schedules.some((schedule) => covers(schedule, vm)))
     .slice(0, mostUnscheduled)
     .map(({ spec }) => spec.name);

@@ -23,28 +23,28 @@ async function sumOver<T>(items: readonly T[], amountOf: (item: T) => Promise<nu
 }
 
 export function projectSnapshotMib(parts: VmServiceParts, project: string, context: CallContext): Promise<number> {
-  const vms = listVms(parts.groupMember.machine).filter(({ spec }) => spec.project === project);
+  const vms = listVms(parts.groupMember.state).filter(({ spec }) => spec.project === project);
   return sumOver(vms, (vm) => vmSnapshotMib(parts, vm, context));
 }
 
 /** A pool in Ceph has the snapshots of all workers, any other one only those of this worker. */
 export function poolSnapshotMib(parts: VmServiceParts, pool: Name, context: CallContext): Promise<number> {
-  const { machine } = parts.groupMember;
-  const isInCeph = machine.cephPools.has(pool);
-  const vms = listVms(machine, isInCeph ? undefined : parts.self).filter((vm) => presentPoolOf(vm) === pool);
+  const { state } = parts.groupMember;
+  const isInCeph = state.cephPools.has(pool);
+  const vms = listVms(state, isInCeph ? undefined : parts.self).filter((vm) => presentPoolOf(vm) === pool);
   if (isInCeph) return sumOver(vms, (vm) => vmSnapshotMib(parts, vm, context));
-  const copies = listCopies(machine).filter((copy) => copy.node === parts.self && storageOf(copy) === pool);
+  const copies = listCopies(state).filter((copy) => copy.node === parts.self && storageOf(copy) === pool);
   const uuids = new Set([...vms, ...copies].map(({ uuid }) => uuid));
   return sumOver([...uuids], async (uuid) => mibOf(await parts.snapshots.listFiles(uuid)));
 }
 
 /** For a worker that does not answer, its last report counts. */
 async function vmSnapshotMib(parts: VmServiceParts, vm: VmRecord, context: CallContext): Promise<number> {
-  const { machine } = parts.groupMember;
-  const reportOf = (node: NodeId) => ({ count: 0, first: [], ...machine.workers.get(node)?.snapshots });
+  const { state } = parts.groupMember;
+  const reportOf = (node: NodeId) => ({ count: 0, first: [], ...state.workers.get(node)?.snapshots });
   const reportedMib = (node: NodeId): number =>
     sum(reportOf(node).first.map(({ uuid, usedMib }) => (uuid === vm.uuid ? usedMib : 0)));
-  const nodes = snapshotWorkers(machine, vm);
+  const nodes = snapshotWorkers(state, vm);
   const isReported = (node: NodeId): boolean => reportOf(node).count === reportOf(node).first.length;
   if (vm.disk !== "shared" && !nodes.includes(parts.self) && nodes.every(isReported))
     return sum(nodes.map(reportedMib));

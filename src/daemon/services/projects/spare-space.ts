@@ -77,7 +77,7 @@ export class SpareSpace {
     const { pool, diskMib, replaced, isForTeam } = arrival;
     const isTeam = isForTeam || this.#isTeam(context);
     // The log has assigned its space to a new volume in Ceph.
-    const isAssigned = replaced === undefined && this.#parts.groupMember.machine.cephPools.has(pool);
+    const isAssigned = replaced === undefined && this.#parts.groupMember.state.cephPools.has(pool);
     const project = replaced?.spec.project ?? "";
     const isLimited = replaced !== undefined && this.#limitOf(project) !== undefined;
     const snapshotMib = isLimited ? await this.#dataMib(replaced) : 0;
@@ -129,11 +129,11 @@ export class SpareSpace {
 
   async #spareMib(pool: Name, context: CallContext): Promise<number> {
     const measuredMib = await poolSnapshotMib(this.#parts, pool, context);
-    const { machine } = this.#parts.groupMember;
-    const worker = machine.workers.get(this.#parts.self);
+    const { state } = this.#parts.groupMember;
+    const worker = state.workers.get(this.#parts.self);
     if (worker === undefined) return 0;
-    const reportedMib = machine.cephPools.has(pool) ? 0 : snapshotMibIn(worker, pool);
-    return unassignedMib(machine, worker, pool) + reportedMib - measuredMib;
+    const reportedMib = state.cephPools.has(pool) ? 0 : snapshotMibIn(worker, pool);
+    return unassignedMib(state, worker, pool) + reportedMib - measuredMib;
   }
 
   /** The whole size counts for a volume in Ceph, and for a file that cannot be read. */
@@ -143,7 +143,7 @@ export class SpareSpace {
   }
 
   #limitOf(project = ""): number | undefined {
-    return this.#parts.groupMember.machine.projects.get(project)?.snapshotMib;
+    return this.#parts.groupMember.state.projects.get(project)?.snapshotMib;
   }
 
   #isTeam({ caller }: CallContext): boolean {

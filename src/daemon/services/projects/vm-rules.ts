@@ -16,7 +16,7 @@ import { byHandler, firstVisiblePage, type RuleParts, type Rules } from "./rule.
 /** A user who has one project need not name it. A VM that exists keeps its project. */
 function withProject(scope: ProjectScope, request: VmCreateRequest): VmCreateRequest {
   if (request.project !== "") return request;
-  const present = scope.hasName(request.name) ? scope.machine.vms.get(request.name)?.spec.project : undefined;
+  const present = scope.hasName(request.name) ? scope.state.vms.get(request.name)?.spec.project : undefined;
   return { ...request, project: present ?? (scope.projects.length === 1 ? scope.projects.join() : "") };
 }
 
@@ -47,7 +47,7 @@ export const vmRules: Rules<"vm"> = {
     };
     const spec = vmSpecOf(parts, request);
     requireFreeName();
-    requireSettings(scope, spec, scope.machine.vms.get(spec.name));
+    requireSettings(scope, spec, scope.state.vms.get(spec.name));
     const plan = await pass(request);
     requireFreeName();
     return plan;

@@ -12,7 +12,7 @@ import { type Budget, entryBudget, fullBudget, refill, type Refusal } from "./re
 import { forbiddenCall } from "./refused-call.ts";
 
 interface LogRefusalParts {
-  readonly groupMember: Pick<GroupMember, "machine">;
+  readonly groupMember: Pick<GroupMember, "state">;
   readonly clock: Clock;
   readonly count: (refusal: Refusal) => void;
 }

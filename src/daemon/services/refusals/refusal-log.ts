@@ -37,7 +37,7 @@ export class RefusalLog {
 
   add(refusal: Refusal | null): void {
     const { groupMember, clock } = this.#parts;
-    if (refusal === null || levelOf(groupMember.machine) < workingLevel) return;
+    if (refusal === null || levelOf(groupMember.state) < workingLevel) return;
     this.#counts.add(refusal, clock());
     this.maintain();
   }
@@ -60,11 +60,11 @@ export class RefusalLog {
   }
 
   #prepare(refusals: readonly Refusal[]): void {
-    const { machine, raft } = this.#parts.groupMember;
+    const { state, raft } = this.#parts.groupMember;
     for (const { user, calls: _, ...fields } of refusals) {
       const command = { kind: "access-refused", ...fields, node: raft.self } as const;
       const envelope = oneTimeEnvelope(command, clientOfUser(user.number, randomUUID()));
-      this.#unconfirmed.add(withOrigin(machine, envelope, user));
+      this.#unconfirmed.add(withOrigin(state, envelope, user));
     }
   }
 

@@ -19,12 +19,12 @@ export async function refuseLostSnapshots(
   copy: CopyRecord,
   context: CallContext,
 ): Promise<void> {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const { node } = copy;
-  const vm = getVmByUuid(machine, copy.uuid);
+  const vm = getVmByUuid(state, copy.uuid);
   if (vm === undefined || vm.desired === "deleted" || copy.isForgotten === true) return;
   const { name } = vm.spec;
-  const worker = workerName(machine, node);
+  const worker = workerName(state, node);
   const { found, unreachable } = await searchSnapshots(parts, vm, context);
   const isSafe = (one: (typeof found)[number]): boolean => copiesOf(found, one).some((it) => it.node !== node);
   const names = found.filter((one) => one.node === node && !isSafe(one)).map((one) => one.name);
@@ -34,9 +34,9 @@ export async function refuseLostSnapshots(
     });
   const silent = unreachable.find((one) => one.node === node);
   if (silent === undefined) return;
-  const { count = 0, first = [] } = machine.workers.get(node)?.snapshots ?? {};
+  const { count = 0, first = [] } = state.workers.get(node)?.snapshots ?? {};
   const isReportComplete = count === first.length;
-  if (isReportComplete && !storedSnapshots(machine, node).some(({ uuid }) => uuid === vm.uuid)) return;
+  if (isReportComplete && !storedSnapshots(state, node).some(({ uuid }) => uuid === vm.uuid)) return;
   const fact = `worker ${worker} may have snapshots of ${titleOf(name)}, and cannot list them: ${silent.error.message}`;
   throw new UserError("WRONG_STATE", fact, { node, next: `Nothing was deleted. Try again when ${worker} is back.` });
 }
@@ -52,7 +52,7 @@ export async function moveSnapshotHere(
   const snapshot = chooseSnapshot(await searchSnapshots(parts, vm, context), vm, label);
   if (snapshot.node === parts.self) return;
   const usedMib = Math.ceil(snapshot.usedBytes / 2 ** 20);
-  const obstacle = snapshotObstacle(parts.groupMember.machine, { ...snapshot, vm, usedMib });
+  const obstacle = snapshotObstacle(parts.groupMember.state, { ...snapshot, vm, usedMib });
   if (obstacle !== null)
     throw new UserError("WRONG_STATE", `snapshot ${label} cannot move to the worker of ${titleOf(name)}: ${obstacle}`, {
       next: `It stays, and so does the copy beside it. \`blixard vm clone ${name} NEW-NAME --snapshot ${label}\` creates a VM from it.`,

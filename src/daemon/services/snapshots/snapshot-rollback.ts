@@ -14,7 +14,7 @@ import {
 } from "../../../core/state-machine/model/disks/snapshot-layout.ts";
 import { disksOf, type Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { SnapshotProgress, SnapshotView, SnapshotRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -41,9 +41,9 @@ function savedLayout(vm: VmRecord, snapshot: VolumeSnapshot): Volume {
 }
 
 /** Throws if the disks of the VM cannot grow from those of the snapshot, because the log has lost their history. */
-function requireSameHistory(machine: MachineState, vm: VmRecord, snapshot: VolumeSnapshot, saved: Volume): void {
+function requireSameHistory(state: ReplicatedState, vm: VmRecord, snapshot: VolumeSnapshot, saved: Volume): void {
   const content = contentOfSnapshot(snapshot);
-  const grown = withDisks(machine, vm, lackingDisks(vm.spec, saved));
+  const grown = withDisks(state, vm, lackingDisks(vm.spec, saved));
   // `addDisks` reports a refusal.
   if (content === undefined || isRefusal(grown)) return;
   if (hasGrownFrom(content.layout, content.bytes / 2 ** 20, grown.spec)) return;
@@ -84,7 +84,7 @@ export async function rollBack(
   requireWholeSnapshot(snapshot);
   const present = unchangedVm(parts, vm);
   const saved = savedLayout(present, snapshot);
-  requireSameHistory(parts.groupMember.machine, present, snapshot, saved);
+  requireSameHistory(parts.groupMember.state, present, snapshot, saved);
   const savedBytes = contentOfSnapshot(snapshot)?.bytes ?? snapshot.bytes;
   const former = datedName("before");
   const incomplete = await parts.snapshots.revert(present, {
@@ -124,7 +124,7 @@ async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, cont
 
 /** Throws if the VM was started, moved or deleted during the search for the snapshot, which can take seconds. */
 function unchangedVm({ groupMember }: VmServiceParts, { uuid, generation, spec }: VmRecord): VmRecord {
-  const now = getVmByUuid(groupMember.machine, uuid);
+  const now = getVmByUuid(groupMember.state, uuid);
   if (now?.generation === generation && now.migration === undefined) return now;
   throw new UserError("CONFLICT", `${titleOf(spec.name)} was started, moved or deleted meanwhile`, {
     next: `Its disk is unchanged. See \`blixard vm status ${spec.name}\`.`,

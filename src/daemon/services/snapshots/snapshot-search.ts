@@ -24,10 +24,10 @@ export interface Search {
 }
 
 export async function searchSnapshots(parts: VmServiceParts, vm: VmRecord, context: CallContext): Promise<Search> {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const answers = await Promise.all(
-    snapshotWorkers(machine, vm).map(async (node): Promise<Search> => {
-      const nodeName = machine.workers.get(node)?.name ?? node;
+    snapshotWorkers(state, vm).map(async (node): Promise<Search> => {
+      const nodeName = state.workers.get(node)?.name ?? node;
       try {
         return {
           found: (await listAt(parts, vm, node, context)).map((one) => ({ ...one, nodeName })),

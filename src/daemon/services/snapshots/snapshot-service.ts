@@ -88,21 +88,21 @@ async function listSnapshots(
   context: CallContext,
 ): Promise<Init<SnapshotListResponse>> {
   await readAs(parts, { consistent: true }, context);
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const vm = vmNamed(parts, parseWorkload("vm", request.name));
   const { found, unreachable } = await searchSnapshots(parts, vm, context);
   // If no worker answers, there is no list.
-  if (unreachable[0] !== undefined && unreachable.length === snapshotWorkers(machine, vm).length)
+  if (unreachable[0] !== undefined && unreachable.length === snapshotWorkers(state, vm).length)
     throw unreachable[0].error;
   return {
     nodeId: vm.owner,
-    nodeName: machine.workers.get(vm.owner)?.name ?? vm.owner,
+    nodeName: state.workers.get(vm.owner)?.name ?? vm.owner,
     snapshots: withLabels(found, vm.owner).map(([snapshot, one]) => {
       const { createdMs, bytes, usedBytes, node: nodeId, nodeName } = one;
       return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, ...rollbackEffects(vm, one) };
     }),
     unreachable: unreachable.map(({ node, nodeName, error }) => {
-      const reported = storedSnapshots(machine, node).filter(({ uuid }) => uuid === vm.uuid);
+      const reported = storedSnapshots(state, node).filter(({ uuid }) => uuid === vm.uuid);
       const snapshots = reported.map(({ name }) => name);
       return { nodeId: node, nodeName, reason: error.message, snapshots, hasAnswered: isStorageError(error) };
     }),

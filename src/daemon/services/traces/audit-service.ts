@@ -35,7 +35,7 @@ export async function* exportAudit(
   requireCluster(parts);
   const nowMs = wallClock();
   checkRequest(asked, nowMs);
-  const { raft, machine } = parts.groupMember;
+  const { raft, state } = parts.groupMember;
   const key = signingKey(parts, nowMs);
   if (asked.toMs > nowMs) yield { warnings: ["the period has not ended yet, so the export ends now"] };
   const job = {
@@ -47,9 +47,9 @@ export async function* exportAudit(
     redact: asked.redact,
     maySeeSources: maySeeSources(caller),
     members: membersOf(parts),
-    level: levelOf(machine),
-    users: listUsers(machine).map(({ name, user: { role, projects } }) => ({ name, role, projects })),
-    acknowledgements: listAcknowledgements(machine),
+    level: levelOf(state),
+    users: listUsers(state).map(({ name, user: { role, projects } }) => ({ name, role, projects })),
+    acknowledgements: listAcknowledgements(state),
   };
   yield* parts.auditExports.make(job, key, signal);
 }

@@ -117,7 +117,7 @@ function recording({ groupMember, trace }: CallLineParts, asked: Asked | null, c
   const formerBearers = bearersOf(groupMember, worker);
   const noteEntry = (index: number): void => {
     if (index <= takenAt || index > groupMember.appliedIndex) return;
-    if (groupMember.isRemoved || levelOf(groupMember.machine) < argumentTraceLevel) return;
+    if (groupMember.isRemoved || levelOf(groupMember.state) < argumentTraceLevel) return;
     const workers = [...new Set([...formerBearers, ...bearersOf(groupMember, worker)])];
     trace.append(groupMember.raft.group, { event: "ServeCall", index, ...call, ...(worker !== "" && { workers }) });
   };
@@ -125,9 +125,9 @@ function recording({ groupMember, trace }: CallLineParts, asked: Asked | null, c
 }
 
 /** Returns the ids of the members and workers with this name or id. A worker can outlast its membership. */
-function bearersOf({ raft, machine }: GroupMember, name: string): readonly string[] {
+function bearersOf({ raft, state }: GroupMember, name: string): readonly string[] {
   if (name === "") return [];
-  const workers = listWorkers(machine).map(({ worker }) => ({ id: worker.node, name: worker.name }));
+  const workers = listWorkers(state).map(({ worker }) => ({ id: worker.node, name: worker.name }));
   const nodes = [...members(configurationInForce(raft).configuration), ...workers];
   return nodes.filter((node) => node.id === name || node.name === name).map(({ id }) => id);
 }

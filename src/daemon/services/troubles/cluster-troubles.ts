@@ -12,7 +12,7 @@ import {
 } from "../../../core/state-machine/model/troubles/trouble.ts";
 import type { GuestFacts } from "../../../core/state-machine/model/troubles/vm-troubles.ts";
 import { listVms, workerName } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { members } from "../../../core/raft/configuration.ts";
 import { committedConfiguration } from "../../../core/raft/state.ts";
 import type { TroubleSurvey } from "../../../core/worker/duties/trouble-problems.ts";
@@ -25,16 +25,16 @@ export interface TroubleParts extends Pick<HealthParts, "groupMember" | "health"
 }
 
 /** `known`: what the caller knows beyond the replicated state. */
-function findingsOfNode(machine: MachineState, node: NodeId, known: NodeFacts): readonly Finding[] {
-  const worker = machine.workers.get(node);
-  const isLeaseExpired = worker !== undefined && isExpired(machine, node);
+function findingsOfNode(state: ReplicatedState, node: NodeId, known: NodeFacts): readonly Finding[] {
+  const worker = state.workers.get(node);
+  const isLeaseExpired = worker !== undefined && isExpired(state, node);
   // The last report of a failed worker says nothing about the present.
   const pools = isLeaseExpired ? [] : worker?.pools;
   return findingsBy(nodeTroubleTable, { pools, isLeaseExpired, ...known });
 }
 
-export function troublesOfNode(machine: MachineState, node: NodeId, known: NodeFacts): readonly Trouble[] {
-  return troublesFrom(nodeTroubleTable, findingsOfNode(machine, node, known));
+export function troublesOfNode(state: ReplicatedState, node: NodeId, known: NodeFacts): readonly Trouble[] {
+  return troublesFrom(nodeTroubleTable, findingsOfNode(state, node, known));
 }
 
 /** What the leader knows beyond the replicated state. */
@@ -45,38 +45,38 @@ export interface Knowledge {
   readonly ofNode: (node: NodeId) => NodeFacts;
 }
 
-export function surveyBy(machine: MachineState, { members, hasReport, ofGuest, ofNode }: Knowledge): TroubleSurvey {
+export function surveyBy(state: ReplicatedState, { members, hasReport, ofGuest, ofNode }: Knowledge): TroubleSurvey {
   const ofVm = (vm: VmRecord) => ({
     id: vm.uuid,
     name: vm.spec.name,
     isKnown: vm.desired === "stopped" || hasReport(vm.owner),
-    findings: findingsOfVm(machine, vm, workerName(machine, vm.owner), ofGuest(vm)),
+    findings: findingsOfVm(state, vm, workerName(state, vm.owner), ofGuest(vm)),
   });
   return {
-    vms: listVms(machine)
+    vms: listVms(state)
       .filter(({ spec }) => kindOf(spec.name) !== "task")
       .map(ofVm),
     nodes: members.map(({ id, name }) => ({
       id,
       name,
       isKnown: hasReport(id),
-      findings: findingsOfNode(machine, id, ofNode(id)),
+      findings: findingsOfNode(state, id, ofNode(id)),
     })),
   };
 }
 
 /** Returns the troubles of all VMs, services and members. Valid only on the leader. */
 export function surveyTroubles({ groupMember, health, reports }: TroubleParts): TroubleSurvey {
-  const { machine, raft } = groupMember;
+  const { state, raft } = groupMember;
   const guestOf = reports.knownGuests();
   const offsets = reports.knownOffsets();
   const silenceOf = silenceBy(groupMember, health);
-  return surveyBy(machine, {
+  return surveyBy(state, {
     members: members(committedConfiguration(raft).configuration),
     hasReport: (node) => reports.hasReport(node),
     ofGuest: ({ owner, uuid }) => ({ ...guestOf(owner, uuid), ...silenceOf(owner) }),
     ofNode: (node) => ({
-      health: machine.workers.has(node) ? health(node).health : undefined,
+      health: state.workers.has(node) ? health(node).health : undefined,
       suspendsFailovers: health(node).suspendsFailovers,
       clockOffsetMs: offsets.get(node),
     }),

@@ -25,9 +25,9 @@ const silent = "its worker does not answer";
 export async function awaitAccess(parts: Parts, before: VmRecord, vm: VmRecord, namesRules: boolean, waitMs: number) {
   const { askOwner, groupMember } = parts;
   if (hasNoProcess(vm)) return [];
-  if (levelOf(groupMember.machine) < accessLevel)
+  if (levelOf(groupMember.state) < accessLevel)
     return [...narrowings(before, vm), ...(namesRules ? await awaitRules(parts, vm, waitMs) : []), ...notInForceIn(vm)];
-  const latest = (): VmRecord => getVmByUuid(groupMember.machine, vm.uuid) ?? vm;
+  const latest = (): VmRecord => getVmByUuid(groupMember.state, vm.uuid) ?? vm;
   const isOpen = (): boolean => latest().unconfirmed !== undefined && !hasNoProcess(latest());
   const endMs = performance.now() + waitMs * (1 - askShare);
   while (isOpen() && performance.now() < endMs) await delay(pauseMs);

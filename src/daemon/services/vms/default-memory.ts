@@ -3,7 +3,7 @@
 import { findImage } from "../../../core/state-machine/decisions/vms/image.ts";
 import { builtInImage } from "../../../core/state-machine/model/vms/image-record.ts";
 import { getVm } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";
 
 const leastMib = 128;
@@ -17,7 +17,7 @@ function takesMemoryOfImage({ driver, memoryMib, image }: Asked): boolean {
   return memoryMib === 0 && driver === "qemu" && image !== "" && image !== builtInImage;
 }
 
-export function defaultMemoryMib(state: MachineState, asked: Asked): number {
+export function defaultMemoryMib(state: ReplicatedState, asked: Asked): number {
   if (!takesMemoryOfImage(asked)) return leastMib;
   const manifest = findImage(state, asked.image, asked.imageDigest || keptDigest(state, asked))?.manifest;
   // An existing VM keeps `leastMib`, the default of older releases, so that `apply` finds no difference.
@@ -26,7 +26,7 @@ export function defaultMemoryMib(state: MachineState, asked: Asked): number {
 }
 
 /** `apply` also asks about VMs that exist. Returns the version of the image that such a VM keeps. */
-export function keptDigest(state: MachineState, { name, image }: Pick<Asked, "name" | "image">): string | undefined {
+export function keptDigest(state: ReplicatedState, { name, image }: Pick<Asked, "name" | "image">): string | undefined {
   const present = getVm(state, name)?.spec;
   return present?.image === image ? present.imageDigest : undefined;
 }

@@ -27,7 +27,7 @@ export async function guestField(
   name: string,
   adoptionTimeoutMs = 3_000,
 ): Promise<{ readonly guest?: Guest }> {
-  const vm = getVm(groupMember.machine, name);
+  const vm = getVm(groupMember.state, name);
   if (vm?.spec.driver !== "qemu" || vm.observed !== "running" || vm.observedGeneration !== vm.generation)
     return { guest: null };
   const endMs = performance.now() + adoptionTimeoutMs;
@@ -49,7 +49,7 @@ export async function movableGuest(
   const endMs = performance.now() + Math.min(jobEndMs, timeoutMs);
   for (; ; await delay(pauseMs)) {
     const { guest } = await guestField(parts, name, timeoutMs);
-    const vm = getVm(parts.groupMember.machine, name);
+    const vm = getVm(parts.groupMember.state, name);
     if (vm === undefined) return guestFieldOf(guest);
     const obstacle = lastingObstacle(vm, guest);
     if (obstacle !== null)

@@ -12,7 +12,7 @@ import { encryptedPort, nicsOf, plainPort } from "../../../core/state-machine/mo
 import type { BridgeAddress, PublishedPort, SpecPatch } from "../../../core/state-machine/model/records.ts";
 import { webSettingsOf } from "../../../core/state-machine/state/logins.ts";
 import { portText } from "../../../core/state-machine/state/ports.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { type Member, members } from "../../../core/raft/configuration.ts";
 import { configurationInForce } from "../../../core/raft/state.ts";
 import type { GroupMember } from "../../../core/member/group-member.ts";
@@ -25,14 +25,14 @@ export interface ClaimParts {
 }
 
 export interface KnownNodes {
-  readonly machine: MachineState;
+  readonly state: ReplicatedState;
   readonly members: readonly Pick<Member, "name" | "address">[];
   /** This daemon's ports. The cluster does not record those of other nodes, but they are usually the same. */
   readonly config: Pick<DaemonConfig, "listen" | "metrics" | "diskPorts">;
 }
 
-export function knownNodes({ groupMember: { machine, raft }, config }: ClaimParts): KnownNodes {
-  return { machine, members: members(configurationInForce(raft).configuration), config };
+export function knownNodes({ groupMember: { state, raft }, config }: ClaimParts): KnownNodes {
+  return { state, members: members(configurationInForce(raft).configuration), config };
 }
 
 /** Throws if these settings give the workload `name` a port or an address of a node. */
@@ -44,8 +44,8 @@ export function refuseNodeClaims(nodes: KnownNodes, name: string, settings: Spec
       next: either("Choose another port", withFlags`restore with ${flag("no-publish")}`),
     });
   }
-  for (const { bridge, address } of addressesOnBridges(nodes.machine, settings)) {
-    const taken = [...addressesOfNodes(nodes), ...workersOnBridge(nodes.machine, bridge)];
+  for (const { bridge, address } of addressesOnBridges(nodes.state, settings)) {
+    const taken = [...addressesOfNodes(nodes), ...workersOnBridge(nodes.state, bridge)];
     const node = taken.find(({ host }) => isSameIp(host, address));
     if (node === undefined) continue;
     throw new UserError(
@@ -70,37 +70,37 @@ export function refuseNodeInPool(nodes: KnownNodes, first: string, last: string)
 }
 
 /** The address does not matter: a VM moves between nodes, and a daemon may listen on more than it advertises. */
-function useOf({ machine, members: all, config }: KnownNodes, { protocol, port }: PublishedPort): string | null {
+function useOf({ state, members: all, config }: KnownNodes, { protocol, port }: PublishedPort): string | null {
   if (protocol === "udp")
     return port === plainPort || port === encryptedPort ? "workers carry private networks on this port" : null;
   const isAt = (address: string | null): boolean => address !== null && parseAddress(address, 0).port === port;
   const member = all.find(({ address }) => isAt(address));
   if (member !== undefined) return `the daemon of node ${member.name} listens on this port`;
   if (isAt(config.listen) || isAt(config.metrics)) return "this daemon listens on this port";
-  const web = webSettingsOf(machine);
+  const web = webSettingsOf(state);
   if (web.isOn && web.port === port) return "the web console listens on this port";
   const { first, last } = config.diskPorts;
   return first <= port && port <= last ? `workers receive replicas on ports ${first} to ${last} (--disk-ports)` : null;
 }
 
 /** A private network is an Ethernet of its own, in which no node has its address. */
-function addressesOnBridges(machine: MachineState, { network, nics }: SpecPatch): readonly BridgeAddress[] {
+function addressesOnBridges(state: ReplicatedState, { network, nics }: SpecPatch): readonly BridgeAddress[] {
   return nicsOf({ driver: "qemu", ...(network && { network }), ...(nics && { nics }) }).flatMap((nic) => {
-    const bridge = nic.bridge ?? machine.networks.get(nic.network ?? "")?.bridge;
+    const bridge = nic.bridge ?? state.networks.get(nic.network ?? "")?.bridge;
     return bridge === undefined ? [] : (nic.addresses ?? []).map((address) => ({ bridge, address: hostOf(address) }));
   });
 }
 
-function workersOnBridge({ workers }: MachineState, bridge: string): readonly { name: string; host: string }[] {
+function workersOnBridge({ workers }: ReplicatedState, bridge: string): readonly { name: string; host: string }[] {
   return workers.keys().flatMap((node) => {
     const worker = workers.get(node);
     return addressesOnBridge(worker, bridge).map((host) => ({ name: worker?.name ?? node, host }));
   });
 }
 
-function addressesOfNodes({ machine, members: all }: KnownNodes): readonly { name: string; host: string }[] {
-  const ofWorkers = machine.workers.keys().flatMap((node) => {
-    const { name = node, overlay } = machine.workers.get(node) ?? {};
+function addressesOfNodes({ state, members: all }: KnownNodes): readonly { name: string; host: string }[] {
+  const ofWorkers = state.workers.keys().flatMap((node) => {
+    const { name = node, overlay } = state.workers.get(node) ?? {};
     return overlay?.address === undefined ? [] : [{ name, host: overlay.address }];
   });
   return [...all.map(({ name, address }) => ({ name, host: parseAddress(address, 0).host })), ...ofWorkers];

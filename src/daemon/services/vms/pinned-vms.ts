@@ -23,9 +23,9 @@ export async function releasePinnedVms(
   context: CallContext,
 ): Promise<void> {
   await readAs(parts, { consistent: true }, context);
-  const { machine } = parts.groupMember;
-  const lease = machine.leases.get(node);
-  if (lease === undefined || pinnedTo(machine, node).length === 0) return;
+  const { state } = parts.groupMember;
+  const lease = state.leases.get(node);
+  if (lease === undefined || pinnedTo(state, node).length === 0) return;
   await refuseAnswering(parts, node);
   const command = { kind: "lease-off", node, epoch: lease.epoch, asserted } as const;
   // Use a new request id, because the drain that follows needs that of the client.

@@ -81,7 +81,7 @@ function submitCommand(parts: VmServiceParts, request: VmCreateRequest): VmComma
  */
 function startCommand(parts: VmServiceParts, request: VmCreateRequest): VmCommand {
   const name = parseWorkload("service", request.name);
-  const known = getVm(parts.groupMember.machine, name);
+  const known = getVm(parts.groupMember.state, name);
   if (request.run === null) {
     if (known !== undefined) return { kind: "vm-start", name };
     throw new UserError("NOT_FOUND", `there is no ${titleOf(name)}`, {

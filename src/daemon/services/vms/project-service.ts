@@ -5,7 +5,7 @@ import type { WorkerAnswered } from "../../../core/state-machine/model/commands.
 import { parsePortRanges } from "../../../core/state-machine/model/networks/port-ranges.ts";
 import { parseName } from "../../../core/state-machine/model/names.ts";
 import { type ProjectCommand, resources } from "../../../core/state-machine/model/access/project-record.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { noUsage } from "../../../core/state-machine/state/views.ts";
 import type { ProjectRequest, ProjectResource, ProjectView } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
@@ -27,8 +27,8 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
         ? { kind, name }
         : { kind, name, limits: limitsOf(asked.limits), ...portsOf(asked), ...storageLimitsOf(asked) };
     const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
-    const { machine } = groupMember;
-    const project = machine.projects.has(name) ? viewOf(machine, name) : null;
+    const { state } = groupMember;
+    const project = state.projects.has(name) ? viewOf(state, name) : null;
     return { index, changed: value.changed, project };
   };
   return {
@@ -37,8 +37,8 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
     deleteProject: change("project-delete"),
     async listProjects({ read }, context) {
       const freshness = await readAs(parts, read, context);
-      const { machine } = groupMember;
-      return { freshness, projects: machine.projects.keys().map((name) => viewOf(machine, name)) };
+      const { state } = groupMember;
+      return { freshness, projects: state.projects.keys().map((name) => viewOf(state, name)) };
     },
   };
 }
@@ -64,12 +64,12 @@ function storageLimitsOf({ snapshots, pools }: ProjectRequest) {
   };
 }
 
-function viewOf(machine: MachineState, name: string): ProjectView {
-  const limits = machine.projects.get(name) ?? {};
-  const usage = machine.projectUsage.get(name) ?? noUsage;
+function viewOf(state: ReplicatedState, name: string): ProjectView {
+  const limits = state.projects.get(name) ?? {};
+  const usage = state.projectUsage.get(name) ?? noUsage;
   return {
     name,
-    version: versionOf(machine, "project", name) ?? "",
+    version: versionOf(state, "project", name) ?? "",
     id: limits.identity?.id ?? "",
     createdMs: limits.identity?.createdMs ?? 0,
     ports: limits.ports ?? "",

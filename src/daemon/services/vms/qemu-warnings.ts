@@ -8,14 +8,14 @@ import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { machineTypes } from "../../../core/state-machine/model/vms/pc-settings.ts";
 import type { WorkerQemu } from "../../../core/state-machine/model/vms/qemu-record.ts";
 import { withNextSettings } from "../../../core/state-machine/model/vms/vm-size.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { textOf } from "../../../core/state-machine/texts/wording.ts";
 
 type NamedQemu = WorkerQemu & { readonly worker: string };
 
 const mostNames = 3;
 
-export function qemuWarnings(state: MachineState, vm: VmRecord): readonly string[] {
+export function qemuWarnings(state: ReplicatedState, vm: VmRecord): readonly string[] {
   const { spec } = withNextSettings(vm);
   const type = machineTypeOf(state, spec);
   const owner = state.workers.get(vm.owner);
@@ -26,7 +26,7 @@ export function qemuWarnings(state: MachineState, vm: VmRecord): readonly string
   ];
 }
 
-function qemusOf({ workers }: MachineState): readonly NamedQemu[] {
+function qemusOf({ workers }: ReplicatedState): readonly NamedQemu[] {
   return workers.keys().flatMap((node) => {
     const worker = workers.get(node);
     return worker?.qemu === undefined ? [] : [{ ...worker.qemu, worker: worker.name }];

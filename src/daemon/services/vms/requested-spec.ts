@@ -45,7 +45,7 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
     name: parseWorkload("vm", request.name),
     driver,
     cpus: cpus === 0 ? 1 : cpus,
-    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.groupMember.machine, request) : memoryMib,
+    memoryMib: memoryMib === 0 ? defaultMemoryMib(parts.groupMember.state, request) : memoryMib,
     diskMib,
     image: parseName(request.image === "" ? "default" : request.image, "image name"),
     ...(request.imageDigest === "" ? {} : { imageDigest: request.imageDigest }),
@@ -59,7 +59,7 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
 
 /** As with keys, a VM that has such a setting keeps it. */
 function refuseOwnGateway({ groupMember }: ServiceParts, spec: VmSpec): void {
-  const vm = getVm(groupMember.machine, spec.name);
+  const vm = getVm(groupMember.state, spec.name);
   const present = vm === undefined ? [] : ownGateways(withNextSettings(vm).spec);
   const gateway = ownGateways(spec).find((one) => !present.includes(one));
   if (gateway === undefined) return;
@@ -80,7 +80,7 @@ function requireWholeKeys({ groupMember }: ServiceParts, { name, cloudInit }: Vm
     // The check of the command refuses a line of another form.
     const [, type, base64] = /^(\S+) ([A-Za-z0-9+/=]+)(?: |$)/.exec(key) ?? [];
     if (type === undefined || base64 === undefined || isWholeSshKey(type, base64)) continue;
-    const vm = getVm(groupMember.machine, name);
+    const vm = getVm(groupMember.state, name);
     if (vm !== undefined && withNextSettings(vm).spec.cloudInit?.sshKeys?.includes(key) === true) continue;
     const shown = `${type.slice(0, 40)} …${base64.slice(-12)}`;
     throw new UserError("INVALID_ARGUMENT", `the public SSH key "${shown}" is incomplete or damaged`, {
@@ -91,7 +91,7 @@ function requireWholeKeys({ groupMember }: ServiceParts, { name, cloudInit }: Vm
 
 /** Throws if the cluster is below the level that has introduced a setting of the specification. */
 export function requireLevelOfSettings(parts: ServiceParts, spec: VmSpec): void {
-  for (let level = lastLevel; level > levelOf(parts.groupMember.machine); level -= 1) {
+  for (let level = lastLevel; level > levelOf(parts.groupMember.state); level -= 1) {
     const added = laterFields(level - 1, "vm-create");
     const setting = plainSettings.find(({ field }) => spec[field] !== undefined && added.includes(`spec.${field}`));
     if (setting !== undefined) requireLevel(parts, level, `VMs can have the setting ${setting.name}`);

@@ -28,14 +28,14 @@ export async function inspectVm(
 ): Promise<Init<VmInspectResponse>> {
   const processOf = await knownProcesses(parts, timeoutOf(context));
   const vm = vmNamed(parts, name);
-  const { machine } = parts.groupMember;
-  const { events } = pastIn(eventsAfter(machine, 0, Infinity).events, vm.spec.name, vm.uuid);
+  const { state } = parts.groupMember;
+  const { events } = pastIn(eventsAfter(state, 0, Infinity).events, vm.spec.name, vm.uuid);
   const answer = {
     freshness: freshness(parts.groupMember, false),
-    vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", processOf(vm)),
-    record: JSON.stringify(vmInWords(vm, levelOf(machine))),
+    vm: vmView(state, vm, workerNames(state).get(vm.owner) ?? "", processOf(vm)),
+    record: JSON.stringify(vmInWords(vm, levelOf(state))),
     history: JSON.stringify(
-      events.slice(-eventLimit).map((event) => visibleTo(context.caller, withPhrase(machine, event))),
+      events.slice(-eventLimit).map((event) => visibleTo(context.caller, withPhrase(state, event))),
     ),
   };
   try {

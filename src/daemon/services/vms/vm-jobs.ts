@@ -3,7 +3,7 @@
 import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { localAdministrator } from "../../../core/state-machine/state/author.ts";
 import { eventsAfter } from "../../../core/state-machine/state/events.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { VmJob } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -18,10 +18,10 @@ export function jobClientOf({ caller, signal }: CallContext): { readonly user: s
 }
 
 /** Returns the jobs of a VM. A migration involves two workers, so it and its user are read from the state. */
-export function jobViews(machine: MachineState, { migration }: VmRecord, here: JobsHere): Init<VmJob>[] {
+export function jobViews(state: ReplicatedState, { migration }: VmRecord, here: JobsHere): Init<VmJob>[] {
   const jobs = workerJobViews(here);
   if (migration === undefined) return jobs;
-  const [event] = eventsAfter(machine, migration.sinceIndex - 1, 1).events;
+  const [event] = eventsAfter(state, migration.sinceIndex - 1, 1).events;
   const by = event?.index === migration.sinceIndex ? (event.by ?? "") : "";
   const user = by === localAdministrator ? localUser : by;
   const name = migration.live === true ? jobNames.move : "cold migration";

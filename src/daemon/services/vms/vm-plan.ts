@@ -65,23 +65,23 @@ export async function planOf(
   command: Extract<VmCommand, { kind: "vm-create" }>,
   context: CallContext,
 ): Promise<PlannedCreate> {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const { spec: asked, node, volumes = [] } = command;
-  const imageDigest = asked.imageDigest ?? keptDigest(machine, asked);
-  const pinned = pinImage(machine, imageDigest === undefined ? asked : { ...asked, imageDigest });
+  const imageDigest = asked.imageDigest ?? keptDigest(state, asked);
+  const pinned = pinImage(state, imageDigest === undefined ? asked : { ...asked, imageDigest });
   const whole = isRefusal(pinned) ? asked : pinned;
   const spec = volumes.reduce(withNewDisk, whole);
   // The default of the boot deadline may be longer than the time for a start, as in a create.
   const checked = volumes.reduce(withNewDisk, { ...asked, diskMib: whole.diskMib });
-  const problem = commandProblem({ kind: "vm-create", spec: checked, uuid: "planned", start: true }, levelOf(machine));
+  const problem = commandProblem({ kind: "vm-create", spec: checked, uuid: "planned", start: true }, levelOf(state));
   if (problem !== null) throw phrasedError("INVALID_ARGUMENT", phrase("command-malformed", problem));
-  const plan = planVm(machine, spec, node);
-  const vm = getVm(machine, spec.name);
+  const plan = planVm(state, spec, node);
+  const vm = getVm(state, spec.name);
   if (vm === undefined) return { ...plan, differences: null };
   const [named, wanted] = [asked, whole].map((one) =>
     volumes.reduce(withNewDisk, { ...one, diskMib: asked.diskMib }),
   ) as [VmSpec, VmSpec];
-  const connected = withAddresses(machine, wanted, vm);
+  const connected = withAddresses(state, wanted, vm);
   const all = differencesOf(vm, isRefusal(connected) ? wanted : connected, asked.imageDigest);
   const isFurther = ({ setting, needs }: Difference): boolean => setting === "description" || needs === "first-boot";
   return {
@@ -105,9 +105,9 @@ async function outcomeOf(
   differences: readonly Difference[],
   context: CallContext,
 ): Promise<Pick<PlannedChange, "refusal" | "nextStart" | "notes" | "phrasedNotes">> {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => {
-    const phrasedNotes = changeNotes(machine, vm, after);
+    const phrasedNotes = changeNotes(state, vm, after);
     return {
       refusal,
       nextStart: pendingSettings(after),
@@ -121,13 +121,13 @@ async function outcomeOf(
     wanted,
   );
   try {
-    const command = withPinChange(machine, { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) });
+    const command = withPinChange(state, { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) });
     await refuseLostFailover(parts, command, memberTimeOf(context));
-    const decision = decideSet(machine, command, 0);
+    const decision = decideSet(state, command, 0);
     if (!decision.accepted)
       return outcome(vm, {
         code: decision.code,
-        message: textOf(decision.message, levelOf(machine)),
+        message: textOf(decision.message, levelOf(state)),
         phrase: decision.message,
       });
     const [write] = decision.writes;

@@ -85,7 +85,7 @@ export async function adoptedVm(parts: VmServiceParts, name: string): Promise<Vm
 }
 
 export function vmNamed(parts: VmServiceParts, name: string): VmRecord {
-  const vm = getVm(parts.groupMember.machine, name);
+  const vm = getVm(parts.groupMember.state, name);
   if (vm !== undefined) return vm;
   throw new UserError("NOT_FOUND", `there is no ${titleOf(name)}`, { next: `See \`blixard ${kindOf(name)} list\`.` });
 }

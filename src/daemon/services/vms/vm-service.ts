@@ -10,7 +10,7 @@ import { type MigrationPlan, planMigration } from "../../../core/state-machine/d
 import { parseName, parseWorkload } from "../../../core/state-machine/model/names.ts";
 import { getVm, listVms } from "../../../core/state-machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { maxMessageBytes } from "../../../transport/channel.ts";
 import {
   type Read,
@@ -104,10 +104,10 @@ export async function* listKind(
 ): InParts<VmListResponse> {
   yield { freshness: await readAs(parts, read, context) };
   const processOf = await knownProcesses(parts, timeoutOf(context));
-  const { machine } = parts.groupMember;
-  const names = workerNames(machine);
+  const { state } = parts.groupMember;
+  const names = workerNames(state);
   const scope = ProjectScope.of(parts.groupMember, context.caller);
-  const records = scope === null ? listVms(machine) : listVms(machine).filter((vm) => scope.hasVm(vm));
+  const records = scope === null ? listVms(state) : listVms(state).filter((vm) => scope.hasVm(vm));
   const isAsked = ({ spec }: VmRecord): boolean =>
     kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after);
   let count = 0;
@@ -117,8 +117,8 @@ export async function* listKind(
     for (const vm of slice.filter(isAsked)) {
       const worker = names.get(vm.owner) ?? "";
       const here = processOf(vm);
-      if (onlyTroubled && findingsOfVm(machine, vm, worker, here).length === 0) continue;
-      const view = vmView(machine, vm, worker, here, typed);
+      if (onlyTroubled && findingsOfVm(state, vm, worker, here).length === 0) continue;
+      const view = vmView(state, vm, worker, here, typed);
       textBytes += typed ? vmViewBytes(view) : textBytesOf(view);
       const isFull = count === pageLength || textBytes + (count + 1) * fixedBytes > maxMessageBytes;
       if (after !== null && isFull && count > 0) return yield { vms, truncated: true };
@@ -203,7 +203,7 @@ async function migrateVm(
   const name = parseWorkload("vm", request.name);
   const pool = request.storage === "" ? undefined : { storage: parseName(request.storage, "pool name") };
   const [first, last] =
-    (pool && localMoveOf(parts.groupMember.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ??
+    (pool && localMoveOf(parts.groupMember.state, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ??
     [];
   if (first !== undefined) {
     const before = vmNamed(parts, name);
@@ -211,7 +211,7 @@ async function migrateVm(
     // The first step has changed the version.
     const expected = last === undefined ? request.expected : request.expected && { ...request.expected, version: "" };
     const moved = await changeVm(parts, { ...request, expected }, last ?? first, context);
-    return { ...moved, notes: pinNotes(parts.groupMember.machine, before, vmNamed(parts, name)) };
+    return { ...moved, notes: pinNotes(parts.groupMember.state, before, vmNamed(parts, name)) };
   }
   await refuseMigrationFromVolume(parts, name, place.to);
   const command: VmCommand = request.live
@@ -240,9 +240,9 @@ async function planMigrate(parts: VmServiceParts, name: Name, context: CallConte
   await readAs(parts, { consistent: true }, context);
   await refuseMigrationFromVolume(parts, name);
   const { guest } = await guestField(parts, name, timeoutOf(context) / 2);
-  const vm = getVm(parts.groupMember.machine, name);
+  const vm = getVm(parts.groupMember.state, name);
   if (vm === undefined) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
-  return planMigration(parts.groupMember.machine, vm, guest);
+  return planMigration(parts.groupMember.state, vm, guest);
 }
 
 async function renameVm(
@@ -332,11 +332,11 @@ async function createVm(
   const { image } = request;
   // Another node may have imported the image a moment ago.
   if (image !== "" && image !== builtInImage) await readAs(parts, { consistent: true }, context);
-  const created = withChosenPin(parts.groupMember.machine, createCommand(parts, request));
+  const created = withChosenPin(parts.groupMember.state, createCommand(parts, request));
   const uuid = ProjectScope.of(parts.groupMember, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
-  const asked = withKeptVariables(parts.groupMember.machine, { ...created, uuid });
-  const { machine } = parts.groupMember;
-  return changeVm(parts, request, withDefaultPin(machine, withStopTimeout(machine, asked)), context);
+  const asked = withKeptVariables(parts.groupMember.state, { ...created, uuid });
+  const { state } = parts.groupMember;
+  return changeVm(parts, request, withDefaultPin(state, withStopTimeout(state, asked)), context);
 }
 
 /**
@@ -370,26 +370,26 @@ function respond(
   consistent: boolean,
   here: VmHere & JobsHere & Silence = { pid: 0, doing: "" },
 ): Init<VmResponse> {
-  const vm = getVm(groupMember.machine, name);
+  const vm = getVm(groupMember.state, name);
   const fresh = freshness(groupMember, consistent);
   if (vm === undefined) return { index, freshness: fresh };
-  const owner = workerNames(groupMember.machine).get(vm.owner) ?? "";
-  const warnings = [...(here.qemuWarnings ?? []), ...qemuWarnings(groupMember.machine, vm)];
-  const view = vmView(groupMember.machine, vm, owner, { ...here, qemuWarnings: warnings });
+  const owner = workerNames(groupMember.state).get(vm.owner) ?? "";
+  const warnings = [...(here.qemuWarnings ?? []), ...qemuWarnings(groupMember.state, vm)];
+  const view = vmView(groupMember.state, vm, owner, { ...here, qemuWarnings: warnings });
   // When a worker has lost a VM and restarts it, the record still says `running`.
-  const observed = here.isUp === false && ranUnderFormerLease(groupMember.machine, vm) ? "pending" : view.observed;
+  const observed = here.isUp === false && ranUnderFormerLease(groupMember.state, vm) ? "pending" : view.observed;
   const { diskFault } = here;
   const advice =
-    diskFault === undefined ? volumeAdvice(groupMember.machine, vm) : faultAdvice(groupMember.machine, vm, diskFault);
+    diskFault === undefined ? volumeAdvice(groupMember.state, vm) : faultAdvice(groupMember.state, vm, diskFault);
   return {
     index,
     freshness: fresh,
     vm: {
       ...view,
       observed,
-      version: versionOf(groupMember.machine, "workload", name),
+      version: versionOf(groupMember.state, "workload", name),
       doing: here.doing,
-      jobs: jobViews(groupMember.machine, vm, here),
+      jobs: jobViews(groupMember.state, vm, here),
       advice: standardText(advice),
       advicePhrase: phraseField(advice),
     },
@@ -397,7 +397,7 @@ function respond(
 }
 
 /** Lets a VM that boots by UEFI keep its variables. Existing and restored VMs keep the machine that they have. */
-export function withKeptVariables(state: MachineState, command: Create): Create {
+export function withKeptVariables(state: ReplicatedState, command: Create): Create {
   const { spec } = command;
   if (spec.firmware !== undefined || spec.driver !== "qemu") return command;
   const { boot, disk } = findImage(state, spec.image, spec.imageDigest)?.manifest ?? {};

@@ -29,7 +29,7 @@ import { levelOf } from "../../../core/state-machine/model/level.ts";
 import { withNewDisk } from "../../../core/state-machine/model/disks/vm-disks.ts";
 import { pendingSettings, withNextSettings } from "../../../core/state-machine/model/vms/vm-size.ts";
 import { getVm } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { textOf, phrase } from "../../../core/state-machine/texts/wording.ts";
 import { closedPortNotes } from "../../../core/state-machine/model/networks/firewall.ts";
 import { nicsOf } from "../../../core/state-machine/model/networks/nic.ts";
@@ -62,9 +62,9 @@ export async function setVm(
   if (request.isService) requireHostAccess(context.caller, "process");
   const patch = request.settings.length === 0 ? {} : await requestedPatch(parts, name, request, context);
   refuseNodeClaims(knownNodes(parts), name, patch.settings ?? {});
-  const before = getVm(parts.groupMember.machine, name);
+  const before = getVm(parts.groupMember.state, name);
   if (memoryMib > 0 && before !== undefined) refuseTooSmall({ ...withNextSettings(before).spec, memoryMib });
-  const command = withPinChange(parts.groupMember.machine, {
+  const command = withPinChange(parts.groupMember.state, {
     kind: "vm-set",
     name,
     ...(cpus === 0 ? {} : { cpus }),
@@ -106,7 +106,7 @@ export async function setVm(
     nextStart: pendingSettings(vm),
     notInForce: withWaitingDisk(open, diskWaitsFor),
     notes: [
-      ...changeNotes(parts.groupMember.machine, before ?? vm, vm).map((note) => textOf(note)),
+      ...changeNotes(parts.groupMember.state, before ?? vm, vm).map((note) => textOf(note)),
       ...ignoredValues(request),
       ...scheduleWarnings(name, value).map((text) => `warning: ${text}`),
     ],
@@ -199,7 +199,7 @@ function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: V
 }
 
 /** Returns notes on changed settings that do not take full effect by themselves, not even at the next start. */
-export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly Text[] {
+export function changeNotes(state: ReplicatedState, before: VmRecord, after: VmRecord): readonly Text[] {
   const was = withNextSettings(before).spec;
   const spec = withNextSettings(after).spec;
   const changed = differingSettings(was, spec);
@@ -229,7 +229,7 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
 }
 
 /** Says what a replica or a pool in Ceph means for a VM that was pinned. */
-export function pinNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly string[] {
+export function pinNotes(state: ReplicatedState, before: VmRecord, after: VmRecord): readonly string[] {
   const was = withNextSettings(before).spec;
   const spec = withNextSettings(after).spec;
   const title = titleOf(spec.name);

@@ -6,7 +6,7 @@
 import { within } from "../../../base/time-limits.ts";
 import { mostBlockedNames } from "../../../core/state-machine/texts/blocked-failover-text.ts";
 import { surveyFailovers } from "../../../core/state-machine/decisions/failover/failover-survey.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { logUnexpected } from "../../../base/os/expected-errors.ts";
 import type { BlockedFailovers } from "../../../transport/messages.generated.ts";
 import { inSlices } from "./failover-plans.ts";
@@ -30,27 +30,27 @@ export class BlockedFailoverSurveys {
   }
 
   /** Waits for a limited time. The survey goes on after it, for the next call. */
-  async view(machine: MachineState, waitMs = longestWaitMs): Promise<BlockedFailovers> {
+  async view(state: ReplicatedState, waitMs = longestWaitMs): Promise<BlockedFailovers> {
     const { view, endedMs, reusedMs } = this.#last;
     const ageMs = this.#clock() - endedMs;
     if (ageMs < reusedMs) return view;
-    return within(waitMs, this.#ensureSurvey(machine), ageMs < 2 * reusedMs ? view : pending);
+    return within(waitMs, this.#ensureSurvey(state), ageMs < 2 * reusedMs ? view : pending);
   }
 
   /** Returns the last result without waiting. If that is old, a survey begins for a later call. */
-  latest(machine: MachineState): BlockedFailovers {
+  latest(state: ReplicatedState): BlockedFailovers {
     const { view, endedMs, reusedMs } = this.#last;
-    if (this.#clock() - endedMs >= Math.max(reusedMs, scrapeReuseMs)) this.#ensureSurvey(machine).catch(logUnexpected);
+    if (this.#clock() - endedMs >= Math.max(reusedMs, scrapeReuseMs)) this.#ensureSurvey(state).catch(logUnexpected);
     return view;
   }
 
-  #ensureSurvey(machine: MachineState): Promise<BlockedFailovers> {
-    return (this.#running ??= this.#survey(machine).finally(() => (this.#running = null)));
+  #ensureSurvey(state: ReplicatedState): Promise<BlockedFailovers> {
+    return (this.#running ??= this.#survey(state).finally(() => (this.#running = null)));
   }
 
-  async #survey(machine: MachineState): Promise<BlockedFailovers> {
+  async #survey(state: ReplicatedState): Promise<BlockedFailovers> {
     const beganMs = this.#clock();
-    const blocked = await inSlices(surveyFailovers(machine, listedWorkers + 1));
+    const blocked = await inSlices(surveyFailovers(state, listedWorkers + 1));
     const first = blocked
       .slice(0, listedWorkers)
       .map(({ worker, vms }) => ({ worker: worker.name, count: vms.length, vms: vms.slice(0, mostBlockedNames) }));

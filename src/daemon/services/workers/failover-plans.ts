@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { planFailover, sliceCost, type Work } from "../../../core/state-machine/decisions/failover/failover-plan.ts";
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import { isAlive, workerName } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { type Configuration, hasQuorum } from "../../../core/raft/configuration.ts";
 import type { FailoverPlan } from "../../../transport/messages.generated.ts";
 import { movePlanView } from "./move-plans.ts";
@@ -22,15 +22,15 @@ export async function inSlices<Result>(work: Work<Result>): Promise<Result> {
 }
 
 export async function failoverPlanView(
-  machine: MachineState,
+  state: ReplicatedState,
   configuration: Configuration,
   node: NodeId,
 ): Promise<FailoverPlan> {
-  const outcomes = await inSlices(planFailover(machine, node));
+  const outcomes = await inSlices(planFailover(state, node));
   return {
-    worker: workerName(machine, node),
-    moves: movePlanView(machine, outcomes),
-    losesQuorum: !hasQuorum(configuration, (id) => id !== node && isAlive(machine, id)),
-    secondCopies: [...machine.replicaHolders.values()].filter((holder) => holder === node).length,
+    worker: workerName(state, node),
+    moves: movePlanView(state, outcomes),
+    losesQuorum: !hasQuorum(configuration, (id) => id !== node && isAlive(state, id)),
+    secondCopies: [...state.replicaHolders.values()].filter((holder) => holder === node).length,
   };
 }

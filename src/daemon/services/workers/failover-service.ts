@@ -9,7 +9,7 @@ import {
 } from "../../../core/state-machine/decisions/failover/lease-terms.ts";
 import { failoverLimits, leaseLossActions } from "../../../core/state-machine/model/cluster/cluster-settings.ts";
 import { listWorkers } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { FailoverTimes } from "../../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -21,7 +21,7 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
   return {
     async getFailover(_request, context) {
       await readAs(parts, { consistent: true }, context);
-      return timesOf(parts.groupMember.machine);
+      return timesOf(parts.groupMember.state);
     },
     async setFailover(asked, context) {
       const { afterMs, onLeaseLoss } = asked;
@@ -33,7 +33,7 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
           });
         await readAs(parts, { consistent: true }, context);
         await executeAsked(parts, asked, { kind: "freeze-set", action }, context);
-        return timesOf(parts.groupMember.machine);
+        return timesOf(parts.groupMember.state);
       }
       if (afterMs !== 0 && (afterMs < failoverLimits.leastMs || afterMs > failoverLimits.mostMs))
         throw new UserError("INVALID_ARGUMENT", `the failover time cannot be ${afterMs} ms`, {
@@ -42,12 +42,12 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
       await readAs(parts, { consistent: true }, context);
       const command = { kind: "failover-set", afterMs } as const;
       await executeAsked(parts, asked, command, context);
-      return timesOf(parts.groupMember.machine);
+      return timesOf(parts.groupMember.state);
     },
   };
 }
 
-function timesOf(state: MachineState): Init<FailoverTimes> {
+function timesOf(state: ReplicatedState): Init<FailoverTimes> {
   const afterMs = failoverAfterOf(state);
   const wanted = afterMs === undefined ? undefined : termsFor(afterMs);
   const workers = listWorkers(state).flatMap(({ worker: { node, name } }) => {

@@ -15,7 +15,7 @@ import type {
   RoundSettings,
 } from "../../../core/state-machine/model/cluster/round-record.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrase, textOf } from "../../../core/state-machine/texts/wording.ts";
 import type { MaintenancePlan, MaintenanceRequest, MaintenanceStatus } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
@@ -55,7 +55,7 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
       await prepare(context);
       const { plan, machines } = await planOf(parts, asked, context);
       // If a round is running, let the state machine decide: only it can tell a second round from a repeated request.
-      const [problem] = runningRound(parts.groupMember.machine) === undefined ? plan.problems : [];
+      const [problem] = runningRound(parts.groupMember.state) === undefined ? plan.problems : [];
       if (problem !== undefined)
         throw new UserError("WRONG_STATE", problem, {
           next: sentences("Nothing was changed.", withFlags`${flag("dry-run")} shows the whole plan.`),
@@ -86,31 +86,31 @@ function settingsOf({ run, reboot, ifNotLive, stepTimeoutMs }: MaintenanceReques
 }
 
 async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallContext) {
-  const { machine, raft } = parts.groupMember;
+  const { state, raft } = parts.groupMember;
   const settings = settingsOf(asked);
   const only = asked.only.map(parts.resolveNode);
   const survey = await surveyMembers(parts, memberTimeOf(context));
   const chosen = survey.filter(({ id }) => only.length === 0 || only.includes(id));
   const all = chosen.map(({ id, name }): RoundMachine => ({ node: id, name: name as Name }));
-  const machines = pendingMachines(machine, { machines: all, done: [] }, raft.leader);
-  const problems: Text[] = runningRound(machine) === undefined ? [] : [phrase("round-running")];
+  const machines = pendingMachines(state, { machines: all, done: [] }, raft.leader);
+  const problems: Text[] = runningRound(state) === undefined ? [] : [phrase("round-running")];
   const plans: WorkloadPlan[] = [];
   const slots = [] as MaintenancePlan["turns"][number][];
   for (const [at, { node, name }] of machines.entries()) {
-    const worker = machine.workers.get(node);
+    const worker = state.workers.get(node);
     const own = isEmptied(worker) ? drainOf(worker) : undefined;
     const avoidsRestartOn = (other: NodeId): boolean => machines.slice(at).some((later) => later.node === other);
     const drain = own ?? { by: "maintenance", fallback: settings.fallback };
-    const moves = await planned(parts, planDrain(machine, node, drain, { avoidsRestartOn }));
+    const moves = await planned(parts, planDrain(state, node, drain, { avoidsRestartOn }));
     plans.push(...moves.filter(({ action, waits }) => action !== "stay" || waits !== undefined));
-    const unprotected = settings.reboot ? unprotectedWithout(machine, node, moves) : [];
+    const unprotected = settings.reboot ? unprotectedWithout(state, node, moves) : [];
     slots.push({ name, unprotected: unprotected.slice(0, namedLimit), unprotectedCount: unprotected.length });
     problems.push(...memberProblems(survey, node, settings), ...moves.flatMap((move) => moveProblems(move, settings)));
   }
   const named = problems.slice(0, namedLimit);
   const plan: MaintenancePlan = {
     turns: slots,
-    moves: movePlanView(machine, plans),
+    moves: movePlanView(state, plans),
     problems: named.map((problem) => textOf(problem)),
     problemPhrases: named.map(phraseField),
   };
@@ -130,9 +130,9 @@ function moveProblems({ action, reason }: WorkloadPlan, { fallback }: RoundSetti
 }
 
 /** Returns the running VMs whose replica is on `node` during its reboot, including those that swap sides. */
-function unprotectedWithout(machine: MachineState, node: NodeId, moves: readonly WorkloadPlan[]): readonly string[] {
-  const names = [...machine.replicaHolders].flatMap(([uuid, keeper]) => {
-    const vm = getVmByUuid(machine, uuid);
+function unprotectedWithout(state: ReplicatedState, node: NodeId, moves: readonly WorkloadPlan[]): readonly string[] {
+  const names = [...state.replicaHolders].flatMap(([uuid, keeper]) => {
+    const vm = getVmByUuid(state, uuid);
     const isSwapped = moves.some((move) => move.vm.uuid === uuid && move.to === keeper);
     return vm !== undefined && isUp(vm) && (keeper === node || isSwapped) ? [vm.spec.name] : [];
   });
@@ -140,10 +140,10 @@ function unprotectedWithout(machine: MachineState, node: NodeId, moves: readonly
 }
 
 async function statusOf(parts: Parts, withWait: boolean, context: CallContext): Promise<Init<MaintenanceStatus>> {
-  const running = runningRound(parts.groupMember.machine);
+  const running = runningRound(parts.groupMember.state);
   const survey =
     withWait && running !== undefined && needsSurvey(running) ? await surveyMembers(parts, memberTimeOf(context)) : [];
-  const { machine: state, raft } = parts.groupMember;
+  const { state, raft } = parts.groupMember;
   const round = state.rounds.get(roundKey);
   if (round === undefined) return { state: "none" };
   const { sinceIndex, settings, done, turn, end } = round;

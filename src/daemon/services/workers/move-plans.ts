@@ -8,7 +8,7 @@ import { isExpired } from "../../../core/state-machine/decisions/failover/lease.
 import { awayFrom, isReturning } from "../../../core/state-machine/decisions/migrations/origin.ts";
 import type { Guest } from "../../../core/state-machine/decisions/migrations/planned-move.ts";
 import type { NodeId, VmRecord, WorkerRecord } from "../../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { BalancePlanResponse, DrainView, MovePlanResponse } from "../../../transport/messages.generated.ts";
 import { guestField } from "../vms/guest-machine.ts";
 
@@ -29,7 +29,7 @@ export async function planned<Result>(parts: PlanParts, planning: Planning<Resul
   const silent = new Set<NodeId>();
   const guestOf = async ({ uuid, owner, spec, observed }: VmRecord): Promise<Guest> => {
     if (guests.has(uuid)) return guests.get(uuid);
-    if (silent.has(owner) || isExpired(parts.groupMember.machine, owner)) return null;
+    if (silent.has(owner) || isExpired(parts.groupMember.state, owner)) return null;
     const { guest } = await guestField(parts, spec.name);
     // Each further question to a worker that does not answer would take seconds.
     if (guest === null && spec.driver === "qemu" && observed === "running") silent.add(owner);
@@ -45,35 +45,35 @@ export async function planned<Result>(parts: PlanParts, planning: Planning<Resul
 }
 
 /** Sorts the most disruptive actions first, so that a truncated list still shows them. */
-export function movePlanView(machine: MachineState, plans: readonly ShownPlan[]): MovePlanResponse {
+export function movePlanView(state: ReplicatedState, plans: readonly ShownPlan[]): MovePlanResponse {
   const order = ["blocked", "down", "shutdown", "restart", "live", "offline", "stay"];
   const sorted = [...plans].sort((one, other) => order.indexOf(one.action) - order.indexOf(other.action));
-  const moves = sorted.slice(0, listedMoves).map((plan) => moveView(machine, plan));
+  const moves = sorted.slice(0, listedMoves).map((plan) => moveView(state, plan));
   return { moves, omitted: plans.length - moves.length };
 }
 
-function moveView(machine: MachineState, { vm, action, to = "", reason, waits = "" }: ShownPlan) {
-  const nameOf = (node: NodeId): string => machine.workers.get(node)?.name ?? node;
+function moveView(state: ReplicatedState, { vm, action, to = "", reason, waits = "" }: ShownPlan) {
+  const nameOf = (node: NodeId): string => state.workers.get(node)?.name ?? node;
   const { name, memoryMib } = vm.spec;
   const workload = { kind: kindOf(name), name: shortName(name), memoryMib };
   return { ...workload, action, from: nameOf(vm.owner), to: nameOf(to), reason: reason.slice(0, 1_000), waits };
 }
 
 export async function balanceView(parts: PlanParts, mostMoves: number): Promise<BalancePlanResponse> {
-  const { machine } = parts.groupMember;
+  const { state } = parts.groupMember;
   const limit = Math.min(listedMoves, mostMoves || defaultMoves);
-  const { moves, before, after, isEven } = await planned(parts, planBalance(machine, limit));
+  const { moves, before, after, isEven } = await planned(parts, planBalance(state, limit));
   const useView = ({ worker: { node, name, memoryMib }, usedMib }: MemoryUse) => {
     const usedAfterMib = after.find(({ worker }) => worker.node === node)?.usedMib ?? usedMib;
     return { name, memoryMib, usedMib, usedAfterMib };
   };
-  return { moves: moves.map((move) => moveView(machine, move)), workers: before.map(useView), isEven };
+  return { moves: moves.map((move) => moveView(state, move)), workers: before.map(useView), isEven };
 }
 
-export function drainView(machine: MachineState, { node, drain }: WorkerRecord): DrainView | null {
+export function drainView(state: ReplicatedState, { node, drain }: WorkerRecord): DrainView | null {
   if (drain === undefined) return null;
-  const away = awayFrom(machine, node);
-  const staying = drain.returnIndex === undefined ? [] : away.filter((vm) => !isReturning(machine, vm));
+  const away = awayFrom(state, node);
+  const staying = drain.returnIndex === undefined ? [] : away.filter((vm) => !isReturning(state, vm));
   return {
     by: drain.by,
     live: drain.fallback !== undefined,

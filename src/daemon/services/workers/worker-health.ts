@@ -50,8 +50,8 @@ export function leaderWaitMs(leftMs: number): number {
 
 /** Finds the workers whose reports may be outdated. `leftMs` is the time that the call has. */
 export async function silences(parts: HealthParts, leftMs: number): Promise<SilenceOf> {
-  const { machine, raft } = parts.groupMember;
-  if (machine.leases.keys().every((node) => node === raft.self)) return () => ({});
+  const { state, raft } = parts.groupMember;
+  if (state.leases.keys().every((node) => node === raft.self)) return () => ({});
   return silenceBy(parts.groupMember, await healthByNode(parts, leaderWaitMs(leftMs)));
 }
 
@@ -61,10 +61,10 @@ export function leaderlessMsOf(groupMember: HealthParts["groupMember"]): number 
 }
 
 export function silenceBy(groupMember: HealthParts["groupMember"], healthOf: HealthOf): SilenceOf {
-  const { machine, raft } = groupMember;
+  const { state, raft } = groupMember;
   const leaderlessMs = leaderlessMsOf(groupMember);
   return (node) => {
-    const lease = machine.leases.get(node);
+    const lease = state.leases.get(node);
     if (node === raft.self || lease?.held !== true) return {};
     if (leaderlessMs >= lease.leaseMs) return { leaderlessMs };
     const { health, silentMs } = healthOf(node);

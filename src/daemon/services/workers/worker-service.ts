@@ -15,7 +15,7 @@ import {
   listWorkers,
   type WorkerView as Worker,
 } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import type { DriverName, NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
 import type {
   WorkerAdminRequest,
@@ -85,13 +85,13 @@ export function workerService(
       await readAs(parts, { consistent: true }, context);
       const worker = workerNamed(parts, node);
       await refuseDrain(parts, worker, context);
-      const planning = planDrain(groupMember.machine, worker, { by: "operator", ...(live && { fallback: "restart" }) });
-      return movePlanView(groupMember.machine, await planned(parts, planning));
+      const planning = planDrain(groupMember.state, worker, { by: "operator", ...(live && { fallback: "restart" }) });
+      return movePlanView(groupMember.state, await planned(parts, planning));
     },
     async planFailover({ node }, context) {
       await readAs(parts, { consistent: true }, context);
       return failoverPlanView(
-        groupMember.machine,
+        groupMember.state,
         configurationInForce(groupMember.raft).configuration,
         workerNamed(parts, node),
       );
@@ -104,36 +104,34 @@ export function workerService(
       await readAs(parts, { consistent: true }, context);
       const { node } = asked;
       const id = workerNamed(parts, node);
-      const named = { id, name: getWorker(groupMember.machine, id)?.worker.name ?? node };
-      refuseSnapshotLoss(groupMember.machine, named);
-      if (getWorker(groupMember.machine, id)?.usage.vms === 0)
+      const named = { id, name: getWorker(groupMember.state, id)?.worker.name ?? node };
+      refuseSnapshotLoss(groupMember.state, named);
+      if (getWorker(groupMember.state, id)?.usage.vms === 0)
         await guardCopies(parts, { kind: "remove", node: id }, memberTimeOf(context));
       return changed(parts, asked, { kind: "worker-remove", node: id }, context).catch((error: unknown) => {
         // The refusal names what the worker still has; `refuseOccupied` adds what the operator can do.
-        if (error instanceof UserError && error.code === "WRONG_STATE") refuseOccupied(groupMember.machine, named);
+        if (error instanceof UserError && error.code === "WRONG_STATE") refuseOccupied(groupMember.state, named);
         throw error;
       });
     },
     async reservations({ read }, context) {
       const fresh = await readAs(parts, read, context);
-      const names = workerNames(groupMember.machine);
+      const names = workerNames(groupMember.state);
       return {
         freshness: fresh,
-        reservations: listReservations(groupMember.machine).map((one) =>
-          reservationView(one, names.get(one.node) ?? ""),
-        ),
+        reservations: listReservations(groupMember.state).map((one) => reservationView(one, names.get(one.node) ?? "")),
       };
     },
     async list({ read }, context) {
       const fresh = await readAs(parts, read, context);
       const timeoutMs = memberTimeOf(context);
       const [healthOf, offsets] = await Promise.all([healthByNode(parts, timeoutMs), parts.reports.offsets(timeoutMs)]);
-      const workers = listWorkers(groupMember.machine).map((worker) => {
+      const workers = listWorkers(groupMember.state).map((worker) => {
         const { node } = worker.worker;
         const { health, silentMs, suspendsFailovers } = healthOf(node);
         const facts = { health, suspendsFailovers, clockOffsetMs: offsets.get(node) };
-        const troubles = troublesOfNode(groupMember.machine, node, facts);
-        return { ...viewOf(groupMember.machine, worker), health, silentMs, troubles };
+        const troubles = troublesOfNode(groupMember.state, node, facts);
+        return { ...viewOf(groupMember.state, worker), health, silentMs, troubles };
       });
       return { freshness: fresh, workers };
     },
@@ -161,7 +159,7 @@ async function setAdmin(
 
 async function refuseDrain(parts: WorkerServiceParts, node: NodeId, context: CallContext): Promise<void> {
   await refuseDrainFromVolumes(parts, node);
-  if (parts.groupMember.machine.workers.get(node)?.admin === "active")
+  if (parts.groupMember.state.workers.get(node)?.admin === "active")
     await guardCopies(parts, { kind: "drain", node }, memberTimeOf(context));
 }
 
@@ -178,7 +176,7 @@ async function register(
   await requests.linearize(timeoutOf(context));
   // Report the adopted disks first: a resync or a migration would overwrite a file that the cluster does not know.
   await parts.brought.report();
-  const isLabelled = asked.labels.length > 0 || clearLabels || groupMember.machine.workers.has(self.id);
+  const isLabelled = asked.labels.length > 0 || clearLabels || groupMember.state.workers.has(self.id);
   const labels = isLabelled ? asked.labels : (parts.brought.formerWorker?.labels ?? []);
   const hasQemu = parts.drivers().includes("qemu");
   const [qemu, overlay] = hasQemu ? await Promise.all([parts.qemu.describe(), parts.overlay.describe()]) : [];
@@ -198,8 +196,8 @@ async function register(
   await parts.acquireLease(timeoutOf(context));
   const { index } = await executeAsked(parts, asked, command, context);
   await parts.overlay.correct();
-  const worker = getWorker(groupMember.machine, self.id);
-  return { index, withoutKvm, worker: worker === undefined ? null : viewOf(groupMember.machine, worker) };
+  const worker = getWorker(groupMember.state, self.id);
+  return { index, withoutKvm, worker: worker === undefined ? null : viewOf(groupMember.state, worker) };
 }
 
 /**
@@ -209,7 +207,7 @@ async function register(
 function sizesOf({ groupMember, self, dataDir, brought }: WorkerServiceParts, asked: WorkerRegisterRequest) {
   const { cpus, memoryMib, diskMib, reset } = asked;
   const hasZeros = cpus === 0 || memoryMib === 0;
-  const before = groupMember.machine.workers.get(self.id) ?? brought.formerWorker;
+  const before = groupMember.state.workers.get(self.id) ?? brought.formerWorker;
   const has = (reset || hasZeros ? undefined : before) ?? machineHas(dataDir);
   return {
     cpus: cpus || has.cpus,
@@ -242,13 +240,13 @@ async function drainDead(
 ): Promise<Init<WorkerResponse>> {
   if (asked.admin !== "draining")
     throw new UserError("INVALID_ARGUMENT", "only a worker that is drained can be said to be off");
-  const former = awaitedWorker(parts.groupMember.machine, asked.node)?.node;
+  const former = awaitedWorker(parts.groupMember.state, asked.node)?.node;
   if (former === undefined) return drainDeadWorker(parts, workerNamed(parts, asked.node), asked, context);
   // The record of a former worker without VMs is removed.
-  const isWorker = parts.groupMember.machine.workers.has(former);
+  const isWorker = parts.groupMember.state.workers.has(former);
   const drained = isWorker ? await drainDeadWorker(parts, former, asked, context) : {};
   const command: Command = { kind: "former-dead", former, ...(asked.releasesBound && { isConfirmed: true }) };
-  const envelope = clientEnvelope(parts.groupMember.machine, command, context.caller);
+  const envelope = clientEnvelope(parts.groupMember.state, command, context.caller);
   const { index } = await parts.requests.execute(envelope, timeoutOf(context));
   return { index, ...drained };
 }
@@ -267,8 +265,8 @@ async function drainDeadWorker(
   const { index, ...reply } = await parts.requests.assertOff(node, asked.asserted, timeoutOf(context));
   if (reply.ok && (reply.value as LeaseGranted).hadEnded !== true) context.noteEntry?.(index);
   await changed(parts, asked, { kind: "worker-admin", node, admin: "draining" }, context);
-  const worker = getWorker(parts.groupMember.machine, node);
-  return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.machine, worker) };
+  const worker = getWorker(parts.groupMember.state, node);
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.state, worker) };
 }
 
 type WorkerChange = Extract<Command, { kind: "worker-admin" | "worker-remove" }>;
@@ -280,36 +278,36 @@ async function changed(
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
   const { index } = await executeAsked(parts, asked, command, context);
-  const worker = getWorker(parts.groupMember.machine, command.node);
-  return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.machine, worker) };
+  const worker = getWorker(parts.groupMember.state, command.node);
+  return worker === undefined ? { index } : { index, worker: viewOf(parts.groupMember.state, worker) };
 }
 
 /** Returns the id of the worker with this id or name. The worker may have left the cluster. */
 function workerNamed({ groupMember }: WorkerServiceParts, node: string): NodeId {
-  const found = listWorkers(groupMember.machine).find(({ worker }) => worker.node === node || worker.name === node);
+  const found = listWorkers(groupMember.state).find(({ worker }) => worker.node === node || worker.name === node);
   if (found !== undefined) return found.worker.node;
   throw new UserError("NOT_FOUND", `no worker has the id or name ${node}`, { next: "See `blixard worker list`." });
 }
 
 /** Returns the view of a worker, and while it is being drained, what cannot leave it. */
-function viewOf(machine: MachineState, worker: Worker): Init<WorkerView> {
+function viewOf(state: ReplicatedState, worker: Worker): Init<WorkerView> {
   const { admin, node } = worker.worker;
-  const obstacles = admin === "draining" ? drainObstacles(machine, node, stayingLimit) : [];
+  const obstacles = admin === "draining" ? drainObstacles(state, node, stayingLimit) : [];
   const staying = obstacles.map(({ name, reason }) => ({ kind: kindOf(name), name: shortName(name), reason }));
-  const leftSnapshots = storedSnapshots(machine, node)
-    .filter(({ vm }) => vm.owner !== node || isExpired(machine, node))
+  const leftSnapshots = storedSnapshots(state, node)
+    .filter(({ vm }) => vm.owner !== node || isExpired(state, node))
     .slice(0, stayingLimit)
-    .map((one) => ({ vm: one.vm.spec.name, snapshot: one.name, obstacle: snapshotObstacle(machine, one) ?? "" }));
-  const drain = drainView(machine, worker.worker);
+    .map((one) => ({ vm: one.vm.spec.name, snapshot: one.name, obstacle: snapshotObstacle(state, one) ?? "" }));
+  const drain = drainView(state, worker.worker);
   return {
     ...workerView(worker),
     staying,
-    isStuck: staying.length > 0 && isDrainStuck(machine, node),
+    isStuck: staying.length > 0 && isDrainStuck(state, node),
     leftSnapshots,
     drain,
-    leaseExpired: isExpired(machine, node),
-    isConfirmedOff: machine.leases.get(node)?.off !== undefined,
-    ...copyWarnings(machine, worker.worker),
+    leaseExpired: isExpired(state, node),
+    isConfirmedOff: state.leases.get(node)?.off !== undefined,
+    ...copyWarnings(state, worker.worker),
   };
 }
 

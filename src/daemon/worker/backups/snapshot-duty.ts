@@ -24,7 +24,7 @@ import type { ExecutorOptions } from "../executor-options.ts";
 import { RemoteSnapshots } from "./remote-snapshots.ts";
 import type { Snapshots } from "./snapshots.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests" | "dialNode" | "log">;
 
 /** Time between two comparisons of the report with the files. */
 const reportEveryMs = 5_000;
@@ -88,8 +88,8 @@ export class SnapshotDuty {
   }
 
   #isActive(): boolean {
-    const { machine, self } = this.#options;
-    return !this.#stopped.signal.aborted && machine().workers.has(self);
+    const { state, self } = this.#options;
+    return !this.#stopped.signal.aborted && state().workers.has(self);
   }
 
   #reportSerially(changed?: string): Promise<void> {
@@ -99,7 +99,7 @@ export class SnapshotDuty {
   }
 
   async #report(changed?: string): Promise<void> {
-    const { machine, self: node, runs } = this.#options;
+    const { state, self: node, runs } = this.#options;
     if (changed !== undefined) this.#uuids.add(changed);
     if (!this.#isActive()) return;
     if (monotonicClock() >= this.#searchAtMs) {
@@ -107,7 +107,7 @@ export class SnapshotDuty {
       this.#searchAtMs = monotonicClock() + searchEveryMs;
     }
     const snapshots = summaryOf(await this.#listAll());
-    if (isSameSnapshots(machine().workers.get(node)?.snapshots, snapshots)) return;
+    if (isSameSnapshots(state().workers.get(node)?.snapshots, snapshots)) return;
     if (!this.#isActive() || this.#refusals.isPaused(node, monotonicClock())) return;
     const reply = await promiseOf(this.#session.submit({ kind: "worker-report", node, snapshots }, briefMs));
     if (!reply.ok) this.#refusals.begin(node, monotonicClock());
@@ -142,8 +142,8 @@ export class SnapshotDuty {
   }
 
   #known(): readonly ReportedSnapshot[] {
-    const { machine, self } = this.#options;
-    return this.#listed ?? machine().workers.get(self)?.snapshots?.first ?? [];
+    const { state, self } = this.#options;
+    return this.#listed ?? state().workers.get(self)?.snapshots?.first ?? [];
   }
 
   async #fetchAll(): Promise<void> {
@@ -161,25 +161,25 @@ export class SnapshotDuty {
 
   #nextToFetch(): StoredSnapshot | undefined {
     if (!this.#isActive()) return undefined;
-    const machine = this.#options.machine();
+    const state = this.#options.state();
     const isDue = (one: StoredSnapshot): boolean =>
       one.vm.owner === this.#options.self &&
       one.vm.migration === undefined &&
       !this.#fetchPauses.isPaused(keyOf(one), monotonicClock());
-    return machine.workers
+    return state.workers
       .keys()
-      .flatMap((node) => snapshotsInDrain(machine, node))
+      .flatMap((node) => snapshotsInDrain(state, node))
       .find(isDue);
   }
 
   /** Moves a snapshot to this worker. Returns its name here, or null if it has been deleted. */
   async #fetch({ node, uuid, name }: StoredSnapshot): Promise<string | null> {
-    const { machine, self } = this.#options;
+    const { state, self } = this.#options;
     const placed = (await this.#remote.list(node, uuid)).find((one) => one.name === name);
     if (placed === undefined) return null;
     const nameHere = await this.#snapshots.fetch(placed, this.#remote, this.#stopped.signal);
     // If the VM has moved on meanwhile, this worker may be about to delete its directory.
-    if (getVmByUuid(machine(), uuid)?.owner === self) await this.#remote.remove(placed);
+    if (getVmByUuid(state(), uuid)?.owner === self) await this.#remote.remove(placed);
     return nameHere;
   }
 }

@@ -92,10 +92,10 @@ export class Snapshots {
   }
 
   async #listInCeph(uuid: string): Promise<readonly VolumeSnapshot[]> {
-    const { machine, cephPools } = this.#options;
+    const { state, cephPools } = this.#options;
     const listing = this.#ownCephVolume(uuid)?.listSnapshots();
     if (listing === undefined) return [];
-    const pool = cephVolumeOf(machine(), getVmByUuid(machine(), uuid))?.pool;
+    const pool = cephVolumeOf(state(), getVmByUuid(state(), uuid))?.pool;
     const problem = pool === undefined ? null : cephPools.problem(pool);
     if (problem === null || (await settlesWithin(troubledPoolMs, listing))) return listing;
     throw new UserError("POOL_UNAVAILABLE", `pool ${pool} ${problem}`, {
@@ -118,7 +118,7 @@ export class Snapshots {
 
   #ownCephVolume(uuid: string): VolumeStore | null {
     const volume = volumeOf(this.#runs.of(uuid));
-    return volume.isInCeph && getVmByUuid(this.#options.machine(), uuid)?.owner === this.#self ? volume : null;
+    return volume.isInCeph && getVmByUuid(this.#options.state(), uuid)?.owner === this.#self ? volume : null;
   }
 
   /** Creates a snapshot, even of a running VM. The copy is cancelled if the client disconnects. */

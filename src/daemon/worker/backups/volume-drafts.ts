@@ -7,18 +7,18 @@ import type { NewVolume } from "../../../drivers/volumes/incoming-volume.ts";
 import type { VolumeDraft } from "../../../drivers/volumes/volume-store.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-export type DraftOptions = Pick<ExecutorOptions, "runs" | "machine" | "cephVolumes">;
+export type DraftOptions = Pick<ExecutorOptions, "runs" | "state" | "cephVolumes">;
 
 const mebibyte = 2 ** 20;
 
 /** Without `pool`, the volume is in the data directory. */
 export async function openDraft(
-  { runs, machine, cephVolumes }: DraftOptions,
+  { runs, state, cephVolumes }: DraftOptions,
   uuid: string,
   pool: Name | undefined,
   wanted: NewVolume,
 ): Promise<VolumeDraft> {
-  if (pool === undefined || !machine().cephPools.has(pool)) return new FileVolume(runs.of(uuid, pool)).receive(wanted);
+  if (pool === undefined || !state().cephPools.has(pool)) return new FileVolume(runs.of(uuid, pool)).receive(wanted);
   const image = await cephVolumes.draft(uuid, pool, Math.ceil(wanted.bytes / mebibyte));
   // The cluster refuses this if a VM has got the image. If the entry is lost, the worker drops the idle draft later.
   const drop = (): Promise<void> => image.drop().catch(ignore("UserError"));

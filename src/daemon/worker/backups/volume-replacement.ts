@@ -10,7 +10,7 @@ import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-export type ReplacementOptions = Pick<ExecutorOptions, "self" | "machine" | "requests" | "trace" | "group">;
+export type ReplacementOptions = Pick<ExecutorOptions, "self" | "state" | "requests" | "trace" | "group">;
 
 /**
  * Ensures that no migration and no replica can restore the current content. Returns a function to call right before the
@@ -31,8 +31,8 @@ export async function beginReplacement(options: ReplacementOptions, vm: VmRecord
 }
 
 /** Throws if an operator has given up the volume, or has deleted the VM. */
-export function requireOwnVolume({ machine, self }: ReplacementOptions, { uuid, spec }: VmRecord): VmRecord {
-  const now = getVmByUuid(machine(), uuid);
+export function requireOwnVolume({ state, self }: ReplacementOptions, { uuid, spec }: VmRecord): VmRecord {
+  const now = getVmByUuid(state(), uuid);
   if (now?.owner === self && now.disk !== "given-up" && now.desired !== "deleted") return now;
   throw new UserError("CONFLICT", `VM ${spec.name} has left this worker meanwhile, so its disk is not replaced`, {
     next: `See \`blixard vm status ${spec.name}\`.`,

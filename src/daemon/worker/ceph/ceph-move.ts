@@ -26,7 +26,7 @@ import type { CopyOptions } from "../../../drivers/snapshots/volume-snapshots.ts
 import type { VolumeStore } from "../../../drivers/volumes/volume-store.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-export type CephMoveOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "cephVolumes" | "log">;
+export type CephMoveOptions = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests" | "cephVolumes" | "log">;
 
 export class CephMove {
   readonly #options: CephMoveOptions;
@@ -37,11 +37,11 @@ export class CephMove {
 
   /** If this fails, the volume stays where it is. */
   async move(vm: VmRecord, pool: Name, copying: CopyOptions): Promise<void> {
-    const { machine, runs, cephVolumes } = this.#options;
-    const present = cephVolumeOf(machine(), vm);
+    const { state, runs, cephVolumes } = this.#options;
+    const present = cephVolumeOf(state(), vm);
     if (present === undefined) return this.#toImage(vm, new FileVolume(runs.of(vm.uuid)), pool, copying);
     const copy = (source: VolumeStore, fencingEpoch: FencingEpoch): Promise<void> =>
-      machine().cephPools.has(pool)
+      state().cephPools.has(pool)
         ? this.#toImage(vm, source, pool, copying, fencingEpoch.volume)
         : this.#toFiles(vm, source, pool, copying, fencingEpoch);
     return cephVolumes.inFencingEpoch(present, copy, copying.signal);
@@ -85,11 +85,11 @@ export class CephMove {
   }
 
   async #requireNoFiles(vm: VmRecord, files: VolumeStore): Promise<void> {
-    const { machine, self } = this.#options;
-    const refusal = ownCopyRefusal(machine(), vm);
-    if (refusal !== null) throw new UserError("FAILED", textOf(refusal.message, levelOf(machine())));
+    const { state, self } = this.#options;
+    const refusal = ownCopyRefusal(state(), vm);
+    if (refusal !== null) throw new UserError("FAILED", textOf(refusal.message, levelOf(state())));
     if (!(await files.exists()) && (await files.listSnapshots()).length === 0) return;
-    throw new UserError("FAILED", `worker ${workerName(machine(), self)} has other files of the VM`, {
+    throw new UserError("FAILED", `worker ${workerName(state(), self)} has other files of the VM`, {
       next: "Migrate the VM to another worker first. `blixard volume list` then shows these files.",
     });
   }
@@ -110,17 +110,17 @@ export class CephMove {
 
   /** Deletes the files of an interrupted move, unless they have become the volume. No move may run meanwhile. */
   async settle(uuid: string): Promise<void> {
-    const { machine, runs, requests, self, cephVolumes } = this.#options;
+    const { state, runs, requests, self, cephVolumes } = this.#options;
     if (!this.isUnsettled(uuid)) return;
     await requests.linearize(briefMs);
-    const vm = getVmByUuid(machine(), uuid);
-    const volume = cephVolumeOf(machine(), vm);
+    const vm = getVmByUuid(state(), uuid);
+    const volume = cephVolumeOf(state(), vm);
     // Files kept by a former owner are a recorded copy, which may be deleted only after a log entry.
-    if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
+    if (vm?.owner !== self || volume === undefined || ownCopyRefusal(state(), vm) !== null)
       return removeDraftMarker(runs.of(uuid));
     // The new fencing epoch makes the log refuse a late entry of the interrupted move.
     await cephVolumes.inFencingEpoch(volume, async (image) => {
-      if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
+      if (getVmByUuid(state(), uuid)?.sharedImage === volume.image && (await image.exists()))
         await this.#deleteDraft(uuid);
     });
   }

@@ -13,7 +13,7 @@ import { probeTimeoutMs, tryWrite } from "../../../drivers/ceph/ceph-probe.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 
-type Options = Pick<ExecutorOptions, "machine" | "cephPools">;
+type Options = Pick<ExecutorOptions, "state" | "cephPools">;
 
 const pollMs = 500;
 
@@ -28,16 +28,16 @@ export class CephOutages {
 
   /** Returns the outcome of the last attempt. One has failed if it throws, or returns a reason. */
   async outlast<T>(uuid: string, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-    const { machine, cephPools } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
-    const pool = cephVolumeOf(machine(), vm)?.pool;
+    const { state, cephPools } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
+    const pool = cephVolumeOf(state(), vm)?.pool;
     if (pool === undefined) return attempt();
     const handle = this.#vms.handleOf(uuid);
     const isOver = (): boolean =>
       signal.aborted ||
       handle === undefined ||
       this.#vms.handleOf(uuid) !== handle ||
-      getVmByUuid(machine(), uuid)?.generation !== vm?.generation;
+      getVmByUuid(state(), uuid)?.generation !== vm?.generation;
     const hasProblem = (): boolean => cephPools.problem(pool) !== null;
     for (;;) {
       let hadProblem = hasProblem();

@@ -9,7 +9,7 @@ import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import type { CephPoolSettings } from "../../../core/state-machine/model/disks/ceph-pool-record.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
 import { listCephPools, cephVolumeOf } from "../../../core/state-machine/state/ceph-volumes.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { fallBack, logUnexpected, tryOr } from "../../../base/os/expected-errors.ts";
 import type { CephAccess } from "../../../drivers/ceph/ceph-files.ts";
 import { CephRunner } from "../../../drivers/ceph/ceph-runner.ts";
@@ -20,7 +20,7 @@ import { monotonicClock } from "../../host/clocks.ts";
 interface Options {
   readonly self: NodeId;
   readonly dataDir: string;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
 }
 
 /** No pool has a name with a dot. */
@@ -53,13 +53,13 @@ export class CephPools {
 
   /** Returns whether the Ceph that has the volume of this VM has a monitor or an OSD on this machine. */
   async servesHere(uuid: string): Promise<boolean> {
-    const state = this.#options.machine();
+    const state = this.#options.state();
     const pool = cephVolumeOf(state, getVmByUuid(state, uuid))?.pool;
     return pool === undefined || hasServerHere(this.runner(pool));
   }
 
   watch(name: string): CephWatch | undefined {
-    const row = this.#options.machine().cephPools.get(name);
+    const row = this.#options.state().cephPools.get(name);
     if (row === undefined) return undefined;
     const access = accessOf(row);
     const watch = this.#watches.get(name) ?? watchCeph(new CephRunner(join(this.#directory, name), access));
@@ -70,7 +70,7 @@ export class CephPools {
 
   /** Must be called periodically. `onChange` is called when a check has found another problem, or none. */
   maintain(onChange: () => void): void {
-    const state = this.#options.machine();
+    const state = this.#options.state();
     this.#forgetRemoved(state);
     for (const { name } of listCephPools(state)) {
       const watch = this.watch(name);
@@ -82,7 +82,7 @@ export class CephPools {
 
   /** Runs `work` with settings that the cluster has not accepted yet. */
   async withTrial<T>(access: CephAccess, work: (ceph: CephRunner) => Promise<T>): Promise<T> {
-    this.#forgetRemoved(this.#options.machine());
+    this.#forgetRemoved(this.#options.state());
     const name = trialPrefix + randomUUID();
     try {
       return await work(new CephRunner(join(this.#directory, name), access));
@@ -96,7 +96,7 @@ export class CephPools {
   }
 
   /** Deletes the keys of removed pools. The first call also deletes those that an earlier daemon has left. */
-  #forgetRemoved({ cephPools }: MachineState): void {
+  #forgetRemoved({ cephPools }: ReplicatedState): void {
     const names = this.#isSwept ? [...this.#watches.keys()] : this.#storedNames();
     this.#isSwept = true;
     for (const name of names.filter((one) => !cephPools.has(one))) {

@@ -13,7 +13,7 @@ import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 
-type Options = Pick<ExecutorOptions, "runs" | "machine" | "cephVolumes">;
+type Options = Pick<ExecutorOptions, "runs" | "state" | "cephVolumes">;
 
 export class CephRequests {
   readonly #options: Options;
@@ -45,8 +45,8 @@ export class CephRequests {
   }
 
   async #find(uuid: string): Promise<readonly string[]> {
-    const { machine, runs, cephVolumes } = this.#options;
-    const volume = cephVolumeOf(machine(), getVmByUuid(machine(), uuid));
+    const { state, runs, cephVolumes } = this.#options;
+    const volume = cephVolumeOf(state(), getVmByUuid(state(), uuid));
     if (volume === undefined) throw new UserError("WRONG_STATE", "the VM has no volume in Ceph any more");
     const connections = await this.#admissionOf(uuid).connections();
     return findAddresses(runs.of(uuid), cephVolumes.image(volume), connections);

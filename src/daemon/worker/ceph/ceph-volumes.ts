@@ -10,7 +10,7 @@ import type { Name, NodeId } from "../../../core/state-machine/model/records.ts"
 import type { CephVolumeRecord } from "../../../core/state-machine/model/disks/ceph-volume-record.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
 import { draftsOf, isConfirmed, cephVolumeOf, wantsCephPool } from "../../../core/state-machine/state/ceph-volumes.ts";
-import { clusterKey, type MachineState } from "../../../core/state-machine/state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { phrase, phrasedError } from "../../../core/state-machine/texts/wording.ts";
 import type { ImageSite } from "../../../core/loops/ceph/ceph-port.ts";
 import { noteCopy, noteDone, noteWriters, readClaimed } from "../../../core/loops/ceph/claims.ts";
@@ -30,7 +30,7 @@ import type { Requests } from "../../requests/requests.ts";
 export interface CephVolumeOptions {
   readonly self: NodeId;
   readonly dataDir: string;
-  readonly machine: () => MachineState;
+  readonly state: () => ReplicatedState;
   /** Counts the recoveries of the cluster. */
   readonly epoch: () => number;
   readonly requests: Pick<Requests, "linearize">;
@@ -67,10 +67,10 @@ export class CephVolumes {
 
   /** Returns the volume of a VM if it is in Ceph, or the draft in which this worker makes its first one. */
   storeOf(uuid: string): VolumeStore | null {
-    const { machine, self } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
-    const drafts = vm?.disk === "absent" ? draftsOf(machine(), uuid).filter(({ node }) => node === self) : [];
-    const row = cephVolumeOf(machine(), vm) ?? drafts.sort((one, other) => indexOf(one) - indexOf(other)).at(-1);
+    const { state, self } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
+    const drafts = vm?.disk === "absent" ? draftsOf(state(), uuid).filter(({ node }) => node === self) : [];
+    const row = cephVolumeOf(state(), vm) ?? drafts.sort((one, other) => indexOf(one) - indexOf(other)).at(-1);
     return row === undefined ? null : this.store(row);
   }
 
@@ -102,26 +102,26 @@ export class CephVolumes {
   }
 
   image({ namespace, image, pool }: CephVolumeRecord): RbdImage {
-    const { machine, runner } = this.#options;
+    const { state, runner } = this.#options;
     const ceph = runner(pool);
     const known = this.#images.get(image);
     if (known?.ceph === ceph) return known;
-    for (const name of this.#images.keys()) if (!machine().cephVolumes.has(name)) this.#images.delete(name);
-    const { clusterId } = present(machine().cluster.get(clusterKey), "an initialized cluster has an id");
+    for (const name of this.#images.keys()) if (!state().cephVolumes.has(name)) this.#images.delete(name);
+    const { clusterId } = present(state().cluster.get(clusterKey), "an initialized cluster has an id");
     const opened = new RbdImage(ceph, { namespace, image }, clusterId);
     this.#images.set(image, opened);
     return opened;
   }
 
   site(row: CephVolumeRecord): ImageSite {
-    const { self, machine, epoch, requests } = this.#options;
+    const { self, state, epoch, requests } = this.#options;
     return {
       ceph: this.image(row),
       image: row.image,
       pool: row.pool,
       self,
       epoch: epoch(),
-      machine,
+      state,
       catchUp: () => requests.linearize(briefMs),
       clock: monotonicClock,
       wallClock,
@@ -130,8 +130,8 @@ export class CephVolumes {
   }
 
   #open(first: CephVolumeRecord, begin: ImageRecord["begin"]): VolumeStore {
-    const { machine, epoch, runDirectory } = this.#options;
-    const row = (): CephVolumeRecord => rowOf(machine(), first.image);
+    const { state, epoch, runDirectory } = this.#options;
+    const row = (): CephVolumeRecord => rowOf(state(), first.image);
     const steps = imageSteps(this.site(first));
     const record: ImageRecord = {
       ...steps,
@@ -150,12 +150,12 @@ export class CephVolumes {
 }
 
 /** Returns the pool of this machine that gets the new files of a VM. A VM in Ceph has only its run directory. */
-export function localPoolOf(state: MachineState, uuid: string): Name {
+export function localPoolOf(state: ReplicatedState, uuid: string): Name {
   const vm = getVmByUuid(state, uuid);
   return vm === undefined || vm.disk === "shared" || wantsCephPool(state, vm.spec) ? defaultPool : storageOf(vm.spec);
 }
 
-function rowOf(state: MachineState, name: string): CephVolumeRecord {
+function rowOf(state: ReplicatedState, name: string): CephVolumeRecord {
   const row = state.cephVolumes.get(name);
   if (row === undefined) throw phrasedError("NOT_FOUND", phrase("image-unknown", name));
   return row;
@@ -165,8 +165,8 @@ function rowOf(state: MachineState, name: string): CephVolumeRecord {
  * Throws unless this worker may change the image. The owner may even in a live migration, when only the target may
  * fence.
  */
-function requireRight({ machine, self }: CephVolumeOptions, row: CephVolumeRecord): void {
-  const state = machine();
+function requireRight({ state: replicated, self }: CephVolumeOptions, row: CephVolumeRecord): void {
+  const state = replicated();
   if (row.state === "used" && getVmByUuid(state, row.uuid)?.owner === self && isConfirmed(state, row.pool)) return;
   const refusal = accessRefusal(state, row, self);
   if (refusal !== null) throw phrasedError(refusal.code, refusal.message);

@@ -28,7 +28,7 @@ import { usedMib } from "../../../core/state-machine/model/disks/volume-layout.t
 import { findImage } from "../../../core/state-machine/decisions/vms/image.ts";
 import { hasRun } from "../../../core/state-machine/decisions/disks/local-volume.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { isMember } from "../../../core/raft/configuration.ts";
 import { committedConfiguration } from "../../../core/raft/state.ts";
 import { syncDirectory } from "../../../base/os/own-directory.ts";
@@ -71,7 +71,7 @@ export class BroughtDisks {
 
   /** The disks whose VM the cluster does not have. */
   get unknown(): readonly BroughtVm[] {
-    return this.#brought?.vms.filter(({ uuid }) => !this.#parts.groupMember.machine.vmUuids.has(uuid)) ?? [];
+    return this.#brought?.vms.filter(({ uuid }) => !this.#parts.groupMember.state.vmUuids.has(uuid)) ?? [];
   }
 
   /** Must be called periodically. Continues the report after an interrupted join. */
@@ -125,7 +125,7 @@ export class BroughtDisks {
   async #separateLargerDisks(before: Brought): Promise<Brought> {
     const { groupMember, runs } = this.#parts;
     const isLarger = ({ uuid, spec }: BroughtVm): boolean =>
-      spec.diskMib > (getVmByUuid(groupMember.machine, uuid)?.spec.diskMib ?? Infinity);
+      spec.diskMib > (getVmByUuid(groupMember.state, uuid)?.spec.diskMib ?? Infinity);
     const vms = before.vms.map((vm) => (isLarger(vm) ? { ...vm, uuid: randomUUID(), formerUuid: vm.uuid } : vm));
     const brought = await this.#store({ ...before, vms });
     for (const { uuid, formerUuid } of vms) {
@@ -140,10 +140,10 @@ export class BroughtDisks {
   async #reportDisks(brought: Brought): Promise<void> {
     const { former, clusterId, epoch, views, vms } = brought;
     const { self: node, groupMember, identity, runs } = this.#parts;
-    const isOld = brought.isOld || hasForgottenStart(groupMember.machine, brought);
+    const isOld = brought.isOld || hasForgottenStart(groupMember.state, brought);
     const intact = new Set<string>();
     for (const { uuid } of vms) {
-      const vm = getVmByUuid(groupMember.machine, uuid);
+      const vm = getVmByUuid(groupMember.state, uuid);
       if (vm === undefined || !hasVolume(vm.spec)) continue;
       await this.#execute({ kind: "volume-found", name: vm.spec.name, uuid, node });
       const isIntact = !isOld && (await inspectVolume(runs.of(uuid), false)) === null;
@@ -151,7 +151,7 @@ export class BroughtDisks {
     }
     if (clusterId !== identity.clusterId) return;
     const reports = [...new Set([...Object.keys(views), ...intact])]
-      .filter((uuid) => groupMember.machine.vmUuids.has(uuid))
+      .filter((uuid) => groupMember.state.vmUuids.has(uuid))
       .map((uuid): DiskReport => {
         const view = views[uuid];
         return { uuid, ...(view && { view }), ...(intact.has(uuid) && { isBrought: true }) };
@@ -172,13 +172,13 @@ export class BroughtDisks {
     for (const image of brought.images) {
       const { name, digest, manifest } = image;
       const isHere = (await Promise.all(blobsOf(image).map((blob) => images.store.has(blob)))).every(Boolean);
-      const known = findImage(groupMember.machine, name, digest);
+      const known = findImage(groupMember.state, name, digest);
       if (isHere && known !== undefined)
         await this.#execute({ kind: "image-hold", name: known.name, digest, node, held: true });
       else if (isHere && brought.epoch !== identity.epoch)
         await this.#execute({
           kind: "image-add",
-          name: freeImageName(groupMember.machine, image),
+          name: freeImageName(groupMember.state, image),
           digest,
           manifest,
           node,
@@ -214,9 +214,9 @@ export class BroughtDisks {
 }
 
 /** A node that has run a generation which its log lacks was rolled back, even if no leader has noticed that. */
-function hasForgottenStart(machine: MachineState, { former, vms }: Brought): boolean {
+function hasForgottenStart(state: ReplicatedState, { former, vms }: Brought): boolean {
   return vms.some(({ uuid, generation }) => {
-    const vm = getVmByUuid(machine, uuid);
+    const vm = getVmByUuid(state, uuid);
     return vm?.owner === former.node && hasRun(vm) && vm.observedGeneration > generation;
   });
 }
@@ -226,6 +226,6 @@ function blobsOf({ manifest }: ImageRecord): readonly ImageBlob[] {
 }
 
 /** If the name is taken, returns a versioned name. VMs still find the image by its digest. */
-function freeImageName({ images }: MachineState, { name, digest }: ImageRecord): ImageRecord["name"] {
+function freeImageName({ images }: ReplicatedState, { name, digest }: ImageRecord): ImageRecord["name"] {
   return images.has(name) ? versionName(name, digest) : name;
 }

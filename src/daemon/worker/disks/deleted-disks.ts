@@ -16,7 +16,7 @@ import { monotonicClock } from "../../host/clocks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "log">;
 
 const reviewEveryMs = 3_000;
 const retry = { firstMs: 10_000, lastMs: 3_600_000 };
@@ -44,9 +44,9 @@ export class DeletedDisks {
   }
 
   async #review(): Promise<void> {
-    const { machine, self } = this.#options;
-    const own = listVms(machine(), self).map(({ uuid }) => uuid);
-    const copies = [...machine().replicaHolders].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
+    const { state, self } = this.#options;
+    const own = listVms(state(), self).map(({ uuid }) => uuid);
+    const copies = [...state().replicaHolders].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
     const uuids = new Set([...own, ...copies].filter((uuid) => this.#taskOf(uuid) !== null));
     for (const uuid of this.#done.keys()) if (!uuids.has(uuid)) this.#done.delete(uuid);
     // A pool that hangs must not delay the others.
@@ -60,7 +60,7 @@ export class DeletedDisks {
     if (this.#pauses.isPaused(`${uuid} ${task}`, monotonicClock())) return;
     try {
       await this.#vms.asJob(uuid, "resize", async ({ handle }) => {
-        const vm = getVmByUuid(this.#options.machine(), uuid);
+        const vm = getVmByUuid(this.#options.state(), uuid);
         if (vm === undefined || handle !== undefined || this.#taskOf(uuid) !== task) return;
         if (await freeDeletedDisks(this.#options, this.#vms, vm)) this.#done.set(uuid, task);
       });
@@ -72,12 +72,12 @@ export class DeletedDisks {
 
   /** Returns a key that changes whenever the local file may contain more deleted data. Null: nothing to free. */
   #taskOf(uuid: string): string | null {
-    const { machine, self } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     if (vm?.spec.disks === undefined || vm.disk !== "made" || vm.desired === "deleted") return null;
     const gaps = gapsOf(vm.spec);
     if (gaps.length === 0 || vm.migration !== undefined) return null;
-    const copy = copyInSync(machine(), vm);
+    const copy = copyInSync(state(), vm);
     if (vm.owner !== self && copy?.node !== self) return null;
     return JSON.stringify([gaps, vm.owner, vm.owner === self ? 0 : copy?.sinceIndex]);
   }

@@ -78,7 +78,7 @@ export class DiskChecks {
     this.#options = options;
     this.#users = users;
     const keep = async (uuid: string, prefix: string): Promise<unknown> => {
-      const vm = getVmByUuid(options.machine(), uuid);
+      const vm = getVmByUuid(options.state(), uuid);
       return vm && this.keep(vm, prefix);
     };
     const report = (uuid: string, damage: Damage, effects: DamageEffects) => this.report(uuid, damage, effects);
@@ -103,13 +103,13 @@ export class DiskChecks {
 
   /** Checks a file at rest, and reports its damage. Unlike a use of the file, it makes no snapshot. */
   async patrol(uuid: string): Promise<OwnFile> {
-    const { runs, machine, self } = this.#options;
+    const { runs, state, self } = this.#options;
     const dir = runs.of(uuid);
     const isOwner = this.stamps.isOwner(uuid);
     await this.#excludeForTpm(uuid);
     const damage = await unlessStalled(dir, () => inspectVolume(dir, false));
     if (damage !== null) {
-      const excludes = !isOwner && recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
+      const excludes = !isOwner && recordedStamp(getVmByUuid(state(), uuid), self) !== undefined;
       if (isOwner || excludes) await this.report(uuid, damage, excludes ? { excludes } : {});
       return "damaged";
     }
@@ -184,9 +184,9 @@ export class DiskChecks {
 
   /** Keeps a copy that a start has skipped, once. The VM has gone on without some of its data. */
   async #keepPassedOver(uuid: string): Promise<boolean> {
-    const { machine, self, runs, log } = this.#options;
-    const index = passedOverAt(machine(), uuid, self);
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self, runs, log } = this.#options;
+    const index = passedOverAt(state(), uuid, self);
+    const vm = getVmByUuid(state(), uuid);
     const snapshot =
       index === 0 || vm === undefined ? null : await setVolumeAside(runs.of(uuid), index, layoutOf(vm.spec));
     if (snapshot === null) return false;
@@ -197,10 +197,10 @@ export class DiskChecks {
 
   /** Keeps a file of which neither the log nor this worker has any record. */
   async #keepStranger(uuid: string): Promise<boolean> {
-    const { machine, self, runs } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self, runs } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     const dir = runs.of(uuid);
-    const isListed = listCopies(machine(), uuid).some((copy) => copy.node === self && containsData(copy));
+    const isListed = listCopies(state(), uuid).some((copy) => copy.node === self && containsData(copy));
     if (vm?.stamps === undefined || isListed || recordedStamp(vm, self) !== undefined) return false;
     if ((await hasSizeRecord(dir)) || (await readNoteIn(volumeDirectory(dir)))?.uuid === uuid) return false;
     return (await this.keep(vm, "damaged")) !== null;
@@ -250,10 +250,10 @@ export class DiskChecks {
    */
   async beforeReplacement(uuid: string): Promise<void> {
     if (this.#volumeOf(uuid).isInCeph) return;
-    const { runs, machine } = this.#options;
+    const { runs, state } = this.#options;
     const damage = (await inspectVolume(runs.of(uuid), false)) ?? (await promiseOf(this.stamps.own.check(uuid)));
     if (damage === null) return;
-    const hasCopies = listCopies(machine(), uuid).some(containsData);
+    const hasCopies = listCopies(state(), uuid).some(containsData);
     if (hasCopies) await this.report(uuid, damage, { keepsCopies: true });
   }
 
@@ -267,7 +267,7 @@ export class DiskChecks {
     const damage = await (isRunning ? this.find(uuid, volume) : this.findBeforeUse(uuid, volume));
     // A running guest keeps its backups and its replica if its file is only longer.
     if (damage === null) return isRunning ? this.requireLayout(uuid, isOnlyLonger) : undefined;
-    const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name ?? "VM";
+    const name = getVmByUuid(this.#options.state(), uuid)?.spec.name ?? "VM";
     throw new UserError(damage.kind === "missing" ? "NOT_FOUND" : "DISK_FAILED", damage.detail, {
       node: this.#options.self,
       next: volume.isInCeph
@@ -279,7 +279,7 @@ export class DiskChecks {
   /** Returns the disks of a VM by the latest entry of the log. Another worker may have applied that earlier. */
   async latestLayout(uuid: string): Promise<Volume> {
     await this.#options.requests.linearize(briefMs);
-    return getVmByUuid(this.#options.machine(), uuid)?.spec ?? { diskMib: 0 };
+    return getVmByUuid(this.#options.state(), uuid)?.spec ?? { diskMib: 0 };
   }
 
   /** Reports a read that has failed somewhere in the file. */
@@ -297,7 +297,7 @@ export class DiskChecks {
     const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), "start");
     if (damage !== null) return damage;
     // The VM may have got the disks of its file. The worker then begins the start again.
-    if (!isSameLayout(spec, getVmByUuid(this.#options.machine(), uuid)?.spec ?? spec)) return undefined;
+    if (!isSameLayout(spec, getVmByUuid(this.#options.state(), uuid)?.spec ?? spec)) return undefined;
     const stamps = await this.advanceStamp(uuid, "start");
     const { note, verdict } = await checkLayout(dir, spec);
     await separateVolume(dir, verdict === "padded" ? note.mostBytes : Infinity);
@@ -314,10 +314,10 @@ export class DiskChecks {
 
   /** The state of a TPM that was stored after its QEMU had ended is only in the file here. A resync follows. */
   #excludeForTpm(uuid: string): Promise<void> {
-    const { runs, machine, self: node, requests } = this.#options;
+    const { runs, state, self: node, requests } = this.#options;
     return ifTpmIsUnshared(runs.of(uuid), async () => {
-      const vm = getVmByUuid(machine(), uuid);
-      if (vm?.owner !== node || copyInSync(machine(), vm) === undefined) return;
+      const vm = getVmByUuid(state(), uuid);
+      if (vm?.owner !== node || copyInSync(state(), vm) === undefined) return;
       const reason = "it lacks the last state of the TPM";
       await requests.execute(
         oneTimeEnvelope({ kind: "volume-exclude", name: vm.spec.name, uuid, node, reason }),
@@ -344,8 +344,8 @@ export class DiskChecks {
   }
 
   async #checkStamp(uuid: string, withCopy: boolean): Promise<Damage | null> {
-    const { runs, machine, self } = this.#options;
-    const isStamped = recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
+    const { runs, state, self } = this.#options;
+    const isStamped = recordedStamp(getVmByUuid(state(), uuid), self) !== undefined;
     // An operator may clone any file that is not the VM's own, whatever its stamp says.
     if (isStamped) return this.stamps.isOwner(uuid) ? promiseOf(this.stamps.own.check(uuid, withCopy)) : null;
     if (!(await this.#isWrittenAtRest(uuid))) return null;
@@ -360,17 +360,17 @@ export class DiskChecks {
   }
 
   async #isWrittenAtRest(uuid: string): Promise<boolean> {
-    const { runs, machine, self } = this.#options;
-    const { sinceIndex: since, node } = copyInSync(machine(), { uuid }) ?? {};
+    const { runs, state, self } = this.#options;
+    const { sinceIndex: since, node } = copyInSync(state(), { uuid }) ?? {};
     return since !== undefined && node !== self && isWrittenSinceMarker(runs.of(uuid), since);
   }
 
   /** Without a size record, a short file may just not be enlarged yet. It is truncated if its replica is larger. */
   async #compareWithCopy(uuid: string): Promise<Damage | null> {
-    const { runs, machine } = this.#options;
+    const { runs, state } = this.#options;
     const path = volumePath(runs.of(uuid));
     const { size } = await stat(path);
-    const isShort = size < (getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0) * 2 ** 20;
+    const isShort = size < (getVmByUuid(state(), uuid)?.spec.diskMib ?? 0) * 2 ** 20;
     if (!isShort || (await hasSizeRecord(runs.of(uuid)))) return null;
     const copyBytes = (await this.sizeOfCopy(uuid)) ?? 0;
     if (copyBytes <= size) return null;
@@ -381,8 +381,8 @@ export class DiskChecks {
 
   /** Returns the size of the replica if it is in sync, and its worker finds it intact; otherwise null. */
   async sizeOfCopy(uuid: string): Promise<number | null> {
-    const { machine, dialNode } = this.#options;
-    const copy = copyInSync(machine(), { uuid });
+    const { state, dialNode } = this.#options;
+    const copy = copyInSync(state(), { uuid });
     const peer = copy === undefined ? null : dialNode(copy.node, briefMs);
     return (await tryCall(peer, ({ vm }) => vm.linkCopy({ step: "inspect", uuid })))?.bytes ?? null;
   }
@@ -392,7 +392,7 @@ export class DiskChecks {
    * than the VM's volume and may still have to be enlarged.
    */
   async adopt(uuid: string): Promise<void> {
-    const { runs, machine } = this.#options;
+    const { runs, state } = this.#options;
     const dir = runs.of(uuid);
     if (
       this.#options.mayFollowSizelessRelease &&
@@ -401,7 +401,7 @@ export class DiskChecks {
       await removeSizeRecord(dir);
     if (!this.#users.isRunning(uuid)) await inspectVolume(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
     await closeAfterCrash(dir);
-    const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
+    const diskMib = getVmByUuid(state(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(volumePath(dir)).catch(ignore("absent"));
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await noteSize(dir);
   }
@@ -425,8 +425,8 @@ export class DiskChecks {
 
   /** Resolves when the log has the damage. */
   async report(uuid: string, damage: Damage, effects: DamageEffects = {}): Promise<void> {
-    const { machine, self: node, requests, log } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self: node, requests, log } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     if (vm === undefined) return;
     if (damage.kind === "differs") this.#users.onDifference?.(uuid);
     if (this.#logged.get(uuid) !== damage.detail) log.error("a disk is damaged", { vm: vm.spec.name, ...damage });
@@ -439,9 +439,9 @@ export class DiskChecks {
 
   /** Reports the damage. If the replica will take over, first keeps the file as a snapshot: a resync replaces it. */
   async #handle(uuid: string, damage: Damage): Promise<void> {
-    const { machine, self, log } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
-    if (vm?.owner === self && damage.kind !== "missing" && copyInSync(machine(), vm) !== undefined)
+    const { state, self, log } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
+    if (vm?.owner === self && damage.kind !== "missing" && copyInSync(state(), vm) !== undefined)
       await this.keep(vm, "damaged").catch((error: unknown) =>
         log.warn("a damaged disk cannot be kept as a snapshot", { uuid, error: withAdvice(error) }),
       );

@@ -12,7 +12,7 @@ import { type DiskDescription, writeDescription } from "../../../drivers/pools/d
 import { linkTarget, poolOf, unlessStalled } from "../../../drivers/volumes/volume-directory.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "state" | "log">;
 
 /** Number of disks after which the review yields, so that the daemon answers heartbeats and calls. */
 const disksPerTurn = 100;
@@ -52,10 +52,10 @@ export class DiskDescriptions {
   }
 
   async #write(uuid: string): Promise<void> {
-    const { runs, pools, machine, self } = this.#options;
-    const vm = pools.all.length === 0 ? undefined : getVmByUuid(machine(), uuid);
+    const { runs, pools, state, self } = this.#options;
+    const vm = pools.all.length === 0 ? undefined : getVmByUuid(state(), uuid);
     if (vm === undefined || vm.desired === "deleted") return;
-    if (machine().copies.get(copyKey(uuid, self))?.isForgotten === true) return;
+    if (state().copies.get(copyKey(uuid, self))?.isForgotten === true) return;
     const dir = runs.of(uuid);
     const directory = linkTarget(dir);
     // Write the description again when an unavailable pool returns, because its disk may have been replaced.
@@ -68,12 +68,12 @@ export class DiskDescriptions {
   }
 
   #descriptionOf(vm: VmRecord): DiskDescription {
-    const { machine, self: node } = this.#options;
+    const { state, self: node } = this.#options;
     const { spec } = withNextSettings(vm);
-    const image = spec.imageDigest === undefined ? undefined : findImage(machine(), spec.image, spec.imageDigest);
+    const image = spec.imageDigest === undefined ? undefined : findImage(state(), spec.image, spec.imageDigest);
     return {
       node,
-      worker: workerName(machine(), node),
+      worker: workerName(state(), node),
       spec,
       ...(image !== undefined && { manifest: image.manifest }),
       ...(vm.owner !== node && { isCopy: true }),

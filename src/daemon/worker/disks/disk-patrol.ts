@@ -22,7 +22,7 @@ import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { DiskChecks } from "./disk-checks.ts";
 
-export interface PatrolPorts extends Pick<ExecutorOptions, "self" | "machine" | "runs" | "log"> {
+export interface PatrolPorts extends Pick<ExecutorOptions, "self" | "state" | "runs" | "log"> {
   readonly disks: DiskChecks;
   /** Whether this daemon has applied everything that was committed before its start. */
   readonly isCaughtUp: () => boolean;
@@ -65,15 +65,15 @@ export class DiskPatrol {
   }
 
   #watched(): ReadonlySet<string> {
-    const { self, machine } = this.#ports;
-    const replicas = [...machine().replicaHolders].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
-    const own = listVms(machine(), self).filter((vm) => vm.disk === "made" && isVolumeAtRest(vm));
+    const { self, state } = this.#ports;
+    const replicas = [...state().replicaHolders].flatMap(([uuid, node]) => (node === self ? [uuid] : []));
+    const own = listVms(state(), self).filter((vm) => vm.disk === "made" && isVolumeAtRest(vm));
     return new Set([...replicas, ...own.map(({ uuid }) => uuid)]);
   }
 
   async #visit(uuid: string): Promise<void> {
-    const { self, machine, disks } = this.#ports;
-    if (copyInSync(machine(), { uuid })?.node === self) await promiseOf(disks.stamps.copies.check(uuid));
+    const { self, state, disks } = this.#ports;
+    if (copyInSync(state(), { uuid })?.node === self) await promiseOf(disks.stamps.copies.check(uuid));
     const sight = await this.#sightOf(uuid);
     const isQuiet = this.#seen.get(uuid) === sight;
     this.#seen.set(uuid, sight ?? "");
@@ -95,13 +95,13 @@ export class DiskPatrol {
 
   /** Returns a text that changes with the file, its VM and the lease of the other worker; null if it is in use. */
   async #sightOf(uuid: string): Promise<string | null> {
-    const { self, machine, runs, isBusy } = this.#ports;
-    const vm = getVmByUuid(machine(), uuid);
-    const replica = copyInSync(machine(), { uuid })?.node;
+    const { self, state, runs, isBusy } = this.#ports;
+    const vm = getVmByUuid(state(), uuid);
+    const replica = copyInSync(state(), { uuid })?.node;
     if (vm?.disk !== "made" || !isVolumeAtRest(vm) || isBusy(uuid) || ![vm.owner, replica].includes(self)) return null;
     const dir = runs.of(uuid);
     const file = await unlessStalled(dir, () => stat(volumePath(dir)).catch(fallBack(null, "absent", "EIO", "ELOOP")));
-    const lease = machine().leases.get(vm.owner === self ? (replica ?? self) : vm.owner);
+    const lease = state().leases.get(vm.owner === self ? (replica ?? self) : vm.owner);
     return [uuid, vm.changedIndex, replica, lease?.epoch, lease?.held, file?.ino, file?.size, file?.mtimeMs].join();
   }
 

@@ -11,10 +11,10 @@ import type { DiskRecords } from "../../../drivers/driver.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { DiskChecks } from "./disk-checks.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "machine" | "trace" | "group" | "askOwner">;
+type Options = Pick<ExecutorOptions, "self" | "state" | "trace" | "group" | "askOwner">;
 
 export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks): DiskRecords {
-  const { self, machine, trace, group } = options;
+  const { self, state, trace, group } = options;
   const write = (line: TracedDiskStep | undefined): void => {
     if (line === undefined) return;
     trace.append(group, line);
@@ -22,30 +22,30 @@ export function diskRecordsOf(options: Options, uuid: string, disks: DiskChecks)
   };
   return {
     async keep() {
-      const vm = getVmByUuid(machine(), uuid);
+      const vm = getVmByUuid(state(), uuid);
       if (vm !== undefined) await disks.keep(vm, "damaged");
     },
-    standing: () => standingOf(machine(), uuid, self),
+    standing: () => standingOf(state(), uuid, self),
     layout() {
-      const spec = getVmByUuid(machine(), uuid)?.spec;
+      const spec = getVmByUuid(state(), uuid)?.spec;
       return spec !== undefined && hasVolume(spec) ? spec : undefined;
     },
     askOwner: () => askOwner(options, uuid),
-    trace: (step, ground, stamps) => write(destructionLine(machine(), uuid, self, step, ground, stamps)),
-    traceCall: (step, file) => write(destroyedFileLine(machine(), uuid, self, step, file)),
+    trace: (step, ground, stamps) => write(destructionLine(state(), uuid, self, step, ground, stamps)),
+    traceCall: (step, file) => write(destroyedFileLine(state(), uuid, self, step, file)),
   };
 }
 
 async function askOwner(options: Options, uuid: string): Promise<OwnFileFinding | undefined> {
-  const vm = getVmByUuid(options.machine(), uuid);
+  const vm = getVmByUuid(options.state(), uuid);
   if (vm === undefined) return undefined;
-  const known = ownFileInLog(options.machine(), vm);
+  const known = ownFileInLog(options.state(), vm);
   if (known !== undefined) return { ownFile: known };
   const { hasData, ownFile, ownStamp, isChecking } = await options.askOwner(vm);
-  const hasMoved = getVmByUuid(options.machine(), uuid)?.owner !== vm.owner;
+  const hasMoved = getVmByUuid(options.state(), uuid)?.owner !== vm.owner;
   if (hasData === undefined || isChecking === true || hasMoved) return undefined;
   if (ownFile !== undefined) return { ownFile, stamp: ownStamp };
   if (!hasData) return { ownFile: "damaged" };
   // A worker that has not applied the copy's row yet says only whether the file exists.
-  return levelOf(options.machine()) < argumentTraceLevel ? { ownFile: "sound" } : undefined;
+  return levelOf(options.state()) < argumentTraceLevel ? { ownFile: "sound" } : undefined;
 }

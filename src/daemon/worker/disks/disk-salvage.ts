@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { damageAdvice } from "../../../core/state-machine/decisions/disks/damage-advice.ts";
 import type { Damage } from "../../../core/state-machine/model/disks/damage-record.ts";
 import type { VmRecord } from "../../../core/state-machine/model/records.ts";
-import type { MachineState } from "../../../core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
 import { acceptVolume } from "../../../drivers/volumes/volume-integrity.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
@@ -27,7 +27,7 @@ export function salvageVolume(
     if (damage === null || misfit?.verdict === "padded") return "";
     if (misfit === null && (await vms.disks.sizeOfCopy(uuid)) !== null)
       return `VM ${spec.name} loses nothing: ${damage.detail}, but its replica is in sync`;
-    requireSalvageable(options.machine(), vm, damage);
+    requireSalvageable(options.state(), vm, damage);
     // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
     await vms.disks.report(uuid, damage, { keepsCopies: true });
     const announce = await beginReplacement(options, vm, "the VM starts with a damaged disk");
@@ -53,7 +53,7 @@ export function salvageVolume(
   });
 }
 
-function requireSalvageable(machine: MachineState, vm: VmRecord, damage: Damage): void {
+function requireSalvageable(state: ReplicatedState, vm: VmRecord, damage: Damage): void {
   if (damage.kind === "unreadable")
-    throw new UserError("DISK_FAILED", damage.detail, { next: damageAdvice(machine, vm, damage) });
+    throw new UserError("DISK_FAILED", damage.detail, { next: damageAdvice(state, vm, damage) });
 }

@@ -31,7 +31,7 @@ import type { ExecutorOptions } from "../executor-options.ts";
 import type { LeftDisk } from "./left-disks.ts";
 import { isMismatchOf } from "../replicas/local-stamps.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests" | "log">;
 
 const listFile = "former-pools.json";
 const retryMs = 5_000;
@@ -72,8 +72,8 @@ export class FormerPools {
 
   /** Must be called periodically. */
   maintain(): void {
-    const { machine, runs, log } = this.#options;
-    if (this.#isBusy || this.#pending.every(({ isTaken, former }) => isTaken && awaitsDeath(machine(), former))) return;
+    const { state, runs, log } = this.#options;
+    if (this.#isBusy || this.#pending.every(({ isTaken, former }) => isTaken && awaitsDeath(state(), former))) return;
     this.#isBusy = true;
     void this.#queue
       .run(() => this.#continue())
@@ -91,9 +91,9 @@ export class FormerPools {
   /** Adopts disks. `left` must have all disks that former members have left in the path of the pool. */
   bring(pool: MachinePool, left: readonly LeftDisk[], epoch: number): Promise<void> {
     return this.#queue.run(async () => {
-      const { machine } = this.#options;
+      const { state } = this.#options;
       // A worker has one file for each VM. Prefer the file that the VM's owner left, then the newest.
-      const isOfOwner = ({ uuid, node }: LeftDisk): number => Number(getVmByUuid(machine(), uuid)?.owner === node);
+      const isOfOwner = ({ uuid, node }: LeftDisk): number => Number(getVmByUuid(state(), uuid)?.owner === node);
       const ranked = left
         .filter(({ state }) => state === "former")
         .sort((one, other) => isOfOwner(one) - isOfOwner(other) || one.modifiedMs - other.modifiedMs);
@@ -110,14 +110,14 @@ export class FormerPools {
 
   /** Takes an imported disk off the list of `volume list`. */
   async noteImported({ node, uuid }: LeftDisk): Promise<void> {
-    const record = node === null ? undefined : this.#options.machine().formerWorkers.get(node);
+    const record = node === null ? undefined : this.#options.state().formerWorkers.get(node);
     if (record?.successor !== this.#options.self || record.unknown === undefined) return;
     const unknown = record.unknown.filter((disk) => disk.uuid !== uuid);
     await this.#reportJoin(record.node, record.name, unknown);
   }
 
   #plan(former: NodeId, own: readonly LeftDisk[], chosen: ReadonlySet<LeftDisk>) {
-    const state = this.#options.machine();
+    const state = this.#options.state();
     const seen = own.map(({ uuid }) => uuid);
     const disks = own
       .filter((disk) => chosen.has(disk))
@@ -136,23 +136,23 @@ export class FormerPools {
   }
 
   async #continue(): Promise<void> {
-    const { requests, machine, self } = this.#options;
+    const { requests, state, self } = this.#options;
     await requests.linearize(ownCommitMs);
     for (const pool of this.#pending.filter(({ isTaken }) => isTaken !== true)) {
       await this.#take(pool);
       await this.#store(this.#pending.map((other) => (other === pool ? { ...pool, isTaken: true } : other)));
     }
-    for (const pool of this.#pending.filter(({ former }) => !awaitsDeath(machine(), former))) {
+    for (const pool of this.#pending.filter(({ former }) => !awaitsDeath(state(), former))) {
       // Another node may have joined in its place meanwhile. Then the files stay ordinary copies.
-      if ((machine().formerWorkers.get(pool.former)?.successor ?? self) === self) await this.#report(pool);
+      if ((state().formerWorkers.get(pool.former)?.successor ?? self) === self) await this.#report(pool);
       await this.#store(this.#pending.filter((other) => other !== pool));
     }
   }
 
   async #take({ former, epoch, pool, seen, disks }: FormerPool): Promise<void> {
-    const { machine, runs, self: node } = this.#options;
-    if ((machine().formerWorkers.get(former)?.successor ?? node) === node)
-      await this.#reportDisks(former, viewsWithoutLog(machine(), seen, former), { epoch });
+    const { state, runs, self: node } = this.#options;
+    if ((state().formerWorkers.get(former)?.successor ?? node) === node)
+      await this.#reportDisks(former, viewsWithoutLog(state(), seen, former), { epoch });
     for (const { uuid, from } of disks) {
       const hasOtherFiles = (await exists(runs.of(uuid).path)) && (await exists(from));
       if (hasOtherFiles || !(await this.#recordCopy(uuid))) continue;
@@ -163,8 +163,8 @@ export class FormerPools {
 
   /** Returns false if the VM is gone, or has got other files here. No resync or move overwrites a recorded copy. */
   async #recordCopy(uuid: string): Promise<boolean> {
-    const { machine, self: node } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self: node } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     if (vm === undefined) return false;
     await this.#execute({ kind: "volume-found", name: vm.spec.name, uuid, node }).catch((error: unknown) => {
       if (!(error instanceof UserError) || !["CONFLICT", "NOT_FOUND"].includes(error.code)) throw error;
@@ -173,23 +173,23 @@ export class FormerPools {
   }
 
   #isRecorded(uuid: string): boolean {
-    const { machine, self } = this.#options;
-    const copy = machine().copies.get(copyKey(uuid, self));
+    const { state, self } = this.#options;
+    const copy = state().copies.get(copyKey(uuid, self));
     return copy?.isOnly === true && copy.isForgotten !== true;
   }
 
   async #report({ former, name, disks, unknown }: FormerPool): Promise<void> {
-    const { machine, runs } = this.#options;
+    const { state, runs } = this.#options;
     const intact: DiskReport[] = [];
     for (const { uuid, from, isKnown } of disks) {
       if (!isKnown || !this.#isRecorded(uuid) || (await exists(from))) continue;
-      const vm = getVmByUuid(machine(), uuid);
+      const vm = getVmByUuid(state(), uuid);
       if (vm === undefined || (await inspectVolume(runs.of(uuid), false)) !== null) continue;
       // Check the stamp, because the pool may have been rolled back.
       if (!(await isMismatchOf(runs.of(uuid), vm, former))) intact.push({ uuid, isBrought: true });
     }
     await this.#reportDisks(former, intact);
-    const before = machine().formerWorkers.get(former)?.unknown ?? [];
+    const before = state().formerWorkers.get(former)?.unknown ?? [];
     await this.#reportJoin(former, name, [...new Map([...before, ...unknown].map((one) => [one.uuid, one])).values()]);
   }
 
@@ -206,11 +206,11 @@ export class FormerPools {
   }
 
   #reportJoin(former: NodeId, name: Name, unknown: readonly UnknownDisk[]): Promise<void> {
-    const { machine, self: node } = this.#options;
+    const { state, self: node } = this.#options;
     return this.#execute({
       kind: "former-joined",
       node,
-      name: workerName(machine(), node) as Name,
+      name: workerName(state(), node) as Name,
       former: { node: former, name },
       ...(unknown.length > 0 && { unknown: unknown.slice(0, mostDiskReports) }),
     });

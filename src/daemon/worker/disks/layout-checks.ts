@@ -15,7 +15,7 @@ import { checkLayout, type LayoutCheck } from "../../../drivers/volumes/layout-f
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests">;
 
 export interface Misfit extends LayoutCheck {
   readonly vm: VmRecord;
@@ -28,8 +28,8 @@ export async function findMisfit(options: Options, uuid: string): Promise<Misfit
   return compare(options, uuid);
 }
 
-async function compare({ runs, machine }: Options, uuid: string): Promise<Misfit | null> {
-  const vm = getVmByUuid(machine(), uuid);
+async function compare({ runs, state }: Options, uuid: string): Promise<Misfit | null> {
+  const vm = getVmByUuid(state(), uuid);
   if (vm === undefined || !hasVolume(vm.spec)) return null;
   const found = await checkLayout(runs.of(uuid), vm.spec);
   return found.verdict === "fits" ? null : { ...found, vm };
@@ -68,7 +68,7 @@ function resizeFlags(misfit: Misfit): string | null {
 }
 
 /** Returns why the log has not taken the disks of the file, or null. */
-async function adoptLayout({ self: node, machine, requests }: Options, { vm, note }: Misfit): Promise<string | null> {
+async function adoptLayout({ self: node, state, requests }: Options, { vm, note }: Misfit): Promise<string | null> {
   const { uuid, spec, changedIndex } = vm;
   if (note.isProvisional === true && !continuesLayout(spec, note.layout))
     return "its disks were changed again since then, and release 0.5.0 may have changed the file";
@@ -79,7 +79,7 @@ async function adoptLayout({ self: node, machine, requests }: Options, { vm, not
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     // Another entry has changed the VM meanwhile, so the caller compares again.
-    if (getVmByUuid(machine(), uuid)?.changedIndex !== changedIndex) return null;
+    if (getVmByUuid(state(), uuid)?.changedIndex !== changedIndex) return null;
     return `the VM cannot get the disks of its file: ${withAdvice(error)}`;
   }
 }

@@ -11,7 +11,7 @@ import { uuidOf } from "../../../drivers/run-directory.ts";
 import { linkTarget } from "../../../drivers/volumes/volume-directory.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "state">;
 
 /** What the daemon knows about its cluster beyond the replicated state. */
 export interface Members {
@@ -76,19 +76,19 @@ export class LeftDisks {
 
   /** Returns whether a new VM can have the uuid of the disk, and with it the same MAC addresses. */
   async keepsUuid(disk: LeftDisk): Promise<boolean> {
-    const { machine, runs } = this.#options;
-    if (machine().vmUuids.has(disk.uuid)) return false;
+    const { state, runs } = this.#options;
+    if (state().vmUuids.has(disk.uuid)) return false;
     return this.#isLinked(disk) || !(await runs.list()).some((dir) => uuidOf(dir) === disk.uuid);
   }
 
   #ofOtherNode(parent: NodeDirectory, { clusterId, isMember }: Members): readonly LeftDisk[] {
-    const { machine, self } = this.#options;
-    const isOfCluster = parent.cluster === clusterId || machine().formerWorkers.has(parent.node);
-    const node = isOfCluster ? lastUserOf(machine(), parent.node, self) : null;
+    const { state, self } = this.#options;
+    const isOfCluster = parent.cluster === clusterId || state().formerWorkers.has(parent.node);
+    const node = isOfCluster ? lastUserOf(state(), parent.node, self) : null;
     if (node === self) return [];
     const stateOf = (disk: StoredDisk): LeftState => {
       if (node !== null && isMember(node)) return "member";
-      if (node !== null && fitsVm(machine(), disk, self)) return "former";
+      if (node !== null && fitsVm(state(), disk, self)) return "former";
       return isDescribed(disk) ? "importable" : "raw";
     };
     const left = parent.disks.filter((disk) => !this.#isLinked(disk));
@@ -97,8 +97,8 @@ export class LeftDisks {
 
   /** An import takes the disk before it creates the VM. Until then, the description names the other node. */
   #ofFailedImports(parent: NodeDirectory): readonly LeftDisk[] {
-    const { machine, self } = this.#options;
-    const isKnown = (uuid: string): boolean => machine().vmUuids.has(uuid) || machine().copies.has(copyKey(uuid, self));
+    const { state, self } = this.#options;
+    const isKnown = (uuid: string): boolean => state().vmUuids.has(uuid) || state().copies.has(copyKey(uuid, self));
     return parent.disks
       .filter((disk) => isDescribed(disk) && disk.description?.node !== self && !isKnown(disk.uuid))
       .map((disk) => ({ ...disk, parent, node: null, state: "importable" }));

@@ -36,7 +36,7 @@ import { type LeftDisk, LeftDisks, type Members } from "./left-disks.ts";
 import type { SnapshotDuty } from "../backups/snapshot-duty.ts";
 import type { VolumeMover } from "./volume-mover.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "cephPools" | "machine" | "requests" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "cephPools" | "state" | "requests" | "log">;
 type Snapshots = Pick<SnapshotDuty, "usedMib" | "noteChange">;
 /** Writes a report to the log, in the name of the user who has caused it. */
 export type SubmitReport = (command: Command) => Promise<unknown>;
@@ -151,11 +151,11 @@ export class PoolDuty {
 
   /** Refuses while any symlink points into the pool, even that of a VM which the cluster does not know. */
   async remove(name: string, submit: SubmitReport): Promise<void> {
-    const { pools, runs, machine } = this.#options;
+    const { pools, runs, state } = this.#options;
     const directory = pools.named(name)?.directory;
     const [user] = directory === undefined ? [] : await runs.linkedTo(directory);
     if (user !== undefined) {
-      const what = getVmByUuid(machine(), user)?.spec.name ?? user;
+      const what = getVmByUuid(state(), user)?.spec.name ?? user;
       throw new UserError("WRONG_STATE", `the pool ${name} still has files of the VM ${what}`, {
         next: "Wait until its move, restore or deletion has ended, or move it with `blixard vm migrate --storage`.",
       });
@@ -166,15 +166,15 @@ export class PoolDuty {
 
   #report(submit: SubmitReport): Promise<void> {
     return this.#reports.run(async () => {
-      const { machine, self: node } = this.#options;
-      if (!machine().workers.has(node)) return;
+      const { state, self: node } = this.#options;
+      if (!state().workers.has(node)) return;
       const stored = await this.#review();
       const pools = [
         ...this.#options.pools.all.map((pool) => this.#described(pool)),
-        ...listCephPools(machine()).flatMap((pool) => this.#describedCeph(pool) ?? []),
+        ...listCephPools(state()).flatMap((pool) => this.#describedCeph(pool) ?? []),
         ...(await this.#fillingDefault()),
       ];
-      if (stored.length === 0 && isSamePools(machine().workers.get(node)?.pools, pools)) return;
+      if (stored.length === 0 && isSamePools(state().workers.get(node)?.pools, pools)) return;
       await submit({ kind: "worker-report", node, pools, ...(stored.length > 0 && { stored }) });
     });
   }
@@ -196,14 +196,14 @@ export class PoolDuty {
   }
 
   #hasPools(): boolean {
-    const { pools, machine } = this.#options;
-    return pools.all.length > 0 || machine().cephPools.size > 0;
+    const { pools, state } = this.#options;
+    return pools.all.length > 0 || state().cephPools.size > 0;
   }
 
   #recordedPool(uuid: string): Name | undefined {
-    const { machine, self } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
-    const copy = machine().copies.get(copyKey(uuid, self));
+    const { state, self } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
+    const copy = state().copies.get(copyKey(uuid, self));
     return vm?.owner === self && vm.disk !== "shared" ? presentPoolOf(vm) : copy && storageOf(copy);
   }
 
@@ -228,8 +228,8 @@ export class PoolDuty {
 
   /** Returns the data directory if it has disks and fills up. Otherwise the state needs no row for it. */
   async #fillingDefault(): Promise<readonly WorkerPool[]> {
-    const { machine, self, runs } = this.#options;
-    if ((machine().usage.get(self)?.diskMib ?? 0) === 0) return [];
+    const { state, self, runs } = this.#options;
+    if ((state().usage.get(self)?.diskMib ?? 0) === 0) return [];
     this.#ownSpace = await spaceAt(runs.dataDir).catch(fallBack(this.#ownSpace));
     const space = this.#spaceToReport(defaultPool, this.#ownSpace);
     const share = this.#reported(defaultPool) === undefined ? fillingShares.begin : fillingShares.end;
@@ -247,6 +247,6 @@ export class PoolDuty {
   }
 
   #reported(name: string): WorkerPool | undefined {
-    return poolOn(this.#options.machine().workers.get(this.#options.self), name);
+    return poolOn(this.#options.state().workers.get(this.#options.self), name);
   }
 }

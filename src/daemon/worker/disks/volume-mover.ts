@@ -87,9 +87,9 @@ export class VolumeMover {
 
   /** Must be called periodically. Like `maintain`, for volumes in Ceph, whose VMs may have no directory here. */
   maintainCeph(): void {
-    const { machine, self } = this.#options;
-    if (machine().cephPools.size === 0) return;
-    this.#leavingCeph ??= listVms(machine(), self)
+    const { state, self } = this.#options;
+    if (state().cephPools.size === 0) return;
+    this.#leavingCeph ??= listVms(state(), self)
       .filter(({ disk, storedIn }) => disk === "shared" && storedIn !== undefined)
       .map(({ uuid }) => uuid);
     for (const uuid of this.#leavingCeph) this.maintain(uuid);
@@ -124,42 +124,42 @@ export class VolumeMover {
 
   /** Returns whether the pool of a VM has failed, and its replica can take over. */
   #leavesPool(uuid: string): boolean {
-    const { machine, pools } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, pools } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     if (vm === undefined || pools.named(this.poolOf(uuid) ?? "")?.watch.hasFailed !== true) return false;
-    return decideRescue(machine(), rescueOf(machine(), vm, "failed"), 0).accepted;
+    return decideRescue(state(), rescueOf(state(), vm, "failed"), 0).accepted;
   }
 
   /** Returns the pool to which the files here should move, unless something has precedence. */
   #targetOf(uuid: string): Name | undefined {
-    const { machine, self } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     if (vm === undefined || vm.desired === "deleted" || vm.migration !== undefined) return undefined;
     if (this.#involvesCephPool(vm)) {
       const isHurried = vm.storedIn?.failedOver === vm.generation && vm.desired !== "stopped";
       return vm.owner === self && vm.storedIn !== undefined && !isHurried ? storageOf(vm.spec) : undefined;
     }
     const isOwn = vm.owner === self && vm.storedIn?.failedOver !== vm.generation;
-    if (!isOwn && replicaOf(machine(), uuid)?.node !== self) return undefined;
+    if (!isOwn && replicaOf(state(), uuid)?.node !== self) return undefined;
     const pool = storageOf(vm.spec);
     return (this.poolOf(uuid) ?? pool) === pool ? undefined : pool;
   }
 
   #involvesCephPool({ disk, spec }: VmRecord): boolean {
-    return disk === "shared" || wantsCephPool(this.#options.machine(), spec);
+    return disk === "shared" || wantsCephPool(this.#options.state(), spec);
   }
 
   /** Returns the key of a move for the retry pause. A new target pool or a start of the VM is thus tried at once. */
   #requestOf(uuid: string): string {
-    return `${uuid} ${this.#targetOf(uuid)} ${getVmByUuid(this.#options.machine(), uuid)?.generation}`;
+    return `${uuid} ${this.#targetOf(uuid)} ${getVmByUuid(this.#options.state(), uuid)?.generation}`;
   }
 
   /** Returns whether no guest writes the files, here or through a link. */
   #isIdle(uuid: string): boolean {
-    const { machine, self } = this.#options;
-    const vm = getVmByUuid(machine(), uuid);
+    const { state, self } = this.#options;
+    const vm = getVmByUuid(state(), uuid);
     if (vm === undefined || this.#vms.launched().includes(uuid)) return false;
-    return isVolumeAtRest(vm) || (vm.owner !== self && replicaOf(machine(), uuid)?.state !== "in-sync");
+    return isVolumeAtRest(vm) || (vm.owner !== self && replicaOf(state(), uuid)?.state !== "in-sync");
   }
 
   /** Never rejects. */
@@ -199,7 +199,7 @@ export class VolumeMover {
   }
 
   async #relocate(uuid: string, pool: Name, cancelled: AbortSignal, note: (bytes: number, total: number) => void) {
-    const { runs, machine, self } = this.#options;
+    const { runs, state, self } = this.#options;
     const dir = runs.of(uuid);
     const outdated = new AbortController();
     const onBytes = (bytes: number, total: number): void => {
@@ -214,7 +214,7 @@ export class VolumeMover {
       this.#failures.delete(uuid);
       await new CopyServer(dir).end();
       // Check the file first, because copying it would hide its damage.
-      const vm = getVmByUuid(machine(), uuid);
+      const vm = getVmByUuid(state(), uuid);
       if (vm?.owner === self && vm.disk === "made") await this.#vms.disks.requireIntact(uuid);
       else if (vm?.disk !== "shared" && (await this.#vms.disks.findInCopy(uuid)) !== null)
         throw new UserError("DISK_FAILED", "it is damaged");

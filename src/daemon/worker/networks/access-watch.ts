@@ -20,7 +20,7 @@ import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 
 const pause = { firstMs: 50, lastMs: 2_000 };
 
-export interface AccessWatchOptions extends Ports<"self" | "machine" | "requests"> {
+export interface AccessWatchOptions extends Ports<"self" | "state" | "requests"> {
   /** Reads the rules and the ports back. Returns why they are not those of the VM. */
   readonly readBack: (vm: VmRecord, handle: VmHandle) => Promise<string | undefined>;
 }
@@ -56,7 +56,7 @@ export class AccessWatch {
   /** Returns the VM if this process must confirm a change. A new process waits until the state has its settings. */
   #unconfirmed(handle: VmHandle): VmRecord | undefined {
     const { uuid, generation } = handle.identity;
-    const vm = getVmByUuid(this.#options.machine(), uuid);
+    const vm = getVmByUuid(this.#options.state(), uuid);
     if (vm?.unconfirmed === undefined || vm.owner !== this.#options.self) return undefined;
     return !this.#isStopped && this.#handles.get(uuid) === handle && describesProcess(vm, generation) ? vm : undefined;
   }

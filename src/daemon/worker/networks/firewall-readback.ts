@@ -19,7 +19,7 @@ import { rulesHere } from "./firewall-status.ts";
 
 const roundEveryMs = 1_000;
 
-interface Options extends Pick<ExecutorOptions, "self" | "machine" | "runs" | "networks" | "mayRun"> {
+interface Options extends Pick<ExecutorOptions, "self" | "state" | "runs" | "networks" | "mayRun"> {
   readonly trace: (uuid: string, observation: TracedFirewall) => void;
 }
 
@@ -39,7 +39,7 @@ export class FirewallReadback {
 
   /** Must be called periodically. */
   maintain(): void {
-    if (monotonicClock() < this.#nextRoundMs || levelOf(this.#options.machine()) < argumentTraceLevel) return;
+    if (monotonicClock() < this.#nextRoundMs || levelOf(this.#options.state()) < argumentTraceLevel) return;
     this.#nextRoundMs = Infinity;
     void this.#round().finally(() => (this.#nextRoundMs = monotonicClock() + roundEveryMs));
   }
@@ -69,10 +69,10 @@ export class FirewallReadback {
 
   /** Returns the VM if its rules must be in force for this process. Without a lease, the state may be outdated. */
   #vmOf(handle: VmHandle): VmRecord | undefined {
-    const { self, machine, mayRun } = this.#options;
+    const { self, state, mayRun } = this.#options;
     const { uuid, generation } = handle.identity;
     if (this.#isStopped || this.#handles.get(uuid) !== handle || handle.freezer?.isFrozen === true) return undefined;
-    const vm = getVmByUuid(machine(), uuid);
+    const vm = getVmByUuid(state(), uuid);
     return vm?.owner === self && describesProcess(vm, generation) && mayRun() ? vm : undefined;
   }
 }

@@ -29,7 +29,7 @@ const checkMs = 5_000;
 /** Changes of the state within this time share a round. */
 const roundPauseMs = 50;
 
-export interface FirewallWatchOptions extends Ports<"machine" | "requests" | "log"> {
+export interface FirewallWatchOptions extends Ports<"state" | "requests" | "log"> {
   readonly runs: { of(uuid: string): RunDir };
 }
 
@@ -99,7 +99,7 @@ export class FirewallWatch {
 
   /** Returns whether the published port that leads to this TCP port of the guest is open, and is to stay so. */
   isForwarded(uuid: string, guestPort: number): boolean {
-    const wanted = getVmByUuid(this.#options.machine(), uuid)?.spec.allow;
+    const wanted = getVmByUuid(this.#options.state(), uuid)?.spec.allow;
     return [wanted, this.#guestOf(uuid)?.forwarded].every((allow) => opensPort(allow, { protocol: "tcp", guestPort }));
   }
 
@@ -134,7 +134,7 @@ export class FirewallWatch {
 
   /** A guest without a record is opened only if the state, too, gives it no rules. Its record may have been lost. */
   #hasKnownRules({ handle, record }: Guest): boolean {
-    const spec = getVmByUuid(this.#options.machine(), handle.identity.uuid)?.spec;
+    const spec = getVmByUuid(this.#options.state(), handle.identity.uuid)?.spec;
     return record !== null || (spec !== undefined && !isFiltered(spec.allow));
   }
 
@@ -149,7 +149,7 @@ export class FirewallWatch {
   /** Brings the record up to date. It is written before the rules change. */
   async #follow(guest: Guest): Promise<void> {
     const { handle, dir, record } = guest;
-    const vm = getVmByUuid(this.#options.machine(), handle.identity.uuid);
+    const vm = getVmByUuid(this.#options.state(), handle.identity.uuid);
     if (vm === undefined || !this.#isRunning(guest)) return;
     const allow = vm.spec.allow ?? [allowAll];
     const changesPorts =

@@ -15,7 +15,7 @@ import { type WalledNode, wallPlan } from "../../../core/worker/node-wall.ts";
 import type { Ports } from "../../host/daemon-ports.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 
-export interface GuestWallOptions extends Ports<"self" | "machine" | "requests" | "clock" | "wallClock"> {
+export interface GuestWallOptions extends Ports<"self" | "state" | "requests" | "clock" | "wallClock"> {
   readonly addresses: {
     members(): readonly { readonly id: string; readonly name: string; readonly address: string }[];
   };
@@ -47,14 +47,14 @@ export class GuestWall {
 
   /** Null below `guestWallLevel`, where a former release may take the guests over. */
   plan(): WallPlan | null {
-    const { machine, wallClock } = this.#options;
-    return levelOf(machine()) < guestWallLevel ? null : wallPlan(machine(), this.#nodes(), wallClock());
+    const { state, wallClock } = this.#options;
+    return levelOf(state()) < guestWallLevel ? null : wallPlan(state(), this.#nodes(), wallClock());
   }
 
   /** Must be called periodically. */
   maintain(): void {
-    const { machine, clock } = this.#options;
-    if (clock() < this.#checkAtMs || levelOf(machine()) < guestWallLevel) return;
+    const { state, clock } = this.#options;
+    if (clock() < this.#checkAtMs || levelOf(state()) < guestWallLevel) return;
     this.#checkAtMs = Infinity;
     // Without a leader, the next check reports again.
     const work = [this.#report().catch(ignore("UserError")), this.#shieldTunnels()];
@@ -62,26 +62,26 @@ export class GuestWall {
   }
 
   #nodes(): readonly WalledNode[] {
-    const { machine, self, addresses } = this.#options;
+    const { state, self, addresses } = this.#options;
     return addresses.members().map(({ id, name, address }) => {
-      const reported = id === self ? addressesHere() : (machine().nodeAddresses.get(id)?.addresses ?? []);
+      const reported = id === self ? addressesHere() : (state().nodeAddresses.get(id)?.addresses ?? []);
       return { id, name, addresses: reachable([parseAddress(address).host, ...reported]) };
     });
   }
 
   async #report(): Promise<void> {
-    const { machine, self: node, requests } = this.#options;
+    const { state, self: node, requests } = this.#options;
     const own = this.#options.addresses.members().find(({ id }) => id === node);
     if (own === undefined || isLoopback(parseAddress(own.address).host)) return;
     const addresses = addressesHere();
     const takenPorts = this.#options.takenPorts().slice(0, mostNodeAddresses);
     const record = { addresses, ...(takenPorts.length > 0 && { takenPorts }) };
-    if (addresses.length === 0 || JSON.stringify(machine().nodeAddresses.get(node)) === JSON.stringify(record)) return;
+    if (addresses.length === 0 || JSON.stringify(state().nodeAddresses.get(node)) === JSON.stringify(record)) return;
     await requests.execute(oneTimeEnvelope({ kind: "node-addresses", node, ...record }), ownCommitMs);
   }
 
   async #shieldTunnels(): Promise<void> {
-    const { networks, workers } = this.#options.machine();
+    const { networks, workers } = this.#options.state();
     const hasTunnels = networks.keys().some((name) => networks.get(name)?.bridge === undefined);
     const isNeeded = hasTunnels && workers.has(this.#options.self) && (await bridgesHere()).length > 0;
     await this.#shield.keep(isNeeded ? [...new Set(this.#nodes().flatMap(({ addresses }) => addresses))] : []);

@@ -30,7 +30,7 @@ import type { TunnelKeys } from "./tunnel-keys.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 
-export interface LocalNetworksOptions extends Ports<"self" | "machine" | "clock" | "log"> {
+export interface LocalNetworksOptions extends Ports<"self" | "state" | "clock" | "log"> {
   readonly requests: Pick<Requests, "linearize">;
   readonly config: Pick<DaemonConfig, "listen" | "metrics">;
   readonly networks: MachineNetworks;
@@ -91,7 +91,7 @@ export class LocalNetworks {
 
   /** Must be called when VMs have changed in the state. */
   wake(): void {
-    if (!this.#isClean || this.#options.machine().networkVms.size > 0) void this.#refresh(false);
+    if (!this.#isClean || this.#options.state().networkVms.size > 0) void this.#refresh(false);
   }
 
   /** Must be called periodically. */
@@ -222,8 +222,8 @@ export class LocalNetworks {
   }
 
   #problemOf(network: string): string {
-    const { machine, self } = this.#options;
-    const general = machine().workers.get(self)?.overlay?.problem ?? this.#logged.get("");
+    const { state, self } = this.#options;
+    const general = state().workers.get(self)?.overlay?.problem ?? this.#logged.get("");
     return this.#applied.get(network)?.problem || general || "this worker is not in it";
   }
 
@@ -243,10 +243,10 @@ export class LocalNetworks {
   }
 
   async #work(): Promise<void> {
-    const { machine, self, networks, requests, clock } = this.#options;
+    const { state, self, networks, requests, clock } = this.#options;
     if (!this.#isCaughtUp) {
       this.#isClean = !(await networks.hasAny());
-      if (this.#isClean && networkPlans(machine(), self).length === 0) return;
+      if (this.#isClean && networkPlans(state(), self).length === 0) return;
       // The state on disk may be older than what the former daemon has applied to the machine.
       await requests.linearize(hangMs);
       this.#isCaughtUp = true;
@@ -278,9 +278,9 @@ export class LocalNetworks {
   }
 
   #plans(): readonly Pick<Applied, "plan" | "text" | "withheld">[] {
-    const { machine, self, config } = this.#options;
+    const { state, self, config } = this.#options;
     const daemon = [config.listen, config.metrics ?? []].flat().map((address) => parseAddress(address, 0));
-    return networkPlans(machine(), self).map((whole) => ({
+    return networkPlans(state(), self).map((whole) => ({
       ...withoutDaemonPorts(whole, daemon),
       text: JSON.stringify(whole),
     }));

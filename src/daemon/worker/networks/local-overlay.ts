@@ -21,7 +21,7 @@ import type { Ports } from "../../host/daemon-ports.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { Encryption } from "./encryption.ts";
 
-export interface LocalOverlayOptions extends Ports<"self" | "machine" | "requests" | "clock" | "log"> {
+export interface LocalOverlayOptions extends Ports<"self" | "state" | "requests" | "clock" | "log"> {
   readonly addressOf: (node: NodeId) => string | null;
   /** Returns what this machine lacks for networks, or null. */
   readonly obstacle: () => Promise<string | null>;
@@ -45,7 +45,7 @@ export class LocalOverlay {
 
   /** Returns the record for a registration; undefined if this node is not a member yet. */
   async describe(): Promise<WorkerOverlay | undefined> {
-    const { machine, self, addressOf, obstacle } = this.#options;
+    const { state, self, addressOf, obstacle } = this.#options;
     const own = addressOf(self);
     if (own === null) return undefined;
     if (this.#isSecond()) return { problem: "another worker on its machine does" };
@@ -56,7 +56,7 @@ export class LocalOverlay {
       ({ address }) => address,
     );
     // Skip loopback, to which Debian maps the host name. If DNS fails, keep the old address, so guests stay connected.
-    const former = machine().workers.get(self)?.overlay?.address;
+    const former = state().workers.get(self)?.overlay?.address;
     const usable = found.filter((address) => address === host || !/^127\.|^::1$/.test(address));
     const address = usable.length === 0 || usable.some((one) => one === former) ? former : usable[0];
     if (address === undefined) return { problem: `its name ${host} has no address outside of loopback` };
@@ -71,8 +71,8 @@ export class LocalOverlay {
 
   /** Corrects the record now. Two workers of a machine that have registered at the same time did not see each other. */
   async correct(): Promise<void> {
-    const { machine, self, clock, log } = this.#options;
-    if (machine().workers.get(self)?.drivers.includes("qemu") !== true) return;
+    const { state, self, clock, log } = this.#options;
+    if (state().workers.get(self)?.drivers.includes("qemu") !== true) return;
     this.#notBeforeMs = Infinity;
     await this.#report().catch((error: unknown) =>
       log.debug("the part of this worker in networks is not recorded yet", { error: String(error) }),
@@ -82,8 +82,8 @@ export class LocalOverlay {
 
   /** Returns whether an earlier worker on this machine already uses networks. A kernel has each VXLAN id only once. */
   #isSecond(): boolean {
-    const { machine, self, addressOf } = this.#options;
-    const { workers } = machine();
+    const { state, self, addressOf } = this.#options;
+    const { workers } = state();
     const own = workers.get(self);
     const since = own?.overlay?.address === undefined ? Infinity : own.registeredIndex;
     const isOwn = ownAddresses();
@@ -97,19 +97,19 @@ export class LocalOverlay {
 
   /** Returns undefined if the record has them already, or if they are unknown. */
   async #changedBridgeAddresses(): Promise<readonly BridgeAddress[] | undefined> {
-    const { machine, self, bridgeAddresses } = this.#options;
-    const { bridges = [], bridgeAddresses: recorded } = machine().workers.get(self) ?? {};
+    const { state, self, bridgeAddresses } = this.#options;
+    const { bridges = [], bridgeAddresses: recorded } = state().workers.get(self) ?? {};
     const all = bridges.length === 0 ? [] : await bridgeAddresses().catch(logUnexpected);
     const found = all?.filter(({ bridge }) => bridges.includes(bridge)).slice(0, bridgeAddressLimit);
     return found === undefined || isSameBridgeAddresses(found, recorded) ? undefined : found;
   }
 
   async #report(): Promise<void> {
-    const { machine, self: node, clock } = this.#options;
+    const { state, self: node, clock } = this.#options;
     const overlay = await this.describe();
     const bridgeAddresses = await this.#changedBridgeAddresses();
     if (overlay === undefined || this.#refusals.isPaused(node, clock())) return;
-    if (bridgeAddresses === undefined && isSameOverlay(machine().workers.get(node)?.overlay, overlay)) return;
+    if (bridgeAddresses === undefined && isSameOverlay(state().workers.get(node)?.overlay, overlay)) return;
     const report = { kind: "worker-report", node, overlay, ...(bridgeAddresses && { bridgeAddresses }) } as const;
     const reply = await promiseOf(this.#session.submit(report, briefMs));
     if (!reply.ok) this.#refusals.begin(node, clock());

@@ -12,7 +12,7 @@ import type { Ports } from "../../host/daemon-ports.ts";
 
 const pauseMs = 5_000;
 
-export interface TapWatchOptions extends Ports<"machine" | "log"> {
+export interface TapWatchOptions extends Ports<"state" | "log"> {
   readonly runs: { of(uuid: string): RunDir };
 }
 
@@ -73,9 +73,9 @@ export class TapWatch {
   }
 
   async #watch(handle: VmHandle): Promise<Watched | undefined> {
-    const { machine, runs } = this.#options;
+    const { state, runs } = this.#options;
     const { uuid } = handle.identity;
-    const spec = getVmByUuid(machine(), uuid)?.spec;
+    const spec = getVmByUuid(state(), uuid)?.spec;
     if (spec !== undefined && !this.#watched.has(handle)) {
       const ports = await tapPortsOf(runs.of(uuid), nicsOf(spec));
       this.#watched.set(handle, { ports, problems: new Map(), repairs: new Map() });

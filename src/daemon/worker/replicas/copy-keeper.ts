@@ -54,7 +54,7 @@ const usingSteps: ReadonlySet<string> = new Set(["inspect", "digest", "sync", "h
 /** These steps give the copy the content of the volume. */
 const fillingSteps: ReadonlySet<string> = new Set(["open", "fill", "apply", "apply-last"]);
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyEndpoint" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "copyEndpoint" | "log">;
 type Answer = Promise<Init<LinkCopyResponse>>;
 
 export class CopyKeeper {
@@ -81,7 +81,7 @@ export class CopyKeeper {
     const { runs, copyEndpoint } = this.#options;
     const { step, uuid, since, bytes } = request;
     if (step === "catch-up") return this.#catchUp(since, signal);
-    const vm = getVmByUuid(this.#options.machine(), uuid);
+    const vm = getVmByUuid(this.#options.state(), uuid);
     if (vm === undefined) throw this.#refusal();
     const server = new CopyServer(runs.of(uuid));
     if (usingSteps.has(step)) await this.#requireIntact(uuid);
@@ -111,7 +111,7 @@ export class CopyKeeper {
     const fetch = (section: SectionRequest) => this.#fetch(request, section, over, () => (pieces += 1));
     const done = this.#vms.asJob(uuid, "resync", async () => {
       const isAllowed = step === "reopen" || step === "grow" ? mayReopen : mayFill;
-      if (!isAllowed(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
+      if (!isAllowed(this.#options.state(), this.#options.self, request)) throw this.#refusal();
       if (step === "reopen") await this.#takeStamp(request);
       if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyEndpoint })) };
       if (step === "grow")
@@ -135,8 +135,8 @@ export class CopyKeeper {
 
   /** Waits until this node has applied the entry `index`, after which it may accept the caller's next step. */
   async #catchUp(index: number, signal: AbortSignal): Answer {
-    const { machine } = this.#options;
-    for (let ms = 0; ms < hangMs && machine().lastIndex < index && !signal.aborted; ms += pollMs) await delay(pollMs);
+    const { state } = this.#options;
+    for (let ms = 0; ms < hangMs && state().lastIndex < index && !signal.aborted; ms += pollMs) await delay(pollMs);
     return {};
   }
 
@@ -209,17 +209,17 @@ export class CopyKeeper {
    * has given up that version with `volume acknowledge`.
    */
   async #withSpace<T>({ uuid, usedBytes }: LinkCopyRequest, fill: () => Promise<T>): Promise<T> {
-    const { machine, self, runs } = this.#options;
+    const { state, self, runs } = this.#options;
     try {
       return await fill();
     } catch (error) {
       if (!(error instanceof UserError && error.code === "DISK_FULL")) throw error;
-      const vm = getVmByUuid(machine(), uuid);
+      const vm = getVmByUuid(state(), uuid);
       if (vm?.damages?.every(({ kind }) => kind === "differs") === true)
         throw new UserError("DISK_FULL", `${runs.of(uuid).path} has no free space for both versions of the disk`, {
           next: `Free up space. Or compare the versions, and run \`blixard volume acknowledge ${vm.spec.name}\`, which gives up that of the copy.`,
         });
-      if (!isGivenUp(machine(), uuid, self)) throw error;
+      if (!isGivenUp(state(), uuid, self)) throw error;
       // Delete the incomplete file first, because it uses space too.
       await new CopyServer(runs.of(uuid)).end();
       if (!(await this.#vms.disks.giveUp(uuid, usedBytes))) throw error;
@@ -244,14 +244,13 @@ export class CopyKeeper {
 
   /** Lets the target of a move connect to the file here: the replica, or the volume of the guest that leaves. */
   async #join(request: LinkCopyRequest, link: string, signal: AbortSignal): Answer {
-    const { runs, copyEndpoint, machine, self } = this.#options;
+    const { runs, copyEndpoint, state, self } = this.#options;
     const dir = runs.of(request.uuid);
     // The target may learn of the move earlier than this node.
-    const isBehind = (): boolean =>
-      joinedVm(machine(), self, request) === undefined && machine().lastIndex < request.since;
+    const isBehind = (): boolean => joinedVm(state(), self, request) === undefined && state().lastIndex < request.since;
     for (let ms = 0; ms < hangMs && isBehind() && !signal.aborted; ms += pollMs) await delay(pollMs);
     return this.#vms.asJob(request.uuid, "link", async () => {
-      const vm = joinedVm(machine(), self, request);
+      const vm = joinedVm(state(), self, request);
       if (vm === undefined) throw this.#refusal();
       const { size: bytes } = await stat(volumePath(dir));
       const present = vm.owner === self ? null : `${vm.migration.copy?.since}-`;
@@ -263,11 +262,11 @@ export class CopyKeeper {
 
   /** Ends the server if the migration fails. A server exits with its connection; without one it would keep its port. */
   #endAfterAbort(request: LinkCopyRequest, link: string): void {
-    const { runs, machine, self } = this.#options;
+    const { runs, state, self } = this.#options;
     const timer = setInterval(() => {
-      if (joinedVm(machine(), self, request) !== undefined) return;
+      if (joinedVm(state(), self, request) !== undefined) return;
       clearInterval(timer);
-      if (replicaOf(machine(), request.uuid)?.sinceIndex === request.since) return;
+      if (replicaOf(state(), request.uuid)?.sinceIndex === request.since) return;
       const server = new CopyServer(runs.of(request.uuid));
       server.breakLink(link).catch(logUnexpected); // the next link ends it
     }, moveCheckMs).unref();
@@ -280,7 +279,7 @@ export class CopyKeeper {
     signal: AbortSignal,
     onPiece: () => void,
   ) {
-    const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name;
+    const name = getVmByUuid(this.#options.state(), uuid)?.spec.name;
     const peer = this.#options.dialNode(owner, hangMs);
     if (peer === null) throw this.#refusal();
     const asked = { name, uuid, move: since, forSecondCopy: true, ...section };
@@ -291,10 +290,7 @@ export class CopyKeeper {
   }
 
   #refusal(): UserError {
-    const { machine, self } = this.#options;
-    return new UserError(
-      "CONFLICT",
-      `worker ${machine().workers.get(self)?.name ?? self} does not expect this copy yet`,
-    );
+    const { state, self } = this.#options;
+    return new UserError("CONFLICT", `worker ${state().workers.get(self)?.name ?? self} does not expect this copy yet`);
   }
 }

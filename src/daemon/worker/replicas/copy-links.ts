@@ -56,7 +56,7 @@ const reopenMs = 8_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "watch-link" }>;
 type SwapRequest = Extract<Request, { kind: "fill-successor" | "complete-successor" | "swap-link" | "keep-link" }>;
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "scrubEveryMs" | "log" | "pacer">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "scrubEveryMs" | "log" | "pacer">;
 
 export class CopyLinks {
   readonly #options: Options;
@@ -77,7 +77,7 @@ export class CopyLinks {
   /** Returns a status text with the progress of the resync or the reason for its failure. Empty if there is neither. */
   doingFor(uuid: string): string {
     const link = this.#vms.handleOf(uuid)?.link;
-    const next = successorOf(this.#options.machine(), uuid);
+    const next = successorOf(this.#options.state(), uuid);
     return this.#successors.doingFor(uuid, next?.sinceIndex) || ((link && this.#doing.get(link)) ?? "");
   }
 
@@ -129,7 +129,7 @@ export class CopyLinks {
   async #breakFromAfar(uuid: string, link: VmLink): Promise<void> {
     const name = await link.storedName().catch(fallBack(null));
     if (name === null) return;
-    for (const { node } of listCopies(this.#options.machine(), uuid))
+    for (const { node } of listCopies(this.#options.state(), uuid))
       await tryCall(this.#options.dialNode(node, checkMs), ({ vm }) =>
         vm.linkCopy({ step: "break", uuid, link: name }),
       );
@@ -260,7 +260,7 @@ export class CopyLinks {
     if (peer === null)
       throw new UserError("UNREACHABLE", "the worker of its second copy is not a member of the cluster");
     // If the VM migrates to its replica, the local file becomes the primary copy, so check it first.
-    const isHere = copyInSync(this.#options.machine(), { uuid })?.node === this.#options.self;
+    const isHere = copyInSync(this.#options.state(), { uuid })?.node === this.#options.self;
     const damage = isHere ? await this.#vms.disks.findInUsedCopy(uuid) : null;
     if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
     const step = { step: "join", uuid, owner: this.#options.self, since };
@@ -372,7 +372,7 @@ export class CopyLinks {
   }
 
   #nameOf(node: NodeId): string {
-    return this.#options.machine().workers.get(node)?.name ?? node;
+    return this.#options.state().workers.get(node)?.name ?? node;
   }
 }
 

@@ -33,7 +33,7 @@ import type { ExecutorOptions } from "../executor-options.ts";
 
 export type StampOptions = Pick<
   ExecutorOptions,
-  "self" | "runs" | "machine" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex"
+  "self" | "runs" | "state" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex"
 >;
 type Users = Pick<StampPorts, "keep" | "report"> & {
   readonly isRunning: (uuid: string) => boolean;
@@ -74,7 +74,7 @@ export function parseQuestion(text: string): StampQuestion {
 
 export function localStampPorts(options: StampOptions, users: Users): StampPorts {
   const { isRunning, keep, report, onComparison } = users;
-  const { self, runs, machine, restoredIndex, lastingIndex } = options;
+  const { self, runs, state, restoredIndex, lastingIndex } = options;
   const explain = (error: unknown): never => {
     if (!isFileError(error)) throw error;
     throw new UserError("DISK_FAILED", `the disk cannot be checked against its stamp: ${error.message}`, {
@@ -90,7 +90,7 @@ export function localStampPorts(options: StampOptions, users: Users): StampPorts
   };
   return {
     self,
-    machine,
+    state,
     restoredIndex,
     lastingIndex,
     report,
@@ -120,7 +120,7 @@ export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): P
 async function readFile(options: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
   const dir = options.runs.of(uuid);
   // A guest that arrives with its volume has another file open, until that replaces this one.
-  const isOwner = getVmByUuid(options.machine(), uuid)?.owner === options.self;
+  const isOwner = getVmByUuid(options.state(), uuid)?.owner === options.self;
   const isUsed = isRunning && (isOwner || !(await hasArrivingVolume(dir)));
   const isOpen = isUsed || (await new CopyServer(dir).isServing());
   if (!isOpen && (await inspectVolume(dir, false)) !== null) return null;
@@ -142,14 +142,14 @@ function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQ
 
 /** Compares the volume with its replica. If they match, renews the marker that spares the next start a comparison. */
 function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord, show: (text: string) => void) {
-  const { runs, machine } = options;
+  const { runs, state } = options;
   return withPeer(options, node, async (peer) => {
     const path = volumePath(runs.of(uuid));
     const { size } = await stat(path);
     if ((await peer.vm.linkCopy({ step: "inspect", uuid })).bytes !== size) return false;
     for (let first = 0; first * 2 ** 20 < size;) {
       const percent = Math.floor((first * 2 ** 20 * 100) / size);
-      show(`comparing its disk with the copy on ${workerName(machine(), node)}, ${percent} %`);
+      show(`comparing its disk with the copy on ${workerName(state(), node)}, ${percent} %`);
       // Each request covers one section of data, and any holes.
       const listed = peer.vm.linkCopy({ step: "hash", uuid, listsData: true, first });
       const [data, { dataUntil }] = await Promise.all([listDataAt(path, first), listed]);
@@ -189,13 +189,13 @@ function sample(options: StampOptions, { uuid, node }: CopyRecord): Promise<Samp
 
 /** Returns one hash of a part of the durable file, without deleted disks, which workers free at different times. */
 export async function digestFrom(
-  { runs, machine }: Pick<StampOptions, "runs" | "machine">,
+  { runs, state }: Pick<StampOptions, "runs" | "state">,
   uuid: string,
   [first = 0, until = 0]: readonly number[],
 ) {
   const path = volumePath(runs.of(uuid));
   if (first === 0) await syncVolume(path);
-  return digestOfData(path, getVmByUuid(machine(), uuid)?.spec ?? { diskMib: 0 }, first, until);
+  return digestOfData(path, getVmByUuid(state(), uuid)?.spec ?? { diskMib: 0 }, first, until);
 }
 
 async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {

@@ -37,7 +37,7 @@ import { type WatchedLink, watchLink, whileWatched } from "./link-watch.ts";
 import { encodeGiven } from "./local-stamps.ts";
 import { lastPatchMs } from "./resync-rounds.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "pacer">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "pacer">;
 type Asked = Pick<Extract<Request, { kind: "fill-successor" }>, "uuid" | "to" | "since">;
 
 /** A successor that lacks only the last changes. */
@@ -105,8 +105,8 @@ export class SuccessorLinks {
 
   /** The replica is watched, too: the pause flushes it, and QEMU would wait for ever if it hangs. */
   async complete(link: VmLink, asked: Asked, signal: AbortSignal): Promise<CopyFilled> {
-    const { machine, dialNode } = this.#options;
-    const keeper = dialNode(replicaOf(machine(), asked.uuid)?.node ?? "", hangMs);
+    const { state, dialNode } = this.#options;
+    const keeper = dialNode(replicaOf(state(), asked.uuid)?.node ?? "", hangMs);
     const name = await link.storedName();
     const over = new AbortController();
     try {
@@ -141,7 +141,7 @@ export class SuccessorLinks {
   /** Returns the stamps that the log must record before the guest writes without its former replica. */
   async swap(link: VmLink, { uuid, to, since }: Asked, signal: AbortSignal): Promise<StampReport | undefined> {
     // The new replica takes no stamp and no link before it knows of the swap.
-    await this.#catchUp(to, this.#options.machine().lastIndex);
+    await this.#catchUp(to, this.#options.state().lastIndex);
     const stamps = await this.#vms.disks.advanceStamp(uuid, "linked", signal);
     await link.leaveFor(since);
     return stamps;
@@ -149,7 +149,7 @@ export class SuccessorLinks {
 
   /** Lets the other worker fetch the volume of a stopped VM. */
   fillStopped(asked: Asked, signal: AbortSignal): Promise<CopyFilled> {
-    const { runs, self: owner, machine } = this.#options;
+    const { runs, self: owner, state } = this.#options;
     const { disks } = this.#vms;
     const { uuid, to, since } = asked;
     return this.#withPeer(asked, async (peer) => {
@@ -163,7 +163,7 @@ export class SuccessorLinks {
       const fetch = async (): Promise<void> => {
         found = foundBy(await longStep(peer, { ...step, stamp: encodeGiven(given) }, signal), true);
       };
-      await markEqual(runs.of(uuid), since, fetch, replicaOf(machine(), uuid)?.sinceIndex);
+      await markEqual(runs.of(uuid), since, fetch, replicaOf(state(), uuid)?.sinceIndex);
       return { found, stamps: successorReport(given, to) };
     });
   }
@@ -187,7 +187,7 @@ export class SuccessorLinks {
   }
 
   #show({ uuid, to, since }: Asked, text: string): void {
-    this.#doing.set(uuid, { since, text: `its new replica on ${workerName(this.#options.machine(), to)} ${text}` });
+    this.#doing.set(uuid, { since, text: `its new replica on ${workerName(this.#options.state(), to)} ${text}` });
   }
 }
 

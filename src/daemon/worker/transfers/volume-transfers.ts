@@ -30,7 +30,7 @@ const shownMs = 60_000;
 const finalCodes: ReadonlySet<string> = new Set(["DISK_FULL", "DISK_FAILED", "NOT_FOUND"]);
 
 export class VolumeTransfers {
-  readonly #options: Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "log">;
+  readonly #options: Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "log">;
   readonly #vms: LocalVms;
   readonly #doing = new Map<string, { readonly text: string; readonly untilMs: number }>();
   /**
@@ -39,7 +39,7 @@ export class VolumeTransfers {
    */
   readonly #reached = new Map<string, { readonly move: number; bytes: number }>();
 
-  constructor(options: Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "log">, vms: LocalVms) {
+  constructor(options: Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "log">, vms: LocalVms) {
     this.#options = options;
     this.#vms = vms;
   }
@@ -129,9 +129,9 @@ export class VolumeTransfers {
 
   async *#send(request: VmDiskRequest, isRunning: boolean): AsyncGenerator<Init<VmDiskPiece>> {
     const { name, uuid, move, first, forSecondCopy } = request;
-    const { self, machine } = this.#options;
-    const vm = getVm(machine(), name);
-    const isFilled = [replicaOf(machine(), uuid), successorOf(machine(), uuid)].some((it) => it?.sinceIndex === move);
+    const { self, state } = this.#options;
+    const vm = getVm(state(), name);
+    const isFilled = [replicaOf(state(), uuid), successorOf(state(), uuid)].some((it) => it?.sinceIndex === move);
     const isCompared = vm?.uuid === uuid && vm.owner === self && isFilled;
     const isReadable = isRunning || (vm && isVolumeAtRest(vm));
     if (forSecondCopy && isCompared && isReadable) return yield* this.#read(uuid, request);

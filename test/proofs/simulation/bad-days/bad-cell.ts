@@ -109,9 +109,9 @@ class Play {
       advice = await this.#give(command, aim);
     }
     if (advice === null) await this.#expect(`exit status 0 means what it says`, () => rows[command]!.means(day, aim));
-    const end = day.machine.rounds.get(roundKey)?.end;
+    const end = day.state.rounds.get(roundKey)?.end;
     if (end !== undefined) this.story.push(`the round: ${end.outcome} ${end.reason}`);
-    if (!returns && day.vm !== undefined) await this.#follow(textOf(volumeAdvice(day.machine, day.vm)));
+    if (!returns && day.vm !== undefined) await this.#follow(textOf(volumeAdvice(day.state, day.vm)));
     await this.#check(newest, couldFailOver);
   }
 
@@ -139,23 +139,23 @@ class Play {
 
   /** Returns the durable records of the best file that the cluster knows on a living worker. */
   #newestRecords(): number {
-    const { machine, vm, living } = this.day;
-    const known = [vm?.owner, ...listCopies(machine, uuid).flatMap((copy) => (containsData(copy) ? [copy.node] : []))];
+    const { state, vm, living } = this.day;
+    const known = [vm?.owner, ...listCopies(state, uuid).flatMap((copy) => (containsData(copy) ? [copy.node] : []))];
     const hosts = living.filter(({ id }) => known.includes(id)).map(({ host }) => host);
     return Math.max(0, ...hosts.map(({ volumes }) => volumes.fileOf(uuid)?.durable ?? 0));
   }
 
   #hasCopyInSync(): boolean {
-    return this.day.living.some(({ id }) => id === copyInSync(this.day.machine, { uuid })?.node);
+    return this.day.living.some(({ id }) => id === copyInSync(this.day.state, { uuid })?.node);
   }
 
   /** A VM that has failed over has used its copy. It gets another if a worker is left that has no data of its own. */
   #canFailOver(): boolean {
-    const { machine, vm, living, victim, nodes } = this.day;
+    const { state, vm, living, victim, nodes } = this.day;
     if (victim === nodes.owner && living.some(({ id }) => id === vm?.owner && id !== victim.id)) return true;
-    const copy = copyInSync(machine, { uuid });
+    const copy = copyInSync(state, { uuid });
     if (copy === undefined || vm === undefined || !this.#hasCopyInSync()) return false;
-    return !isRefusal(placeBeside(machine, { ...vm, desired: "running" }, copy));
+    return !isRefusal(placeBeside(state, { ...vm, desired: "running" }, copy));
   }
 
   /** Returns the text of the error, or null for exit status 0. */
@@ -191,8 +191,8 @@ class Play {
 
   /** The simulator reports a guest that starts with fewer records than this. */
   #acceptLoss({ purpose }: Row): void {
-    const { machine, vm, world } = this.day;
-    if (vm === undefined || !isExpired(machine, vm.owner) || this.#hasCopyInSync()) return;
+    const { state, vm, world } = this.day;
+    if (vm === undefined || !isExpired(state, vm.owner) || this.#hasCopyInSync()) return;
     const records = purpose === "newest data" ? 0 : this.#newestRecords();
     world.written.set(uuid, { records, flushed: records });
   }

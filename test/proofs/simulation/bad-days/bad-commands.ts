@@ -60,7 +60,7 @@ const voters = (count: number): Row => ({
   means(day) {
     const { voters: all, learners } = day.configuration;
     const answers = ({ id }: { id: string }): boolean => day.living.some((node) => node.id === id);
-    if (wantedVoters(day.machine).count !== count) return false;
+    if (wantedVoters(day.state).count !== count) return false;
     return count < 3 ? all.length === count && (all.every(answers) || !day.isAway) : !learners.some(answers);
   },
 });
@@ -80,9 +80,9 @@ const drain = (how: { live?: true; asserted?: string }): Row => ({
       },
       context,
     ),
-  means({ machine }, { id }) {
-    const admin = machine.workers.get(id)?.admin;
-    return admin === "drained" ? listVms(machine, id).length === 0 : drainObstacles(machine, id, 1).length > 0;
+  means({ state }, { id }) {
+    const admin = state.workers.get(id)?.admin;
+    return admin === "drained" ? listVms(state, id).length === 0 : drainObstacles(state, id, 1).length > 0;
   },
 });
 
@@ -109,7 +109,7 @@ const start = (acceptDataLoss: boolean, namesCopy = false): Row => ({
 const submit = (command: (aim: SimulatedNode) => object) => (call: Call) =>
   call.daemon.requests.execute(oneTimeEnvelope(command(call.aim) as never), timeoutMs);
 
-const hasCopyInSync = ({ machine }: BadDay): boolean => replicaOf(machine, uuid)?.state === "in-sync";
+const hasCopyInSync = ({ state }: BadDay): boolean => replicaOf(state, uuid)?.state === "in-sync";
 
 const set =
   (values: Init<VmCreateRequest>) =>
@@ -163,7 +163,7 @@ export const rows: Readonly<Record<string, Row>> = {
       return daemon.maintenance.startMaintenance({ request, ...round }, context);
     },
     // With --detach. A round that cannot go on ends, and says why.
-    means: ({ machine }) => machine.rounds.size > 0 && runningRound(machine) === undefined,
+    means: ({ state }) => state.rounds.size > 0 && runningRound(state) === undefined,
   },
   "worker drain NODE": drain({ live: true }),
   "worker drain NODE --restart": drain({}),
@@ -171,11 +171,11 @@ export const rows: Readonly<Record<string, Row>> = {
   "worker undrain NODE": {
     give: ({ daemon, request, aim }) =>
       daemon.worker.setAdmin({ request, node: aim.member.name, admin: "active", asserted: "" } as never, context),
-    means: ({ machine }, { id }) => machine.workers.get(id)?.admin === "active",
+    means: ({ state }, { id }) => state.workers.get(id)?.admin === "active",
   },
   "worker remove NODE": {
     give: ({ daemon, request, aim }) => daemon.worker.remove({ request, node: aim.member.name }, context),
-    means: ({ machine }, { id }) => !machine.workers.has(id),
+    means: ({ state }, { id }) => !state.workers.has(id),
   },
   "worker register NODE --cpus 1": {
     purpose: "failover",
@@ -190,13 +190,12 @@ export const rows: Readonly<Record<string, Row>> = {
         drivers: ["qemu"],
       };
     }),
-    means: ({ machine }, { id }) => machine.workers.get(id)?.cpus === 1,
+    means: ({ state }, { id }) => state.workers.get(id)?.cpus === 1,
   },
   "volume forget db NODE": {
     give: ({ daemon, request, aim }) => daemon.vm.forgetVolume({ request, vm: name, node: aim.member.name }, context),
     means: (day, aim) =>
-      day.isLost(aim) ||
-      !listCopies(day.machine, uuid).some(({ node, state }) => node === aim.id && state === undefined),
+      day.isLost(aim) || !listCopies(day.state, uuid).some(({ node, state }) => node === aim.id && state === undefined),
   },
   "vm migrate db --to NODE": migrate(false),
   "vm migrate db --live --to NODE": migrate(true),
@@ -214,7 +213,7 @@ export const rows: Readonly<Record<string, Row>> = {
     purpose: "failover",
     give: set({ replicas: 1 }),
     // Its purpose is to have one copy, not none.
-    means: (day) => replicaOf(day.machine, uuid) === undefined && !waitsForVictim(day),
+    means: (day) => replicaOf(day.state, uuid) === undefined && !waitsForVictim(day),
   },
   "vm set db --failover never": {
     hasNoAim: true,

@@ -4,7 +4,7 @@ import { isExpired } from "../../../../src/core/state-machine/decisions/failover
 import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
 import type { Name, VmRecord } from "../../../../src/core/state-machine/model/records.ts";
 import { replicaOf } from "../../../../src/core/state-machine/state/query.ts";
-import type { MachineState } from "../../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
 import { oneTimeEnvelope } from "../../../../src/daemon/requests/one-time-envelope.ts";
 import { type Configuration, isMember } from "../../../../src/core/raft/configuration.ts";
 import { configurationInForce } from "../../../../src/core/raft/state.ts";
@@ -83,8 +83,8 @@ export class BadDay {
     return this.living.toSorted((one, other) => other.groupMember!.appliedIndex - one.groupMember!.appliedIndex)[0]!;
   }
 
-  get machine(): MachineState {
-    return this.#bestInformed.groupMember!.machine;
+  get state(): ReplicatedState {
+    return this.#bestInformed.groupMember!.state;
   }
 
   get configuration(): Configuration {
@@ -92,7 +92,7 @@ export class BadDay {
   }
 
   get vm(): VmRecord | undefined {
-    return this.machine.vms.get(name);
+    return this.state.vms.get(name);
   }
 
   isLost(node: SimulatedNode): boolean {
@@ -124,7 +124,7 @@ export class BadDay {
       () =>
         this.vm?.owner === id && this.vm.observed === "running";
     await this.#give({ kind: "voters-set", count: 3, isHeld: false });
-    await this.#until(() => this.machine.leases.size === parts.length);
+    await this.#until(() => this.state.leases.size === parts.length);
     const spec = { name, driver: "qemu", cpus: 2, memoryMib: 256, diskMib: 64, image: "default" as Name } as const;
     await this.#give({ kind: "vm-create", spec, uuid, start: true, node: spare.id });
     await this.#until(runsOn(spare));
@@ -152,7 +152,7 @@ export class BadDay {
   }
 
   get #copyState(): string | undefined {
-    return replicaOf(this.machine, uuid)?.state;
+    return replicaOf(this.state, uuid)?.state;
   }
 
   async strike(fault: Fault): Promise<void> {
@@ -167,7 +167,7 @@ export class BadDay {
         victim === nodes.leader ? [nodes.owner.id, nodes.holder.id] : [nodes.leader.id],
       );
     if (fault !== "is long dead") return;
-    await this.#until(() => isExpired(this.machine, victim.id));
+    await this.#until(() => isExpired(this.state, victim.id));
     await pass(this.world, 1_500);
   }
 

@@ -109,7 +109,7 @@ function statusOf(node: SimulatedNode): object {
   return {
     nodeId: node.id,
     groups: [groupStatus(groupMember)],
-    secondCopies: replicasOf(groupMember.machine, node.id),
+    secondCopies: replicasOf(groupMember.state, node.id),
     stopping: daemonOf(node).rounds.isRebooting,
     mayReboot: true,
   };

@@ -19,7 +19,7 @@ export function startRounds(node: SimulatedNode, parts: SurveyParts): RoundLoop 
   const leases = node.parts!.leases!;
   const loop = new RoundLoop({
     ...shellPorts(node, "round"),
-    machine: () => groupMember.machine,
+    state: () => groupMember.state,
     leadingTerm: () => (groupMember.raft.role === "Leader" ? groupMember.raft.currentTerm : null),
     boot: String(incarnation),
     settings: () => ({ maintenanceRun: false, rebootCommand: "reboot" }),

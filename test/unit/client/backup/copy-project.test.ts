@@ -5,7 +5,7 @@ import { fitToProject, type ProjectFacts, type ProjectWishes } from "../../../..
 import { commandProblem } from "../../../../src/core/state-machine/check-command.ts";
 import { settingsRefusal } from "../../../../src/core/state-machine/decisions/access/project-rights.ts";
 import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
-import { MachineLog, name, spec } from "../../core/state-machine/machine-log.ts";
+import { StateLog, name, spec } from "../../core/state-machine/machine-log.ts";
 
 const facts: ProjectFacts = {
   clusterId: "ours",
@@ -62,7 +62,7 @@ test("a VM without a project comes into the only one of the user", () => {
 });
 
 test("the copy of a team lacks all that an admin has given, so the log accepts it", () => {
-  const log = MachineLog.started(8);
+  const log = StateLog.started(8);
   log.accept({ kind: "project-create", name: name("shop"), limits: {}, ports: "8000" });
   const given = db({
     priority: 5,

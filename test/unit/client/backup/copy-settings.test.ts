@@ -14,7 +14,7 @@ import {
 } from "../../../../src/core/state-machine/model/vms/guest-identity.ts";
 import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
-import { MachineLog, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
 
 const boot = { firmware: "bios", machine: "pc-q35-7.2" };
 const plain = { name: "db", driver: "qemu", cpus: 1, memoryMib: 128, diskMib: 8, image: "default", boot };
@@ -32,7 +32,7 @@ const creation = (spec: VmSpec): Command => ({ kind: "vm-create", spec, uuid: uu
 
 /** Creates a copy in a cluster with so many workers. Returns the settings that it lacks. */
 async function lacking(workers: number, asked: Partial<Copying>, hasOriginal = true): Promise<readonly string[]> {
-  const log = new MachineLog();
+  const log = new StateLog();
   log.accept({ kind: "cluster-init", clusterId: "c", level: newestLevel });
   for (let index = 1; index <= workers; index += 1)
     log.accept({ ...worker(`n${index}`), drivers: ["qemu"], bridges: ["br0"] } as Command);

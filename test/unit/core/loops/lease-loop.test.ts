@@ -8,7 +8,7 @@ import { timers } from "../../../../src/daemon/host/timers.ts";
 import { Requests } from "../../../../src/daemon/requests/requests.ts";
 import { LeaseLoop } from "../../../../src/core/loops/lease-loop.ts";
 import type { GroupMember } from "../../../../src/core/member/group-member.ts";
-import { MachineLog, worker } from "../state-machine/machine-log.ts";
+import { StateLog, worker } from "../state-machine/machine-log.ts";
 
 const { lease: terms, failover } = parseConfig({ name: "a", listen: "127.0.0.1:0", dataDir: "a" });
 const granted: Attempt = { kind: "renewed", granted: true };
@@ -27,7 +27,7 @@ beforeEach(async () => {
   sent = [];
   ended = 0;
   answer = () => Promise.resolve(granted);
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("a"));
   log.accept({ kind: "lease-acquire", node: "a", epoch: 0, ...terms });
   const neighbours = {
@@ -60,7 +60,7 @@ beforeEach(async () => {
   keeper = new LeaseLoop({
     self: "a",
     terms,
-    machine: () => log.state,
+    state: () => log.state,
     requests: new Requests("meta", groupMember, {} as Attempts, () => time, neighbours),
     sessionId: "lease",
     timers,

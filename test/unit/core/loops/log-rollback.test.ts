@@ -17,7 +17,7 @@ function workerWith(logIndex: number, stamps: readonly StampRecord[]) {
   const site = { note: { uuid: "db", stamp, logIndex } as StampNote, hasQuorum: true, reports: [] as string[] };
   const ports = withRollbackCheck({
     self: "n1",
-    machine: () => ({ vmUuids: new Map([["db", "db"]]), vms: new Map([["db", { uuid: "db", stamps }]]) }),
+    state: () => ({ vmUuids: new Map([["db", "db"]]), vms: new Map([["db", { uuid: "db", stamps }]]) }),
     restoredIndex: 10,
     lastingIndex: () => 30,
     pathOf: () => "disk.raw",

@@ -7,7 +7,7 @@ import type { Pending, ShellLog } from "../../../../src/core/loops/ports.ts";
 import type { Group, Groups } from "../../../../src/core/loops/shards/local-groups.ts";
 import { ShardKeeping } from "../../../../src/core/loops/shards/shard-keeping.ts";
 import { ShardPlanning } from "../../../../src/core/loops/shards/shard-planning.ts";
-import { MachineLog } from "../state-machine/machine-log.ts";
+import { StateLog } from "../state-machine/machine-log.ts";
 import { keyIn, put, ShardedLogs } from "../state-machine/sharded-logs.ts";
 
 const ignore = (): void => undefined;
@@ -42,14 +42,14 @@ class Refuser {
   }
 
   /** The leader of a group with this state. */
-  leaderOf(id: string, { state }: MachineLog): Group {
+  leaderOf(id: string, { state }: StateLog): Group {
     const configurations = [{ index: 0, configuration: { voters: [{ id: "n1", name: "n1" }], learners: [] } }];
     const raft = { role: "Leader", self: "n1", currentTerm: 1, commitIndex: 1, nowMs: 0, configurations };
     return {
       id,
       clock: this.clock,
       groupMember: {
-        machine: state,
+        state: state,
         appliedIndex: 1,
         raft: { ...raft, progress: new Map(), log: { termAt: () => 1 } },
       },
@@ -68,7 +68,7 @@ class Refuser {
 
 test("the plan of a shard", () => {
   const refuser = new Refuser();
-  const meta = MachineLog.started(5);
+  const meta = StateLog.started(5);
   meta.accept({ kind: "shards-set", count: 2, voters: 3 });
   const planning = new ShardPlanning(refuser.leaderOf("meta", meta), log, () => "id");
   refuser.run(() => planning.maintain());
@@ -80,7 +80,7 @@ test("the upkeep of a shard", () => {
   const all = new ShardedLogs().split(2);
   all.meta.accept({ kind: "tree-limit", limitMib: 77 });
   const shard = refuser.leaderOf("shard-1-9999", all.logs[1]!);
-  const meta = { groupMember: { machine: all.meta.state, raft: { role: "Follower" } } };
+  const meta = { groupMember: { state: all.meta.state, raft: { role: "Follower" } } };
   const groups = { meta, shards: [shard], get: () => shard } as unknown as Groups;
   const addMember = (): Pending<null> => refuser.later(null);
   const keeping = new ShardKeeping({ groups, clock: refuser.clock, log, newId: () => "id", addMember });
@@ -94,7 +94,7 @@ test("the steps of a batch", () => {
   const operations = [put(keyIn(1, 2)), put(keyIn(1, 1))];
   all.meta.accept({ kind: "batch-begin", asked: { client: "c", sequence: 1 }, operations });
   const driver = new BatchDriver({
-    machine: () => all.meta.state,
+    state: () => all.meta.state,
     isLeader: () => true,
     clock: refuser.clock,
     submit: (group, { kind }) => refuser.refuse(`${group} ${kind}`),

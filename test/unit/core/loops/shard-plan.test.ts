@@ -7,14 +7,14 @@ import type { Configuration } from "../../../../src/core/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/core/raft/next-configuration.ts";
 import { nextMemberStep } from "../../../../src/core/loops/member-step.ts";
 import { nextShardCommand } from "../../../../src/core/loops/shard-plan.ts";
-import { create, MachineLog, worker } from "../state-machine/machine-log.ts";
+import { create, StateLog, worker } from "../state-machine/machine-log.ts";
 
 const member = (id: string) => ({ id, name: id, address: `${id}:1` });
 const ids = (text: string): readonly string[] => (text === "" ? [] : text.split(" "));
 
 /** A cluster in which n1 to n3 vote, and whose shards do at once what is planned. */
 class Planned {
-  readonly log = MachineLog.started(5);
+  readonly log = StateLog.started(5);
   readonly silent = new Map<string, number>();
   size: number;
 

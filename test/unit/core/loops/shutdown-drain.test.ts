@@ -30,7 +30,7 @@ function daemon(self: string): ShutdownDrain {
   const ignore = (): void => {};
   const ports = {
     self,
-    machine: () => cluster.state,
+    state: () => cluster.state,
     clock: () => nowMs,
     requests: { submit: (envelope: Envelope) => Promise.resolve(cluster.log.send(envelope).reply) },
   };
@@ -91,7 +91,7 @@ test("a scheduled backup ends, so that its VM leaves live, and it waits for the 
     mayRun: () => true,
     begin,
     clock: () => nowMs,
-    groupMember: { machine: cluster.state, raft: { role: "Follower" } },
+    groupMember: { state: cluster.state, raft: { role: "Follower" } },
     log: { info: () => {}, debug: () => {} },
     requests: { submit: (envelope: Envelope) => void submitted.push(envelope) },
   } as unknown as BackupPorts);
@@ -150,7 +150,7 @@ test("a machine reports a new boot to a cluster that is shut down, but only with
   cluster.log.accept({ kind: "cluster-shutdown", machines: [{ node: "n1", name: name("n1"), boot: "first" }] });
   const requests = { submit: (envelope: Envelope) => Promise.resolve(cluster.log.send(envelope).reply) };
   const awaitedAfter = (boot: string, hasLease: boolean): number => {
-    const ports = { self: "n1", machine: () => cluster.state, requests, sessionId: `s${++sessions}` };
+    const ports = { self: "n1", state: () => cluster.state, requests, sessionId: `s${++sessions}` };
     new BootReport({ ...ports, boot, hasLease: () => hasLease }).passTime();
     return awaitedMachines(cluster.state).length;
   };

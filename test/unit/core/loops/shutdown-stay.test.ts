@@ -27,7 +27,7 @@ async function secondsOf(
   await promiseOf(
     stayWhileNeeded(600_000, {
       self,
-      machine: () => cluster.state,
+      state: () => cluster.state,
       voters: () => voters,
       survey: async () => Object.entries(members()).map(([id, member]) => ({ id, status: statusOf(member) })),
       isReachable: (node) => members()[node] !== "off",

@@ -76,12 +76,12 @@ describe("a group member", () => {
     node.wait(60);
     const rowsReach = node.disk.load()?.applied.index;
     node.propose(2, { kind: "kv-put", key: "/x", value: "1" });
-    const before = { index: node.groupMember.appliedIndex, digest: digest(node.groupMember.machine) };
+    const before = { index: node.groupMember.appliedIndex, digest: digest(node.groupMember.state) };
     expect(before.index).toBeGreaterThan(rowsReach ?? 0);
     node.restart();
     expect(node.groupMember.appliedIndex).toBe(rowsReach);
     for (let times = 0; times < 3; times += 1) node.wait(700);
-    expect(kvGet(node.groupMember.machine, "/x")).toMatchObject({ version: 1 });
+    expect(kvGet(node.groupMember.state, "/x")).toMatchObject({ version: 1 });
   });
 
   test("reports a proposal as lost if another entry has replaced it", () => {
@@ -187,7 +187,7 @@ describe("a group member", () => {
       configurationIndex: 1,
     };
     node.disk.stage("t", []);
-    const outputs = node.groupMember.install({ snapshot, machine: emptyState, token: "t" }, node.nowMs);
+    const outputs = node.groupMember.install({ snapshot, state: emptyState, token: "t" }, node.nowMs);
     expect(outputs).toContainEqual({ kind: "applied", index: 5, vmsChanged: true, usersChanged: true });
     node.write();
     expect(node.disk.load()).toMatchObject({ applied: { index: 5 }, logStart: { index: 5, term: 2 } });
@@ -222,7 +222,7 @@ describe("a group member", () => {
     });
     const snapshot = { index, term: 8, configuration: { voters: [member("a")], learners: [] }, configurationIndex: 1 };
     node.disk.stage("t", []);
-    const outputs = node.groupMember.install({ snapshot, machine: emptyState, token: "t" }, node.nowMs);
+    const outputs = node.groupMember.install({ snapshot, state: emptyState, token: "t" }, node.nowMs);
     expect(outputs.filter(({ kind }) => kind === "lost")).toEqual([
       { kind: "lost", id: 1, replaced: false },
       { kind: "lost", id: 2, replaced: false },

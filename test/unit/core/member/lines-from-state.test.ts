@@ -9,7 +9,7 @@ import type { Command } from "../../../../src/core/state-machine/model/commands.
 import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import type { Name } from "../../../../src/core/state-machine/model/records.ts";
 import { mostShards } from "../../../../src/core/state-machine/model/kv/shard-layout.ts";
-import type { MachineState } from "../../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
 import type { Table } from "../../../../src/core/state-machine/tables/table.ts";
 import { type Entry, makeEntry } from "../../../../src/base/entry.ts";
 import type {
@@ -185,10 +185,10 @@ describe("a follower", () => {
 
 describe("if a table stores another record than the entry has decided, the line has the stored one", () => {
   /** Applies the commands. From the last one on, `table` stores its records with these fields. */
-  function applied(table: keyof MachineState, fields: object, commands: readonly Command[]): OneNode {
+  function applied(table: keyof ReplicatedState, fields: object, commands: readonly Command[]): OneNode {
     const node = leader();
     for (const [at, command] of commands.entries()) {
-      const rows = node.groupMember.machine[table] as Table<object>;
+      const rows = node.groupMember.state[table] as Table<object>;
       const set = rows.set.bind(rows);
       if (at === commands.length - 1) rows.set = (key, record) => set(key, { ...record, ...fields });
       node.propose(at + 2, command, isVmCommand(command) ? "vm" : "command");
@@ -199,7 +199,7 @@ describe("if a table stores another record than the entry has decided, the line 
   const lease = { kind: "lease-acquire", node: "a", epoch: 0, leaseMs: 3_000, killBudgetMs: 500 } as const;
   const project = { kind: "project-create", name: "red" as Name, limits: {} } as const;
 
-  test.each<[string, keyof MachineState, object, readonly Command[], object]>([
+  test.each<[string, keyof ReplicatedState, object, readonly Command[], object]>([
     ["vmChanges", "vms", { generation: 7 }, [worker("a"), create("db")], { generation: 7 }],
     ["leaseChanges", "leases", { held: false }, [lease], { held: false }],
     ["leaseTerms", "leases", { leaseMs: 9 }, [lease], { leaseMs: 9 }],
@@ -243,7 +243,7 @@ describe("if a table stores another record than the entry has decided, the line 
   const operations = [{ kind: "kv-put", key: "/a", value: "1" }] as const;
   const begin = { kind: "batch-begin", asked: { client: "c", sequence: 1 }, operations } as const;
 
-  test.each<[string, keyof MachineState, object, readonly Command[], object]>([
+  test.each<[string, keyof ReplicatedState, object, readonly Command[], object]>([
     ["PartKeys", "share", { count: 2 }, founding.slice(0, 4), { shard: 2 }],
     ["OpenShard", "shards", { group: "shard-1-5" }, founding.slice(0, 5), { child: "shard-1-5", opened: 9 }],
     ["DropKeys", "share", { dropped: 2 }, founding, { shard: 2 }],

@@ -17,7 +17,7 @@ function founded(level: number): LoneNode {
 function electionMs(node: LoneNode): number | undefined {
   node.start(1).dateOwnEntries(() => 9_000_000);
   node.becomeLeader();
-  return eventsAfter(node.groupMember.machine, 0, Infinity).events.findLast(({ kind }) => kind === "leader")?.timeMs;
+  return eventsAfter(node.groupMember.state, 0, Infinity).events.findLast(({ kind }) => kind === "leader")?.timeMs;
 }
 
 test("an election has its own time from level 7 on", () => {

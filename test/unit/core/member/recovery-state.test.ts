@@ -35,13 +35,13 @@ function recovered(): LoneNode {
 
 test("a recovery keeps all data, begins a new term and configuration, and is recorded", () => {
   const { groupMember } = recovered();
-  expect(kvGet(groupMember.machine, "/x")).toMatchObject({ version: 2, value: "2", createdIndex: 4 });
-  expect(listVms(groupMember.machine).map(({ spec, desired }) => `${spec.name} ${desired}`)).toEqual([
+  expect(kvGet(groupMember.state, "/x")).toMatchObject({ version: 2, value: "2", createdIndex: 4 });
+  expect(listVms(groupMember.state).map(({ spec, desired }) => `${spec.name} ${desired}`)).toEqual([
     "idle running",
     "web running",
   ]);
   expect(groupMember.appliedState().configuration).toEqual({ voters: [self], learners: [] });
-  const events = eventsAfter(groupMember.machine, 0, 100).events.map(
+  const events = eventsAfter(groupMember.state, 0, 100).events.map(
     ({ kind, what, subject }) => `${kind} ${what} ${subject}`,
   );
   expect(events).toContain("cluster recovered epoch 2");
@@ -58,8 +58,8 @@ test("entries after the rows are kept and applied", () => {
   if (stored === undefined || before === undefined) throw new Error("the disk is empty");
   const remains = recoveryStateOf({ ...stored, rows: before.rows, applied: before.applied });
   expect(remains.doubtful).toBeGreaterThan(0);
-  expect(digest(remains.machine)).toBe(digest(node.groupMember.machine));
-  expect(kvGet(remains.machine, "/x")?.value).toBe("1");
+  expect(digest(remains.state)).toBe(digest(node.groupMember.state));
+  expect(kvGet(remains.state, "/x")?.value).toBe("1");
 });
 
 test("both epochs verify, each as a run of its own", async () => {

@@ -8,7 +8,7 @@ import { quote } from "../../../../src/core/state-machine/tables/kv-row.ts";
 import { isName, parseName } from "../../../../src/core/state-machine/model/names.ts";
 import { SortedKeys } from "../../../../src/core/state-machine/tables/sorted-keys.ts";
 import { digest, emptyState, stateFromRows } from "../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, worker } from "./machine-log.ts";
+import { create, StateLog, worker } from "./machine-log.ts";
 
 const envelope: Envelope = {
   client: "c",
@@ -19,7 +19,7 @@ const envelope: Envelope = {
 
 describe("bytes in the log", () => {
   const refusal = (document: unknown) => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const before = digest(log.state);
     const applied = log.append(Buffer.from(typeof document === "string" ? document : JSON.stringify(document)));
     expect(applied).toMatchObject({
@@ -64,7 +64,7 @@ describe("bytes in the log", () => {
   });
 
   test("never make apply throw", async () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const document = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
       fc.json().map((text) => Buffer.from(text)),
@@ -102,7 +102,7 @@ test("an entry that is applied twice or out of order violates an invariant", () 
 });
 
 test("propose refuses the same commands as apply, and nothing is written", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1", { memoryMib: 256 }));
   const before = digest(log.state);
   expect(validateCommand(log.state, create("a"), 0)).toBeUndefined();

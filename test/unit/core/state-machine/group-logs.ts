@@ -8,8 +8,8 @@ import { parentOf, shardOf } from "../../../../src/core/state-machine/model/kv/s
 import type { ShardFound } from "../../../../src/core/state-machine/model/kv/shard-record.ts";
 import { foundingRows, shareOfChild } from "../../../../src/core/state-machine/shard-rows.ts";
 import { getShard, layoutOf, partsOf } from "../../../../src/core/state-machine/state/shards.ts";
-import { rowsOf, stateFromRows, type MachineState } from "../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "./machine-log.ts";
+import { rowsOf, stateFromRows, type ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
+import { StateLog } from "./machine-log.ts";
 
 /** Returns a key that is in this shard when there are `count`. */
 export const keyIn = (shard: number, count: number, name = "k"): string =>
@@ -17,19 +17,19 @@ export const keyIn = (shard: number, count: number, name = "k"): string =>
 
 export const put = (key: string, value: string): KvOperation => ({ kind: "kv-put", key, value });
 
-export const snapshotOf = ({ state, index }: MachineLog): GroupState => ({
-  machine: stateFromRows(rowsOf(state)),
+export const snapshotOf = ({ state, index }: StateLog): GroupState => ({
+  state: stateFromRows(rowsOf(state)),
   lastIndex: index,
 });
 
 /** Returns `key=value@version` for all keys. */
-export const keysOf = ({ kv, kvKeys }: MachineState): readonly string[] =>
+export const keysOf = ({ kv, kvKeys }: ReplicatedState): readonly string[] =>
   [...kvKeys.from("")].map((key) => `${key}=${kv.get(key)?.value}@${kv.get(key)?.version}`);
 
 export class GroupLogs {
-  readonly meta = MachineLog.started(shardLevel);
+  readonly meta = StateLog.started(shardLevel);
   /** By the number of the shard. */
-  readonly logs: MachineLog[] = [this.meta];
+  readonly logs: StateLog[] = [this.meta];
   #clients = 0;
 
   static withShards(count: number): GroupLogs {
@@ -38,7 +38,7 @@ export class GroupLogs {
     return groups;
   }
 
-  get shards(): readonly MachineLog[] {
+  get shards(): readonly StateLog[] {
     return this.logs.slice(1);
   }
 
@@ -47,7 +47,7 @@ export class GroupLogs {
   }
 
   /** Founds the next shard, which is not open yet. */
-  found(voters: readonly string[] = ["n1"]): MachineLog {
+  found(voters: readonly string[] = ["n1"]): StateLog {
     const { meta } = this;
     const shard = this.logs.length;
     const [founder = ""] = voters;
@@ -58,7 +58,7 @@ export class GroupLogs {
     const layout = { count: shard, depth: 1 };
     parent.accept({ kind: "shard-part", ...layout });
     const rows = [...foundingRows(parent.state, shareOfChild(parent.state, layout))].flat();
-    const child = new MachineLog(stateFromRows(rows));
+    const child = new StateLog(stateFromRows(rows));
     for (const row of rows) child.rows.set(`${row.table} ${row.key}`, row);
     child.index = parent.index + 1;
     this.logs.push(child);

@@ -6,10 +6,10 @@ import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import type { Command, Envelope, Reply } from "../../../../src/core/state-machine/model/commands.ts";
 import type { DriverName, Name, VmSpec } from "../../../../src/core/state-machine/model/records.ts";
 import type { RowText } from "../../../../src/core/state-machine/tables/row-change.ts";
-import { emptyState, stateFromRows, type MachineState } from "../../../../src/core/state-machine/state/state.ts";
+import { emptyState, stateFromRows, type ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
 
-export class MachineLog {
-  readonly state: MachineState;
+export class StateLog {
+  readonly state: ReplicatedState;
   readonly rows = new Map<string, RowText>();
   vmChanges: readonly VmChange[] = [];
   index = 0;
@@ -17,22 +17,22 @@ export class MachineLog {
   timeMs = 1_000_000;
 
   /** `newest` is the newest level to which the cluster may be raised. */
-  constructor(state: MachineState = emptyState(), newest: number = newestLevel) {
+  constructor(state: ReplicatedState = emptyState(), newest: number = newestLevel) {
     this.state = state;
     this.#newest = newest;
   }
 
   /** Makes a log with an initialized cluster. */
-  static started(level = 1): MachineLog {
-    const log = new MachineLog();
+  static started(level = 1): StateLog {
+    const log = new StateLog();
     log.run({ kind: "cluster-init", clusterId: "cluster-1", ...(level === 1 ? {} : { level }) });
     return log;
   }
 
   /** Returns the log of a node that has restarted with the rows of `log`, which it reads in another order. */
-  static restarted(log: MachineLog): MachineLog {
+  static restarted(log: StateLog): StateLog {
     const rows = [...log.rows].reverse();
-    const restarted = new MachineLog(stateFromRows(rows.map(([, row]) => row)));
+    const restarted = new StateLog(stateFromRows(rows.map(([, row]) => row)));
     for (const [key, row] of rows) restarted.rows.set(key, row);
     restarted.index = log.index;
     restarted.timeMs = log.timeMs;

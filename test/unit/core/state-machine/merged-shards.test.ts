@@ -15,22 +15,22 @@ import { layoutOf, shareOf } from "../../../../src/core/state-machine/state/shar
 import { digest, rowsOf, stateFromRows } from "../../../../src/core/state-machine/state/state.ts";
 import { recoveryGap } from "../../../../src/core/member/recovery-state.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "./group-logs.ts";
-import { MachineLog } from "./machine-log.ts";
+import { StateLog } from "./machine-log.ts";
 
 const a = keyIn(1, 2);
 const b = keyIn(2, 2);
 
 function merge(groups: GroupLogs, shards: readonly GroupState[] = groups.shards.map(snapshotOf)) {
   const meta = snapshotOf(groups.meta);
-  const layout = layoutOf(meta.machine);
+  const layout = layoutOf(meta.state);
   return mergedShards({ meta, latest: meta, layout, shards: shards.slice(0, layout.count) });
 }
 
 /** Returns the log of the restored cluster. */
-function continued({ machine, lastIndex }: GroupState): MachineLog {
-  const log = new MachineLog(stateFromRows(rowsOf(machine)));
-  for (const row of rowsOf(machine)) log.rows.set(`${row.table} ${row.key}`, row);
-  expect(digest(log.state)).toBe(digest(machine));
+function continued({ state, lastIndex }: GroupState): StateLog {
+  const log = new StateLog(stateFromRows(rowsOf(state)));
+  for (const row of rowsOf(state)) log.rows.set(`${row.table} ${row.key}`, row);
+  expect(digest(log.state)).toBe(digest(state));
   log.index = lastIndex;
   return log;
 }
@@ -41,11 +41,11 @@ test("at each step of three splits, each key is there once with its version, and
   let round = 0;
   const writeAll = (): void => (round++, keys.forEach((key) => groups.put(key, `v${round}`)));
   const check = (): void => {
-    const { machine, lastIndex } = merge(groups);
-    expect(keysOf(machine)).toEqual(keys.map((key) => `${key}=v${round}@${round}`));
-    const tables = new Set([...rowsOf(machine)].map(({ table }) => table));
+    const { state, lastIndex } = merge(groups);
+    expect(keysOf(state)).toEqual(keys.map((key) => `${key}=v${round}@${round}`));
+    const tables = new Set([...rowsOf(state)].map(({ table }) => table));
     expect(["layout", "shard", "share", "lock", "batch", "outcome"].filter((name) => tables.has(name))).toEqual([]);
-    expect(lastIndex).toBeGreaterThanOrEqual(Math.max(machine.lastIndex, groups.meta.index));
+    expect(lastIndex).toBeGreaterThanOrEqual(Math.max(state.lastIndex, groups.meta.index));
   };
   writeAll();
   for (let shard = 1; shard <= 3; shard += 1) {
@@ -77,7 +77,7 @@ test("wherever the snapshots of the shards lie in a batch, it is whole or absent
     const isDecided = last >= 4;
     for (const [first] of moments)
       for (const [, second] of moments) {
-        const shards = [first!, second!].map(([rows, lastIndex]) => ({ machine: stateFromRows(rows), lastIndex }));
+        const shards = [first!, second!].map(([rows, lastIndex]) => ({ state: stateFromRows(rows), lastIndex }));
         const log = continued(merge(groups, shards));
         expect(keysOf(log.state)).toEqual([a, b].sort().map((key) => `${key}=${isDecided ? "new@2" : "old@1"}`));
         const { reply } = log.send(request);
@@ -120,7 +120,7 @@ test("a session that wrote to all groups gets each reply again, and goes on", ()
   expect(again.slice(0, 4)).toMatchObject(Array.from({ length: 4 }, () => ({ code: "SESSION_EXPIRED" })));
   expect(keysOf(log.state)).toEqual(before);
   expect(log.send({ client: "c", sequence: 41, acknowledged: 41, command: put(a, "x") }).reply.ok).toBe(true);
-  expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toBe(digest(log.state));
 });
 
 test("a request whose session a shard has displaced is still refused", () => {
@@ -151,7 +151,7 @@ test("the limit of the tree stays if the keys fit, and otherwise becomes that of
     for (let at = 0; at < 14; at += 1) groups.put(keyIn(shard, 2, `k${at}`), "x".repeat(50_000));
   };
   fill(1);
-  expect([merge(groups).raisedLimitMib, treeLimitOf(merge(groups).machine)]).toEqual([null, 2 ** 20]);
+  expect([merge(groups).raisedLimitMib, treeLimitOf(merge(groups).state)]).toEqual([null, 2 ** 20]);
   fill(2);
   expect(merge(groups).raisedLimitMib).toBe(2);
   continued(merge(groups)).accept(put("/more", "x"));
@@ -181,7 +181,7 @@ test("snapshots fit exactly as long as meta has forgotten no batch that a shard 
   const early = snapshotOf(groups.shards[0]!);
   for (let count = 1; count < mostBatches; count += 1) write();
   expect(misfitSince(before, state)).toBeNull();
-  const { kv } = merge(groups, [early, snapshotOf(groups.shards[1]!)]).machine;
+  const { kv } = merge(groups, [early, snapshotOf(groups.shards[1]!)]).state;
   expect([kv.get(a)?.version, kv.get(b)?.version]).toEqual([mostBatches, mostBatches]);
   write();
   expect(misfitSince(before, state)).toMatch(/too many batches/);

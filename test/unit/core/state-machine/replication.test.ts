@@ -6,8 +6,8 @@ import type { Command, Envelope, KvOperation } from "../../../../src/core/state-
 import { requiredAction, requiredActions } from "../../../../src/core/state-machine/state/required-actions.ts";
 import { listReservations, listVms, listWorkers } from "../../../../src/core/state-machine/state/query.ts";
 import type { DriverName, PlacementPolicy, VmExit } from "../../../../src/core/state-machine/model/records.ts";
-import { digest, rowsOf, type MachineState } from "../../../../src/core/state-machine/state/state.ts";
-import { MachineLog, name, spec } from "./machine-log.ts";
+import { digest, rowsOf, type ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
+import { StateLog, name, spec } from "./machine-log.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const node = fc.constantFrom(...nodes);
@@ -173,7 +173,7 @@ interface Step {
 }
 
 /** Replaces uuid and generation by the current ones of the VM in most cases. */
-function meant(state: MachineState, one: Command): Command {
+function meant(state: ReplicatedState, one: Command): Command {
   const now = "name" in one && "uuid" in one ? state.vms.get(one.name) : undefined;
   if (now === undefined || !("generation" in one)) return one;
   return {
@@ -207,23 +207,23 @@ const opening: readonly Command[] = nodes.map((it) => ({
   drivers: ["process"],
 }));
 
-function opened(): MachineLog {
-  const log = MachineLog.started();
+function opened(): StateLog {
+  const log = StateLog.started();
   for (const one of opening) log.accept(one);
   return log;
 }
 
-function play(log: MachineLog, { timeMs, envelope }: Step) {
+function play(log: StateLog, { timeMs, envelope }: Step) {
   log.timeMs = timeMs;
   const applied = log.append(encodeEnvelope({ ...envelope, command: meant(log.state, envelope.command) }));
   return applied;
 }
 
-function actionsOf(state: MachineState) {
+function actionsOf(state: ReplicatedState) {
   return nodes.map((it) => requiredActions(state, it));
 }
 
-function expectRoom(state: MachineState): void {
+function expectRoom(state: ReplicatedState): void {
   for (const { worker, usage } of listWorkers(state)) {
     const vms = listVms(state, worker.node);
     const reserved = listReservations(state).filter((one) => one.node === worker.node);
@@ -238,7 +238,7 @@ function expectRoom(state: MachineState): void {
  * Checks the reservations (row W4): every VM that may run has one for its generation on its worker, and VMs that are
  * certainly stopped have none.
  */
-function expectReservations(state: MachineState): void {
+function expectReservations(state: ReplicatedState): void {
   for (const vm of listVms(state)) {
     const { spec: of, uuid, owner, generation, desired, observed, observedGeneration } = vm;
     const reservation = state.reservations.get(of.name);
@@ -269,7 +269,7 @@ test("a restart at any point changes neither state, digest, rows and actions, no
       expect([...rowsOf(log.state)].map((row) => [`${row.table} ${row.key}`, row]).sort()).toEqual(
         [...log.rows].sort(),
       );
-      const restarted = MachineLog.restarted(log);
+      const restarted = StateLog.restarted(log);
       expect(restarted.state).toEqual(log.state);
       expect([...restarted.state.sessions.keys()]).toEqual([...log.state.sessions.keys()]);
       for (const each of after) {

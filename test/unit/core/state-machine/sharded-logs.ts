@@ -6,7 +6,7 @@ import type { ShardFound, ShardParted, ShareRecord } from "../../../../src/core/
 import { foundingRows, shareOfChild } from "../../../../src/core/state-machine/shard-rows.ts";
 import { getShard } from "../../../../src/core/state-machine/state/shards.ts";
 import { stateFromRows } from "../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "./machine-log.ts";
+import { StateLog } from "./machine-log.ts";
 
 export const put = (key: string, value = "1"): KvOperation => ({ kind: "kv-put", key, value });
 
@@ -16,9 +16,9 @@ export const keyIn = (...shards: readonly number[]): string =>
     shards.every((shard, at) => shardOf(key, { count: at + 1, depth: 1 }) === shard),
   )!;
 
-export function foundedFrom(source: MachineLog, share: ShareRecord): MachineLog {
+export function foundedFrom(source: StateLog, share: ShareRecord): StateLog {
   const rows = [...foundingRows(source.state, share)].flat();
-  const log = new MachineLog(stateFromRows(rows));
+  const log = new StateLog(stateFromRows(rows));
   for (const row of rows) log.rows.set(`${row.table} ${row.key}`, row);
   // Each log names its clients by its indexes.
   log.index = source.index + 10_000 * share.shard;
@@ -26,7 +26,7 @@ export function foundedFrom(source: MachineLog, share: ShareRecord): MachineLog 
 }
 
 export class ShardedLogs {
-  readonly meta = MachineLog.started(5);
+  readonly meta = StateLog.started(5);
   /** By number; 0 is `meta`. */
   readonly logs = [this.meta];
 

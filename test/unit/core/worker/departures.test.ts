@@ -9,7 +9,7 @@ import type { Guest } from "../../../../src/core/state-machine/decisions/migrati
 import type { VmRecord } from "../../../../src/core/state-machine/model/records.ts";
 import { digest } from "../../../../src/core/state-machine/state/state.ts";
 import { Departures } from "../../../../src/core/worker/departures.ts";
-import { MachineLog, name } from "../state-machine/machine-log.ts";
+import { StateLog, name } from "../state-machine/machine-log.ts";
 import { DrainedCluster, planned } from "./drained-cluster.ts";
 
 let cluster: DrainedCluster;
@@ -163,7 +163,7 @@ test("VMs return only when asked, live, and one that would restart stays and say
   cluster.log.accept({ kind: "worker-admin", node: "n1", admin: "active" });
   expect(step("n2")).toEqual([]);
   giveBack();
-  expect(MachineLog.restarted(cluster.log).state.displaced).toEqual(new Set(["web", "plain"]));
+  expect(StateLog.restarted(cluster.log).state.displaced).toEqual(new Set(["web", "plain"]));
   expect(step("n2")).toEqual(["vm-carry web"]);
   cluster.arrive("web");
   expect(cluster.vm("web").owner).toBe("n1");

@@ -6,13 +6,13 @@ import type { Command } from "../../../../src/core/state-machine/model/commands.
 import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import type { VmRecord } from "../../../../src/core/state-machine/model/records.ts";
 import { eventsAfter } from "../../../../src/core/state-machine/state/events.ts";
-import { create, MachineLog, name, report, worker } from "../state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../state-machine/machine-log.ts";
 
 export class DrainedCluster {
-  readonly log: MachineLog;
+  readonly log: StateLog;
 
   constructor(level = newestLevel, nodes: readonly string[] = ["n1", "n2", "n3"]) {
-    this.log = MachineLog.started(level);
+    this.log = StateLog.started(level);
     for (const node of nodes) this.register(node);
   }
 

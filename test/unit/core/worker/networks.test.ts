@@ -3,9 +3,9 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
 import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
 import { networkPlans } from "../../../../src/core/worker/networks.ts";
-import { create, MachineLog, name, report, worker } from "../state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../state-machine/machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const publish = [{ protocol: "tcp", address: "0.0.0.0", port: 8_080, guestPort: 80 }] as const;
 
 function start(vm: string, node: string, more: Partial<VmSpec> = {}): void {
@@ -23,7 +23,7 @@ function overview(): readonly string[] {
 }
 
 beforeEach(() => {
-  log = MachineLog.started(5);
+  log = StateLog.started(5);
   for (const number of [1, 2, 3, 4]) {
     const overlay = number === 4 ? { problem: "nftables is not installed" } : { address: `192.0.2.${number}` };
     log.accept({ ...worker(`n${number}`, { drivers: ["qemu"] }), overlay } as Command);

@@ -19,8 +19,8 @@ function plainPeers(logged: readonly string[], isClosed = false): readonly strin
   const voters = ["n1", "n2", "n3"].map((id) => ({ id, name: id, address: "127.0.0.1:7100" }));
   const log = { startIndex: 0, lastIndex: entries.length, lastTerm: 1, entryAt: (index: number) => entries[index - 1] };
   const raft = { configurations: [{ index: 0, configuration: { voters, learners: [] } }], log, leader: null };
-  const machine = { credentials: new Map(), authorities: new Map(), former: new Map() };
-  const groupMember = { raft, machine, appliedIndex: 0 } as unknown as GroupMember;
+  const state = { credentials: new Map(), authorities: new Map(), former: new Map() };
+  const groupMember = { raft, state, appliedIndex: 0 } as unknown as GroupMember;
   const security = nodeSecurity("n1", { isClosed, authorities: [] } as unknown as NodeKeys, () => "c1", groupMember);
   return ["n2", "n3"].filter((node) => security.isPlain(node));
 }

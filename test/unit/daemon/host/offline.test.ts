@@ -10,12 +10,12 @@ import type { BackupHead } from "../../../../src/daemon/services/backups/backup-
 import { bestOf, readEvidence, recoverIn, restoreIn, type Evidence } from "../../../../src/daemon/host/offline.ts";
 import { openSqliteStorage } from "../../../../src/log-store/sqlite.ts";
 import { verifyTraces } from "../../../../src/checker/verify/check.ts";
-import { MachineLog, create, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, create, worker } from "../../core/state-machine/machine-log.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../../spec", import.meta.url));
 
 function backupOf(
-  log: MachineLog,
+  log: StateLog,
   level = 1,
 ): { head: BackupHead; rows: { table: string; key: string; value: string }[] } {
   const configuration = { voters: [{ id: "old", name: "old", address: "127.0.0.1:1" }], learners: [] };
@@ -35,10 +35,10 @@ function backupOf(
   return { head, rows: [...rowsOf(log.state)].map(({ table, key, value }) => ({ table, key, value: value ?? "" })) };
 }
 
-async function restored(): Promise<{ dataDir: string; log: MachineLog }> {
+async function restored(): Promise<{ dataDir: string; log: StateLog }> {
   const directory = mkdtempSync(join(tmpdir(), "blixard-offline-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(create("web"));
   log.accept({ kind: "kv-put", key: "/x", value: "日本" });
@@ -109,7 +109,7 @@ test("a restored directory keeps the level of the backup, and a backup of an unk
   const directory = mkdtempSync(join(tmpdir(), "blixard-offline-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const target = { dataDir: join(directory, "n1"), name: "n1", address: "127.0.0.1:1" };
-  const log = new MachineLog();
+  const log = new StateLog();
   log.accept({ kind: "cluster-init", clusterId: "c", level: 2 });
   const later = backupOf(log, 99);
   await expect(restoreIn(target, later.head, later.rows, 1)).rejects.toMatchObject({

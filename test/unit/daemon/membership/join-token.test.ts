@@ -3,13 +3,13 @@
 import { expect, test } from "vitest";
 import { newToken, useOfToken } from "../../../../src/daemon/membership/join-token.ts";
 import { pinOf } from "../../../../src/transport/access/invitation.ts";
-import { MachineLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/machine-log.ts";
 
 const joiner = { id: "n2", name: "two", address: "two:1" };
 const pin = "ab".repeat(32);
 
 test.each([pin, null])("a token with the pin %s names it, and admits a node without a key at level 1", (given) => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const { token, command } = newToken("two", 60_000, given);
   log.accept(command);
   expect(pinOf(token)).toBe(given);

@@ -20,7 +20,7 @@ import {
 import { isIssuedBy } from "../../../../src/transport/tls/certificate.ts";
 import { NodeKeys } from "../../../../src/transport/tls/node-keys.ts";
 import { unseal } from "../../../../src/transport/tls/sealed-key.ts";
-import { MachineLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/machine-log.ts";
 import { X509Certificate } from "node:crypto";
 
 /** A turn takes a millisecond. */
@@ -37,7 +37,7 @@ interface NodeOfRoom {
   readonly keys: NodeKeys;
   readonly certificates: Certificates;
   /** What this node has applied. */
-  readonly applied: MachineLog;
+  readonly applied: StateLog;
   turnsBehind: number;
   isDead: boolean;
 }
@@ -49,7 +49,7 @@ export interface Death {
 }
 
 export class KeyRoom {
-  readonly log = MachineLog.started(newestLevel);
+  readonly log = StateLog.started(newestLevel);
   readonly #entries: Envelope[] = [];
   /** Entries that got no quorum yet. Their requests have failed. */
   readonly #uncommitted: Envelope[] = [];
@@ -92,7 +92,7 @@ export class KeyRoom {
   /** Starts a node with the files that it has. The last entries of the log are not applied yet. */
   async start(id: string): Promise<void> {
     const directory = join(this.#root, id);
-    const applied = MachineLog.started(newestLevel);
+    const applied = StateLog.started(newestLevel);
     const node: NodeOfRoom = {
       id,
       directory,
@@ -203,7 +203,7 @@ export class KeyRoom {
     return this.log.send(envelope).reply;
   }
 
-  #applyEntries(to: MachineLog, count = this.#entries.length): void {
+  #applyEntries(to: StateLog, count = this.#entries.length): void {
     const first = this.log.index - this.#entries.length;
     for (const entry of this.#entries.slice(to.index - first, Math.max(0, count))) to.send(entry);
   }
@@ -237,7 +237,7 @@ export class KeyRoom {
     return true;
   }
 
-  #optionsOf(id: string, applied: MachineLog, self: () => NodeOfRoom): CertificatesOptions {
+  #optionsOf(id: string, applied: StateLog, self: () => NodeOfRoom): CertificatesOptions {
     const room = this;
     const step = <T>(work: () => Promise<T>): Promise<T> => this.#step(self(), work);
     const raft = {
@@ -268,7 +268,7 @@ export class KeyRoom {
     };
     return {
       self: id,
-      groupMember: { machine: applied.state, raft },
+      groupMember: { state: applied.state, raft },
       requests,
       transport: () => transport,
       get keys() {

@@ -16,7 +16,7 @@ import type { RaftMessage } from "../../../../src/core/raft/message.ts";
 import { levelIn } from "../../../../src/core/member/entry-level.ts";
 import { obstacleTo } from "../../../../src/core/member/raise-rules.ts";
 import type { ProgramLevels } from "../../../../src/transport/messages.generated.ts";
-import { MachineLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/machine-log.ts";
 import { TestMember, logOf, voters } from "../../core/raft/member.ts";
 import { LoneNode } from "../../core/member/lone-node.ts";
 
@@ -159,7 +159,7 @@ function levelsAt(level: number, most: Record<string, number> = {}, leader: stri
     config: { newestLevel },
     storage,
     log: { info: () => undefined },
-    groupMember: { raft, machine: MachineLog.started(level).state },
+    groupMember: { raft, state: StateLog.started(level).state },
     trace: { useSchema: () => undefined },
     transport: () => ({ contact: (id: string) => ({ program: id in most ? { most: most[id] } : null }) }),
   } as unknown as LevelsOptions);
@@ -213,7 +213,7 @@ test.each([
 ])("at level %i traces have schema %i, and a program of level 2 names a next level: %s", (level, schema, hasNext) => {
   const schemas: number[] = [];
   const trace = { useSchema: (used: number) => schemas.push(used) };
-  const groupMember = { machine: MachineLog.started(level).state };
+  const groupMember = { state: StateLog.started(level).state };
   const levels = new Levels({ config: { newestLevel: 2 }, groupMember, trace } as unknown as LevelsOptions);
   expect([schemas, levels.nextSummary !== ""]).toEqual([[schema], hasNext]);
 });

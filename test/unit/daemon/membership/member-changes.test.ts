@@ -9,7 +9,7 @@ import { RunningDaemon } from "../../../../src/daemon/running-daemon.ts";
 import type { Configuration, Member, ConfigurationChange } from "../../../../src/core/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/core/raft/next-configuration.ts";
 import type { GroupMember } from "../../../../src/core/member/group-member.ts";
-import { MachineLog, create, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, create, worker } from "../../core/state-machine/machine-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 const before: Configuration = { voters: ["a", "b", "c"].map(member), learners: ["d", "e"].map(member) };
@@ -50,7 +50,7 @@ test("a replacement that the next leader continues is not requested again", asyn
       return Promise.resolve();
     },
   } as unknown as Requests;
-  const groupMember = { raft, machine: emptyState() } as unknown as GroupMember;
+  const groupMember = { raft, state: emptyState() } as unknown as GroupMember;
   const changes = changesAt(groupMember, requests);
   expect(await changes.replace(["a", "c"], ["d", "e"], 10_000)).toEqual({ index: 3, complete: true });
   expect(asked).toBe(1);
@@ -78,7 +78,7 @@ function withStoppingLeader(isDone: boolean) {
       return Promise.reject(new UserError("OUTCOME_UNKNOWN", "the stream broke"));
     },
   } as unknown as Requests;
-  const groupMember = { raft, machine: emptyState() } as unknown as GroupMember;
+  const groupMember = { raft, state: emptyState() } as unknown as GroupMember;
   return {
     changes: changesAt(groupMember, requests),
     asked: () => asked,
@@ -105,7 +105,7 @@ test("a promotion succeeds if the leader has made it before this node knows that
       return Promise.resolve();
     },
   } as unknown as Requests;
-  const changes = changesAt({ raft, machine: emptyState() } as unknown as GroupMember, requests);
+  const changes = changesAt({ raft, state: emptyState() } as unknown as GroupMember, requests);
   expect(await changes.promote("d", 10_000)).toEqual({ id: "d", index: 2, complete: true });
 });
 
@@ -115,14 +115,14 @@ test("a refused removal is not requested again", async () => {
     linearize: () => Promise.resolve(),
     change: () => Promise.reject(new UserError("CHANGE_PENDING", "another change is under way")),
   } as unknown as Requests;
-  const changes = changesAt({ raft, machine: emptyState() } as unknown as GroupMember, requests);
+  const changes = changesAt({ raft, state: emptyState() } as unknown as GroupMember, requests);
   await expect(changes.remove("a", 10_000)).rejects.toMatchObject({ code: "CHANGE_PENDING" });
 });
 
 describe("with a leader that commits each change at once", () => {
   /** Each pause takes its full time. The learners in `lagging` never catch up. */
   function cluster(configuration = before, lagging: readonly string[] = [], silent: readonly string[] = []) {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const raft = leaderOf(configuration, silent);
     const asked: string[] = [];
     const time = { nowMs: 5_000 };
@@ -140,7 +140,7 @@ describe("with a leader that commits each change at once", () => {
         return raft.commitIndex;
       },
     } as unknown as Requests;
-    const groupMember = { raft, machine: log.state } as unknown as GroupMember;
+    const groupMember = { raft, state: log.state } as unknown as GroupMember;
     const changes = changesAt(groupMember, requests, () => time.nowMs);
     return { changes, log, asked, time };
   }
@@ -209,7 +209,7 @@ test.each([
   ["replacement", (changes: MemberChanges) => changes.replace(["b"], ["d"], 10_000)],
 ])("a node answers its own %s when Raft reports it, although the leader's reply is lost", async (_, leave) => {
   const never = () => new Promise<never>(() => {});
-  const groupMember = { raft: leaderOf(before), machine: emptyState() } as unknown as GroupMember;
+  const groupMember = { raft: leaderOf(before), state: emptyState() } as unknown as GroupMember;
   const change = () => (daemon.carryOut("meta", { kind: "removed", configurationIndex: 7 }), never());
   const changes = changesAt(groupMember, { linearize: () => Promise.resolve(), change } as unknown as Requests);
   const daemon = new RunningDaemon({

@@ -8,7 +8,7 @@ import { surveyTroubles, type TroubleParts } from "../../../../src/daemon/servic
 import { MemberReports, type ReportParts } from "../../../../src/daemon/membership/member-reports.ts";
 import { messageOf } from "../../../../src/monitoring/notify/message.ts";
 import { IncidentWatch } from "../../../../src/core/worker/duties/incident-watch.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
 
 const ids = ["n1", "n2", "n3"];
 const hourMs = 3_600_000;
@@ -16,7 +16,7 @@ const db = uuidFor("db");
 
 /** Three members in virtual time. `db` runs on n3. */
 class Members {
-  readonly log: MachineLog;
+  readonly log: StateLog;
   readonly aheadMs = new Map<string, number>();
   readonly down = new Set<string>();
   guest: { blocked?: string; cutOff?: string } = {};
@@ -31,7 +31,7 @@ class Members {
   readonly #reports = new Map(ids.map((id) => [id, this.#newReports(id)]));
 
   constructor(level = newestLevel) {
-    this.log = MachineLog.started(level);
+    this.log = StateLog.started(level);
     for (const id of ids) this.log.accept(worker(id));
     this.log.accept({ kind: "notify-set", name: name("ops"), settings: { webhook: "http://a/", everyMs: 1_000 } });
     this.log.accept(create("db", { node: "n3" }));
@@ -54,7 +54,7 @@ class Members {
       this.#nowMs += 1_000;
       const parts = { groupMember: this.#groupMember(this.#leader), reports: this.of(this.#leader) };
       const troubles = surveyTroubles({ ...parts, health: () => ({ health: "healthy" }) } as unknown as TroubleParts);
-      const seen = { machine: this.log.state, nowMs: this.#nowMs, dateMs: 0, certificates: [], troubles };
+      const seen = { state: this.log.state, nowMs: this.#nowMs, dateMs: 0, certificates: [], troubles };
       const command = this.#watch.report(seen);
       if (command !== null) this.log.accept(command);
       for (const id of ids) if (!this.down.has(id)) this.of(id).maintain();
@@ -79,7 +79,7 @@ class Members {
       progress,
       configurations,
     };
-    return { machine: this.log.state, raft };
+    return { state: this.log.state, raft };
   }
 
   #newReports(self: string): MemberReports {

@@ -11,7 +11,7 @@ import { VoterKeeping } from "../../../../src/daemon/membership/voter-keeping.ts
 import { replacedAfterMs } from "../../../../src/core/loops/voter-plan.ts";
 import type { Configuration, Member, ConfigurationChange } from "../../../../src/core/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/core/raft/next-configuration.ts";
-import { MachineLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/machine-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 
@@ -20,7 +20,7 @@ const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
  * lack `lag` entries; one is allowed.
  */
 async function settle(voters: string, learners: string, silent = "", { level = 4, lag = 0, role = "Leader" } = {}) {
-  const log = new MachineLog(emptyState());
+  const log = new StateLog(emptyState());
   log.accept({ kind: "cluster-init", clusterId: "c", level });
   let configuration: Configuration = {
     voters: voters.split(" ").map(member),
@@ -54,7 +54,7 @@ async function settle(voters: string, learners: string, silent = "", { level = 4
   };
   const keeping = new VoterKeeping({
     self: { id: "a" },
-    groupMember: { raft, machine: log.state },
+    groupMember: { raft, state: log.state },
     requests,
     log: { info() {}, debug() {} },
   } as unknown as ConstructorParameters<typeof VoterKeeping>[0]);

@@ -1,7 +1,7 @@
 /** Counters after known events. */
 
 import { expect, test } from "vitest";
-import type { MachineState } from "../../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
 import { Registry } from "../../../../src/monitoring/metrics/registry.ts";
 import { FailoverCount } from "../../../../src/daemon/metrics/failover-count.ts";
 import { RaftCount } from "../../../../src/daemon/metrics/raft-count.ts";
@@ -60,7 +60,7 @@ test("members that join, become voters and leave", () => {
 test("a failover lasts from the last sign of the worker until the VM runs on another one", () => {
   const registry = new Registry();
   const count = new FailoverCount(registry);
-  const state = (owner: string, observed: string): MachineState =>
+  const state = (owner: string, observed: string): ReplicatedState =>
     ({
       vms: new Map([["web", { owner, observed, desired: "running", generation: 2, observedGeneration: 2 }]]),
     }) as never;

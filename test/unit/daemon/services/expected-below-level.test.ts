@@ -5,12 +5,12 @@ import type { Envelope } from "../../../../src/core/state-machine/model/commands
 import { expectationLevel } from "../../../../src/core/state-machine/model/expectation.ts";
 import { executeAsked, type ServiceParts } from "../../../../src/daemon/services/service-parts.ts";
 import { local } from "../../../../src/transport/access/caller.ts";
-import { MachineLog, name } from "../../core/state-machine/machine-log.ts";
+import { StateLog, name } from "../../core/state-machine/machine-log.ts";
 
 test("a creation does not replace, and its repetition gets the first answer", async () => {
-  const log = MachineLog.started(expectationLevel - 1);
+  const log = StateLog.started(expectationLevel - 1);
   const parts = {
-    groupMember: { machine: log.state },
+    groupMember: { state: log.state },
     requests: { linearize: async () => {}, execute: async (envelope: Envelope) => log.send(envelope).reply },
   } as unknown as ServiceParts;
   const add = (client: string, everyMs: number) =>

@@ -9,7 +9,7 @@ import { Scenario } from "../../core/worker/vms/scenario.ts";
 function specWith(network: string, run = new Scenario()) {
   const asked = { name: "web", driver: "qemu", memoryMib: 64, ...networkFields([parseNic(network)]) };
   const request = decode(readVmCreateRequest, encode(writeVmCreateRequest, asked));
-  return vmSpecOf({ groupMember: { machine: run.log.state } } as never, request);
+  return vmSpecOf({ groupMember: { state: run.log.state } } as never, request);
 }
 
 test.for(["address=10.0.0.5/24,gateway=10.0.0.5", "address=fd00::5/64,gateway=fd00:0::5"])(

@@ -5,9 +5,9 @@ import { volumeLevel } from "../../../../src/core/state-machine/model/level.ts";
 import { getVm } from "../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../src/core/state-machine/state/state.ts";
 import { vmView } from "../../../../src/daemon/services/views.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 
 const shown = (it: string): { readonly observed: string | undefined; readonly waiting: string | undefined } => {
   const { observed, details } = vmView(log.state, getVm(log.state, it)!, "n1", { pid: 0 });
@@ -15,7 +15,7 @@ const shown = (it: string): { readonly observed: string | undefined; readonly wa
 };
 
 beforeEach(() => {
-  log = new MachineLog(emptyState(), volumeLevel);
+  log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const node of ["n1", "n2"]) log.accept(worker(node));
   log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 1, killBudgetMs: 1 });

@@ -16,7 +16,7 @@ function restarted(uuid: string, found: object, more: object = {}) {
   const run = new Scenario();
   run.log.accept(create("db", { uuid }));
   const drivers = new Map([["qemu", { adopt: async () => found }]]);
-  return jobWorker({ drivers, runs, machine: () => run.log.state, ...more });
+  return jobWorker({ drivers, runs, state: () => run.log.state, ...more });
 }
 
 const running = (uuid: string, more = {}) => ({
@@ -55,7 +55,7 @@ test("a machine that shuts down at once still asks its guest to shut down", asyn
     status: async () => "running",
     stop: async (how: unknown) => (stops.push(how), { how: "host-stop" }),
   };
-  const { vms, options, executor } = restarted(uuid, running(uuid, handle), { self, machine: () => run.log.state });
+  const { vms, options, executor } = restarted(uuid, running(uuid, handle), { self, state: () => run.log.state });
   const ended = new VmShutdown(options, vms, () => executor).endVms(1_000);
   await delay(0);
   executor.start([uuid]);
@@ -75,7 +75,7 @@ test("the trace has the request of a job before the driver gets it", async () =>
   };
   const traceStep = (line: { event: string; request?: string }) =>
     line.event === "AskDriver" && order.push(line.request);
-  const more = { self, machine: () => run.log.state, traceStep };
+  const more = { self, state: () => run.log.state, traceStep };
   const { vms, options, executor } = restarted(uuid, running(uuid, handle), more);
   executor.start([uuid]);
   await vms.asJob(uuid, "resize", async (grant) => vms.fitDisks(grant, spec));
@@ -93,7 +93,7 @@ test("a machine that shuts down during a launch asks that guest to shut down, to
   const start = () => new Promise((resolve) => (finish = () => resolve(handle)));
   const runs = { ...openRunDirectories({ dataDir: "/nonexistent" }), list: async () => [] };
   const drivers = new Map([["process", { start }]]);
-  const { vms, options, executor } = jobWorker({ drivers, runs, machine: () => run.log.state, mayRun: () => true });
+  const { vms, options, executor } = jobWorker({ drivers, runs, state: () => run.log.state, mayRun: () => true });
   executor.start([]);
   await expect.poll(() => finish).toBeDefined();
   const ended = new VmShutdown(options, vms, () => executor).endVms(1_000);
@@ -108,7 +108,7 @@ test("a machine that shuts down gives each guest its stop timeout, as far as tim
   run.log.accept(create("db", { uuid: randomUUID(), stopTimeoutMs: 180_000 }));
   const { uuid, owner: self } = getVm(run.log.state, name("db"))!;
   const handle = { status: async () => "running", stop: async () => ({ how: "host-kill" }) };
-  const { vms, options, executor } = restarted(uuid, running(uuid, handle), { self, machine: () => run.log.state });
+  const { vms, options, executor } = restarted(uuid, running(uuid, handle), { self, state: () => run.log.state });
   executor.start([uuid]);
   const kills: unknown[] = [];
   const onEnd = async (_: string, killedAfterMs: number | null) => void kills.push(killedAfterMs);

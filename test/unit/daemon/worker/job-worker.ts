@@ -15,7 +15,7 @@ export function jobWorker(given: object): { vms: LocalVms; executor: Executor; o
   const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
   const options = {
     self: "n1",
-    machine: () => state,
+    state: () => state,
     log,
     mayRun: () => false,
     ...given,

@@ -24,7 +24,7 @@ test("the disk of an image is fetched only for a VM without a disk", async () =>
   const execute = vi.fn<() => Promise<never>>(() => Promise.reject(new Error("not the leader")));
   const options = {
     self: "n1",
-    machine: emptyState,
+    state: emptyState,
     store: new ImageStore(scratch),
     dialNode,
     requests: { execute },

@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type KeeperParts, UsageKeeper, usageEveryMs } from "../../../../src/daemon/worker/usage-keeper.ts";
 import { TimeSeries } from "../../../../src/monitoring/usage/time-series.ts";
-import { MachineLog, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, worker } from "../../core/state-machine/machine-log.ts";
 
 const uuid = "00000000-0000-4000-8000-000000000001";
 
 function newKeeper(linearize: () => Promise<void>) {
   const dataDir = mkdtempSync(join(tmpdir(), "blixard-keeper-"));
-  const log = MachineLog.started(5);
+  const log = StateLog.started(5);
   log.accept(worker("n1"));
   let aheadMs = 0;
   const now = performance.now.bind(performance);
@@ -18,7 +18,7 @@ function newKeeper(linearize: () => Promise<void>) {
   const warn = vi.fn<() => void>();
   const keeper = new UsageKeeper({
     self: "n1",
-    machine: () => log.state,
+    state: () => log.state,
     config: { dataDir },
     log: { warn },
     requests: { linearize },

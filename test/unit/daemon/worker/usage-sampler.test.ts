@@ -3,13 +3,13 @@ import { getVmByUuid } from "../../../../src/core/state-machine/state/query.ts";
 import { guestsInRound, UsageSampler } from "../../../../src/daemon/worker/usage-sampler.ts";
 import { TimeSeriesFiles } from "../../../../src/monitoring/usage/time-series-files.ts";
 import type { VmHandle } from "../../../../src/drivers/driver.ts";
-import { create, MachineLog, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { create, StateLog, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
 
 test("many guests take turns at reporting their traffic, and no curve has a gap meanwhile", async () => {
   let timeMs = 0;
   const clock = vi.spyOn(performance, "now").mockImplementation(() => timeMs);
   onTestFinished(() => clock.mockRestore());
-  const log = MachineLog.started(5);
+  const log = StateLog.started(5);
   log.accept(worker("n1", { drivers: ["qemu"], cpus: 128, memoryMib: 65_536 }));
   const asked: string[] = [];
   const handles = new Map<string, VmHandle>();
@@ -23,7 +23,7 @@ test("many guests take turns at reporting their traffic, and no curve has a gap 
     };
     handles.set(uuid, { identity: { uuid }, counts } as unknown as VmHandle);
   }
-  const parts = { self: "n1", machine: () => log.state, executor: { handles: () => handles } };
+  const parts = { self: "n1", state: () => log.state, executor: { handles: () => handles } };
   const sampler = new UsageSampler({ ...parts, networks: { pids: () => [] } }, new TimeSeriesFiles("/nonexistent"));
   await sampler.sampleNew();
   const rounds = async (): Promise<readonly string[]> => {

@@ -7,7 +7,7 @@ import { DiskChecks } from "../../../../src/daemon/worker/disks/disk-checks.ts";
 import { datedName } from "../../../../src/drivers/snapshots/snapshot-description.ts";
 import { ensureVolume } from "../../../../src/drivers/volumes/volume-file.ts";
 import { inspectVolume } from "../../../../src/drivers/volumes/volume-integrity.ts";
-import { MachineLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/machine-log.ts";
 import { makeSparse, mib, scratchDirectory } from "../sparse-files.ts";
 
 const truncated = { kind: "truncated" };
@@ -28,9 +28,9 @@ async function recordedVolume() {
   /** What a daemon does with each directory when it starts. */
   /** `level` is that of the format which the daemon has found at its start. */
   const adoptAt = (level: number): Promise<void> => {
-    const { state } = MachineLog.started(9);
+    const { state } = StateLog.started(9);
     const runs = { of: () => dir };
-    const options = { runs, machine: () => state, mayFollowSizelessRelease: level < 7 };
+    const options = { runs, state: () => state, mayFollowSizelessRelease: level < 7 };
     return new DiskChecks(options as never, { isRunning: () => false, onSnapshot: () => undefined }).adopt("uuid");
   };
   return { dir, path, keepAs, replace, adoptAt };

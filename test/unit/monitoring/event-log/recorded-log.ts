@@ -15,12 +15,12 @@ import type { Retention } from "../../../../src/monitoring/event-log/retention.t
 import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
 import { eventsAfter, type ShownEvent } from "../../../../src/core/state-machine/state/events.ts";
 import { getVmByUuid } from "../../../../src/core/state-machine/state/query.ts";
-import { MachineLog, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, worker } from "../../core/state-machine/machine-log.ts";
 
 export const keepAll: Retention = { sinceMs: 0, budgetBytes: 2 ** 40 };
 
 export class RecordedLog {
-  readonly log: MachineLog;
+  readonly log: StateLog;
   readonly path = join(mkdtempSync(join(tmpdir(), "blixard-history-")), "files");
   /** Every event that the state ever had. */
   readonly all: ShownEvent[] = [];
@@ -29,13 +29,13 @@ export class RecordedLog {
   isRecording = true;
 
   static async start(level = 7): Promise<RecordedLog> {
-    const recorded = new RecordedLog(MachineLog.started(level));
+    const recorded = new RecordedLog(StateLog.started(level));
     await recorded.restart();
     recorded.run(worker("n1"));
     return recorded;
   }
 
-  constructor(log: MachineLog) {
+  constructor(log: StateLog) {
     this.log = log;
     onTestFinished(() => rmSync(join(this.path, ".."), { recursive: true, force: true }));
   }

@@ -5,14 +5,14 @@ import { formatWarnings } from "../../../../src/client/monitoring/notify-warning
 import { notifyLevel, targetOptionLevel } from "../../../../src/core/state-machine/model/level.ts";
 import { settingsOf, targetViews } from "../../../../src/daemon/services/monitoring/notify-service.ts";
 import type { SetNotifyTargetRequest } from "../../../../src/transport/messages.generated.ts";
-import { MachineLog, name } from "../../core/state-machine/machine-log.ts";
+import { StateLog, name } from "../../core/state-machine/machine-log.ts";
 
 const discord = "https://discord.com/api/webhooks/1/a-B_c";
 const teams = "https://a.b.environment.api.powerplatform.com:443/powerautomate/automations/direct/workflows/1?sig=a";
 const noMail = { mailTo: [], mailFrom: "", smtpServer: "", smtpUser: "", smtpPassword: "" };
 
 /** Returns the format that the target then has. */
-function add(log: MachineLog, webhook: string, more: Partial<SetNotifyTargetRequest> = {}): string {
+function add(log: StateLog, webhook: string, more: Partial<SetNotifyTargetRequest> = {}): string {
   const asked = {
     request: null,
     expected: null,
@@ -44,11 +44,11 @@ test.each([
   ["https://discord.com.example.org/api/webhooks/1/a", "json"],
   ["https://example.org/a.logic.azure.com/", "json"],
 ])("a new target at %s gets %s", (webhook, format) => {
-  expect(add(MachineLog.started(targetOptionLevel), webhook)).toBe(format);
+  expect(add(StateLog.started(targetOptionLevel), webhook)).toBe(format);
 });
 
 test("a target of a former level keeps its body, with a warning, until a format is given", () => {
-  const log = MachineLog.started(notifyLevel);
+  const log = StateLog.started(notifyLevel);
   const settings = { webhook: teams, everyMs: 1_000 };
   log.accept({ kind: "notify-set", name: name("ops"), settings });
   for (const later of [{ format: "teams" }, { authorities: ["a"] }] as const)
@@ -64,7 +64,7 @@ test("a target of a former level keeps its body, with a warning, until a format 
 });
 
 test("an unknown format, and a format for mail, are refused", () => {
-  const log = MachineLog.started(targetOptionLevel);
+  const log = StateLog.started(targetOptionLevel);
   expect(() => add(log, discord, { format: "irc" })).toThrow('"irc" is not a known format');
   expect(() => add(log, "", { mailTo: ["a@b"], format: "slack" })).toThrow("only a webhook has a format");
 });

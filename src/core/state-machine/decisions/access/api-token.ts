@@ -9,13 +9,18 @@ import { recordEvent } from "../../state/events.ts";
 import type { User } from "../../state/query.ts";
 import { phrase } from "../../texts/wording.ts";
 import { projectsField } from "../../model/access/project-rights.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { grantRefusal } from "./project-rights.ts";
 
 /** Maximum number of tokens per user. */
 const mostTokens = 32;
 
-export function decideApiToken(state: MachineState, known: User, command: ApiTokenCommand, moment: Moment): Decision {
+export function decideApiToken(
+  state: ReplicatedState,
+  known: User,
+  command: ApiTokenCommand,
+  moment: Moment,
+): Decision {
   return command.kind === "api-token-create"
     ? decideCreation(state, known, command, moment)
     : decideRevocation(known, command.id);
@@ -23,7 +28,7 @@ export function decideApiToken(state: MachineState, known: User, command: ApiTok
 
 /** Decides the creation of a token, and deletes the user's expired tokens. */
 function decideCreation(
-  state: MachineState,
+  state: ReplicatedState,
   known: User,
   command: Extract<ApiTokenCommand, { kind: "api-token-create" }>,
   { dateMs }: Moment,

@@ -3,12 +3,12 @@
 import type { CredentialAnswered, CredentialCommand } from "../../model/access/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
 import { signingPin } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 const unchanged: CredentialAnswered = { changed: false };
 const changed: CredentialAnswered = { changed: true };
 
-export function decideCredential(state: MachineState, command: CredentialCommand, index: number): Decision {
+export function decideCredential(state: ReplicatedState, command: CredentialCommand, index: number): Decision {
   switch (command.kind) {
     case "authority-add": {
       const { pin, certificate, sealedKey, after } = command;
@@ -30,14 +30,14 @@ export function decideCredential(state: MachineState, command: CredentialCommand
   }
 }
 
-function decideKey(state: MachineState, subject: string, key: string): Decision {
+function decideKey(state: ReplicatedState, subject: string, key: string): Decision {
   const node = subject.slice("node/".length);
   if (state.former.has(node)) return refuse("REMOVED", "node-removed", node);
   if (isOnlyKey(state, subject, key)) return accept(unchanged);
   return accept(changed, keyWrite(subject, key));
 }
 
-function isOnlyKey(state: MachineState, subject: string, key: string): boolean {
+function isOnlyKey(state: ReplicatedState, subject: string, key: string): boolean {
   const keys = state.credentials.get(subject)?.keys ?? [];
   return keys.length === 1 && keys[0] === key;
 }

@@ -11,7 +11,7 @@ import { titleOf } from "../../../../base/workload-name.ts";
 import type { Command } from "../../model/commands.ts";
 import { refuse, type Refused } from "../../model/decision.ts";
 import type { Expectation } from "../../model/expectation.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { type ObjectKind, versionOf } from "../../state/versions.ts";
 
 const objectKinds: Readonly<Partial<Record<Command["kind"], ObjectKind>>> = {
@@ -47,7 +47,7 @@ const objectKinds: Readonly<Partial<Record<Command["kind"], ObjectKind>>> = {
 /** The commands that create their object, or else replace it. All other creations refuse a name that is taken. */
 const replacing: readonly Command["kind"][] = ["backup-schedule", "notify-set"];
 
-export function expectationRefusal(state: MachineState, command: Command, expected?: Expectation): Refused | null {
+export function expectationRefusal(state: ReplicatedState, command: Command, expected?: Expectation): Refused | null {
   if (expected === undefined) return null;
   const { isAbsent = false, uuid, version } = expected;
   const kind = objectKinds[command.kind];
@@ -69,7 +69,7 @@ function objectTitle(kind: ObjectKind, name: string): string {
 
 /** Also for work that a daemon does outside the log. */
 export function otherVersionRefusal(
-  state: MachineState,
+  state: ReplicatedState,
   kind: ObjectKind,
   name: string,
   version: string | undefined,
@@ -80,7 +80,7 @@ export function otherVersionRefusal(
 }
 
 /** Also for work that a daemon does outside the log. A name that no workload has is left to the caller. */
-export function otherWorkloadRefusal(state: MachineState, name: string, uuid: string | undefined): Refused | null {
+export function otherWorkloadRefusal(state: ReplicatedState, name: string, uuid: string | undefined): Refused | null {
   const present = state.vms.peek(name)?.uuid;
   const isOther = uuid !== undefined && present !== undefined && present !== uuid;
   return isOther ? refuse("OBJECT_CHANGED", "name-reused", titleOf(name)) : null;

@@ -7,7 +7,7 @@ import type { Moment } from "../../model/moment.ts";
 import type { ProjectIdentity, ProjectRecord } from "../../model/access/project-record.ts";
 import type { EventRecord } from "../../model/records.ts";
 import { withRows } from "../../state/forecast.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { firstHolders } from "../backups/scheduled-vms.ts";
 
 /** Returns a project id. `position` distinguishes the projects that get their ids in the same entry. */
@@ -18,7 +18,7 @@ export function newIdentity(moment: Moment): ProjectIdentity {
 }
 
 /** Adds the ids to the decision that raises the cluster to their level. */
-export function withProjectIds(state: MachineState, command: Command, decision: Decision, moment: Moment): Decision {
+export function withProjectIds(state: ReplicatedState, command: Command, decision: Decision, moment: Moment): Decision {
   if (command.kind !== "cluster-level" || command.level !== projectIdLevel) return decision;
   if (!decision.accepted || decision.writes.length === 0) return decision;
   const creations = latestCreations(state);
@@ -33,7 +33,7 @@ export function withProjectIds(state: MachineState, command: Command, decision: 
   return { ...decision, writes: [...decision.writes, ...writes, ...schedules] };
 }
 
-function latestCreations({ events }: MachineState): ReadonlyMap<string, EventRecord> {
+function latestCreations({ events }: ReplicatedState): ReadonlyMap<string, EventRecord> {
   const all = events.keys().flatMap((key) => events.peek(key) ?? []);
   const creations = all.filter(({ kind, what }) => kind === "project" && what === "created");
   return new Map(creations.map((event) => [event.subject, event]));

@@ -17,10 +17,10 @@ import { patched } from "../../model/vms/vm-settings.ts";
 import { reservedSpecs, withNextSettings } from "../../model/vms/vm-size.ts";
 import { usesWorker } from "../../model/vms/worker-resources.ts";
 import { getVmByUuid, listUsers } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 /** Returns why a user, a token or a group cannot have this role in these projects, or null. */
-export function grantRefusal(state: MachineState, role: Role, projects: Projects | undefined): Refused | null {
+export function grantRefusal(state: ReplicatedState, role: Role, projects: Projects | undefined): Refused | null {
   if (projects === undefined) return null;
   if (role === "admin") return refuse("INVALID_ARGUMENT", "admin-of-projects");
   const missing = projects.find((name) => !state.projects.has(name));
@@ -28,7 +28,7 @@ export function grantRefusal(state: MachineState, role: Role, projects: Projects
 }
 
 /** Returns why the sender of the envelope may not ask for its command, or null. */
-export function rightsRefusal(state: MachineState, { client, command, projects }: Envelope): Refused | null {
+export function rightsRefusal(state: ReplicatedState, { client, command, projects }: Envelope): Refused | null {
   return projects === undefined ? null : commandRefusal(state, command, grantedProjects(state, client, projects));
 }
 
@@ -36,7 +36,7 @@ export function rightsRefusal(state: MachineState, { client, command, projects }
  * Returns those of `projects` that the user still has. While a request is in flight, its user may lose a project, and a
  * new project may reuse the name. A project cannot be deleted while a user has it, so the remaining names are safe.
  */
-function grantedProjects(state: MachineState, client: string, projects: Projects): Projects {
+function grantedProjects(state: ReplicatedState, client: string, projects: Projects): Projects {
   const requester = requesterOf(client);
   if (levelOf(state) < projectIdLevel || requester.kind !== "user") return projects;
   const { user } = listUsers(state).find((one) => one.user.number === requester.number) ?? {};
@@ -44,7 +44,7 @@ function grantedProjects(state: MachineState, client: string, projects: Projects
 }
 
 /** A command that is not listed here is refused. */
-function commandRefusal(state: MachineState, command: Command, projects: Projects): Refused | null {
+function commandRefusal(state: ReplicatedState, command: Command, projects: Projects): Refused | null {
   const unlessOwn = (name: string): Refused | null => {
     const vm = state.vms.get(name);
     return vm === undefined || isInProjects(vm.spec, projects) ? null : refuse("FORBIDDEN", "vm-of-others", name);
@@ -98,7 +98,7 @@ function commandRefusal(state: MachineState, command: Command, projects: Project
  * may keep the settings that a cluster-wide operator has given it, as long as it stays in its project.
  */
 export function settingsRefusal(
-  state: MachineState,
+  state: ReplicatedState,
   spec: VmSpec,
   projects: Projects,
   before?: VmRecord,
@@ -116,7 +116,7 @@ export function settingsRefusal(
 /** Includes the interfaces of an offline VM, because a later change can bring the VM online. */
 const interfacesOf = (spec: VmSpec): readonly Nic[] => nicsOf({ ...spec, offline: false });
 
-function interfaceRefusal(state: MachineState, spec: VmSpec, given: readonly VmSpec[]): Refused | null {
+function interfaceRefusal(state: ReplicatedState, spec: VmSpec, given: readonly VmSpec[]): Refused | null {
   const { name, project = "" } = spec;
   const unused = given.flatMap(interfacesOf);
   for (const nic of interfacesOf(spec)) {
@@ -138,7 +138,7 @@ function isKept(nic: Nic, given: Nic): boolean {
   return nic.bridge === given.bridge && nic.vlan === given.vlan && hostsOf(nic) === hostsOf(given);
 }
 
-function portRefusal(state: MachineState, spec: VmSpec, given: readonly VmSpec[]): Refused | null {
+function portRefusal(state: ReplicatedState, spec: VmSpec, given: readonly VmSpec[]): Refused | null {
   const { name, project = "", publish = [] } = spec;
   const { ports = "" } = state.projects.get(project) ?? {};
   const kept = given.flatMap((one) => one.publish ?? []);

@@ -14,7 +14,7 @@ import { levelOf, projectIdLevel } from "../../model/level.ts";
 import type { Moment } from "../../model/moment.ts";
 import type { VmSpec } from "../../model/records.ts";
 import { recordEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { noUsage } from "../../state/views.ts";
 import { phrase } from "../../texts/wording.ts";
 import { webSettingsOf } from "../../state/logins.ts";
@@ -23,7 +23,7 @@ import { newIdentity } from "./project-ids.ts";
 
 const projectLimit = 10_000;
 
-export function decideProject(state: MachineState, command: ProjectCommand, moment: Moment): Decision {
+export function decideProject(state: ReplicatedState, command: ProjectCommand, moment: Moment): Decision {
   const { name } = command;
   const before = state.projects.get(name);
   if (command.kind === "project-create") {
@@ -53,7 +53,7 @@ export function decideProject(state: MachineState, command: ProjectCommand, mome
 }
 
 /** A later project of the same name must not inherit the users and the schedules of this one. */
-function holderRefusal(state: MachineState, project: string): Refused | null {
+function holderRefusal(state: ReplicatedState, project: string): Refused | null {
   const schedule = state.schedules.keys().find((name) => state.schedules.peek(name)?.settings.project === project);
   if (schedule !== undefined) return refuse("WRONG_STATE", "project-with-schedule", project, schedule);
   const holder = listUsers(state).find(({ user }) =>
@@ -87,7 +87,7 @@ const growing: ReadonlySet<Command["kind"]> = new Set([
 ]);
 
 /** Returns a refusal instead of the decision if a project would use more of a resource, and more than its limit. */
-export function withinLimits(state: MachineState, command: Command, decision: Decision): Decision {
+export function withinLimits(state: ReplicatedState, command: Command, decision: Decision): Decision {
   const grows = growing.has(command.kind);
   const namesPool = (command.kind === "vm-migrate" || command.kind === "vm-carry") && command.storage !== undefined;
   if (!(grows || namesPool) || !decision.accepted) return decision;
@@ -102,7 +102,7 @@ export function withinLimits(state: MachineState, command: Command, decision: De
 
 /** Returns why the project's quota does not allow a workload whose total need is `wants`, or null. */
 export function quotaRefusal(
-  state: MachineState,
+  state: ReplicatedState,
   { name, project }: VmSpec,
   wants: Readonly<Record<Resource, number>>,
 ): Refused | null {
@@ -123,7 +123,7 @@ export function quotaRefusal(
 }
 
 /** Returns why the project may not have these disks in their pool, or null. Disks that are there already may stay. */
-export function poolRefusal(state: MachineState, spec: VmSpec): Refused | null {
+export function poolRefusal(state: ReplicatedState, spec: VmSpec): Refused | null {
   const { name, project = "" } = spec;
   const pool = storageOf(spec);
   const { pools } = state.projects.get(project) ?? {};

@@ -6,18 +6,18 @@ import { levelOf } from "../../model/level.ts";
 import { identityOf } from "../../state/event-subject.ts";
 import { recordEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { requestOutcomeLevel } from "../../model/access/request-outcome.ts";
 
-export function decideAccess(state: MachineState, { what, subject, node, part }: AccessCommand): Decision {
+export function decideAccess(state: ReplicatedState, { what, subject, node, part }: AccessCommand): Decision {
   const text = levelOf(state) < requestOutcomeLevel ? "" : withPart(part, phrase("request-made"));
   return accept({}, recordEvent({ kind: "access", what, subject, node, text }));
 }
 
 /** The event belongs to the workload of the request, also if that has lost its name since. */
-export function decideOutcome(state: MachineState, command: AccessOutcome): Decision {
+export function decideOutcome(state: ReplicatedState, command: AccessOutcome): Decision {
   const { what, subject, node, part, uuid, error } = command;
   const said =
     error === undefined ? phrase("request-done") : phrase(`request-${error.outcome}`, error.code, error.message);

@@ -6,7 +6,7 @@ import { accept, refuse, type Decision, type Write } from "../../model/decision.
 import type { LoginRecord } from "../../model/access/web-record.ts";
 import { listLogins } from "../../state/logins.ts";
 import type { User } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Moment } from "../../model/moment.ts";
 import { decideApiToken } from "./api-token.ts";
 import { projectsField } from "../../model/access/project-rights.ts";
@@ -18,7 +18,7 @@ const keyLimit = 16;
 
 type Command<K extends UserCommand["kind"]> = Extract<UserCommand, { kind: K }>;
 
-export function decideUser(state: MachineState, command: UserCommand, moment: Moment): Decision {
+export function decideUser(state: ReplicatedState, command: UserCommand, moment: Moment): Decision {
   const { name } = command;
   const { keys = [], user } = state.credentials.get(userSubject(name)) ?? {};
   if (command.kind === "user-add")
@@ -47,7 +47,7 @@ export function decideUser(state: MachineState, command: UserCommand, moment: Mo
 
 /** Returns the writes that delete the chosen logins of the web console. */
 export function loginEnds(
-  state: MachineState,
+  state: ReplicatedState,
   isChosen: (login: LoginRecord, key: string) => boolean,
 ): readonly Write[] {
   return listLogins(state).flatMap(([key, login]) =>
@@ -56,7 +56,7 @@ export function loginEnds(
 }
 
 /** Returns a refusal if the cluster has the maximum number of users, otherwise null. */
-export function fullRefusal(state: MachineState): Decision | null {
+export function fullRefusal(state: ReplicatedState): Decision | null {
   const users = state.credentials.keys().filter((subject) => subject.startsWith(userSubject("")));
   return users.length >= userLimit ? refuse("OVERLOADED", "too-many-users", userLimit) : null;
 }
@@ -68,14 +68,14 @@ export function tokenRefusal({ name, user: { token } }: User, sha256: string, { 
   return nowMs >= token.expiresAtMs ? refuse("WRONG_STATE", "login-token-expired", name) : null;
 }
 
-function decideAdd(state: MachineState, command: Command<"user-add">, moment: Moment): Decision {
+function decideAdd(state: ReplicatedState, command: Command<"user-add">, moment: Moment): Decision {
   const { name, role, projects } = command;
   const user = { number: moment.index, role, token: tokenOf(command, moment), ...projectsField(projects) };
   const refusal = fullRefusal(state) ?? grantRefusal(state, role, projects);
   return refusal ?? accept(issued(command, moment), userWrite({ name, keys: [], user }));
 }
 
-function decideRole(state: MachineState, known: User, command: Command<"user-role">): Decision {
+function decideRole(state: ReplicatedState, known: User, command: Command<"user-role">): Decision {
   const { role } = command;
   const { projects: before, ...others } = known.user;
   const projects = command.projects === null ? undefined : (command.projects ?? before);

@@ -7,7 +7,7 @@ import { type LoginOpened, type WebCommand, webKey } from "../../model/access/we
 import { recordEvent } from "../../state/events.ts";
 import { listLogins, oidcUserOf, webSettingsOf } from "../../state/logins.ts";
 import { type User, getUser } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { fullRefusal, loginEnds, tokenRefusal, userWrite } from "./user.ts";
 import { projectsField } from "../../model/access/project-rights.ts";
 import { grantRefusal } from "./project-rights.ts";
@@ -17,7 +17,7 @@ type Of<Kind extends WebCommand["kind"]> = Extract<WebCommand, { kind: Kind }>;
 /** Maximum number of logins per user. A further login ends the oldest. */
 const mostLogins = 16;
 
-export function decideWeb(state: MachineState, command: WebCommand, moment: Moment): Decision {
+export function decideWeb(state: ReplicatedState, command: WebCommand, moment: Moment): Decision {
   if (command.kind === "web-set") return decideSettings(state, command, moment);
   if (command.kind === "web-logout") return decideLogout(state, command);
   if (!webSettingsOf(state).isOn) return refuse("WRONG_STATE", "web-off");
@@ -40,7 +40,7 @@ export function decideWeb(state: MachineState, command: WebCommand, moment: Mome
 }
 
 /** Disabling the console ends all logins. New OIDC settings end the OIDC logins, whose roles may change. */
-function decideSettings(state: MachineState, { settings }: Of<"web-set">, { index }: Moment): Decision {
+function decideSettings(state: ReplicatedState, { settings }: Of<"web-set">, { index }: Moment): Decision {
   const before = webSettingsOf(state);
   if (JSON.stringify(before) === JSON.stringify(settings)) return accept({ changed: false });
   for (const { role, projects } of settings.oidc?.projectRoles ?? []) {
@@ -56,14 +56,18 @@ function decideSettings(state: MachineState, { settings }: Of<"web-set">, { inde
   return accept({ changed: true }, { table: "web", key: webKey, record }, ...ends);
 }
 
-function decideAuthority(state: MachineState, { authority, after }: Of<"web-authority">, { index }: Moment): Decision {
+function decideAuthority(
+  state: ReplicatedState,
+  { authority, after }: Of<"web-authority">,
+  { index }: Moment,
+): Decision {
   const web = state.web.get(webKey);
   if (web === undefined || (web.authority?.index ?? null) !== after) return refuse("CONFLICT", "authority-changed");
   return accept({}, { table: "web", key: webKey, record: { ...web, authority: { ...authority, index } } });
 }
 
 /** A new password ends the logins that the former one has opened. */
-function decidePassword(state: MachineState, command: Of<"web-password">, moment: Moment): Decision {
+function decidePassword(state: ReplicatedState, command: Of<"web-password">, moment: Moment): Decision {
   const { name, sha256, password, login } = command;
   const before = getUser(state, name);
   if (before === undefined) return refuse("NOT_FOUND", "user-missing", name);
@@ -73,7 +77,7 @@ function decidePassword(state: MachineState, command: Of<"web-password">, moment
 }
 
 /** Issuer and subject identify the user. A name from the provider never selects an existing user. */
-function decideOidc(state: MachineState, command: Of<"web-oidc-login">, moment: Moment): Decision {
+function decideOidc(state: ReplicatedState, command: Of<"web-oidc-login">, moment: Moment): Decision {
   const { issuer, subject, names, role, projects, login } = command;
   if (webSettingsOf(state).oidc?.issuer !== issuer) return refuse("CONFLICT", "provider-changed");
   const before = oidcUserOf(state, issuer, subject);
@@ -86,7 +90,7 @@ function decideOidc(state: MachineState, command: Of<"web-oidc-login">, moment: 
   return refusal ?? opened(state, known, login, moment, mostLogins - 1, userWrite(known));
 }
 
-function decideMove(state: MachineState, { from, login }: Of<"web-move">, { dateMs }: Moment): Decision {
+function decideMove(state: ReplicatedState, { from, login }: Of<"web-move">, { dateMs }: Moment): Decision {
   const record = state.logins.get(from);
   if (record === undefined || record.expiresAtMs <= dateMs) return refuse("UNAUTHENTICATED", "login-ended");
   if (state.logins.has(login)) return refuse("CONFLICT", "login-exists");
@@ -96,7 +100,7 @@ function decideMove(state: MachineState, { from, login }: Of<"web-move">, { date
   return accept(value, end, { table: "login", key: login, record }, eventOf(name, "web-moved"));
 }
 
-function decideLogout(state: MachineState, { login }: Of<"web-logout">): Decision {
+function decideLogout(state: ReplicatedState, { login }: Of<"web-logout">): Decision {
   const name = state.logins.get(login)?.name;
   if (name === undefined) return accept({});
   return accept({}, { table: "login", key: login, record: null }, eventOf(name, "web-logout"));
@@ -104,7 +108,7 @@ function decideLogout(state: MachineState, { login }: Of<"web-logout">): Decisio
 
 /** Opens a login, keeps the latest `kept` others of the user, and deletes the expired ones of all users. */
 function opened(
-  state: MachineState,
+  state: ReplicatedState,
   { name, user: { number } }: User,
   key: string,
   { dateMs }: Moment,

@@ -17,7 +17,7 @@ import type { BackupRecord } from "../../model/disks/schedule-record.ts";
 import { identityOf } from "../../state/event-subject.ts";
 import { recordEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
@@ -26,7 +26,7 @@ const mostSlots = 2;
 
 type Row = readonly [key: string, record: BackupRecord];
 
-export function advanceBackups(state: MachineState, moment: Moment): readonly Write[] {
+export function advanceBackups(state: ReplicatedState, moment: Moment): readonly Write[] {
   const rows = new Map<string, BackupRecord | null>();
   const events: Write[] = [];
   const running: BackupRecord[] = [];
@@ -59,7 +59,12 @@ export function advanceBackups(state: MachineState, moment: Moment): readonly Wr
 }
 
 /** The oldest backup is renewed first, so runs that take too long do not always leave out the same VMs. */
-function slotsFor(state: MachineState, ready: Row[], running: readonly BackupRecord[], index: number): readonly Row[] {
+function slotsFor(
+  state: ReplicatedState,
+  ready: Row[],
+  running: readonly BackupRecord[],
+  index: number,
+): readonly Row[] {
   const given: Row[] = [];
   const isFree = levelOf(state) < largeBackupLevel ? isFreeInCluster : isFreeOnWorker;
   const active = [...running];
@@ -83,7 +88,7 @@ function isFreeInCluster(active: readonly BackupRecord[]): boolean {
 }
 
 /** A worker writes one backup per schedule at a time, so the schedule's bandwidth limit applies per worker. */
-function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: string, state: MachineState): boolean {
+function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: string, state: ReplicatedState): boolean {
   const { parallel = scheduleLimits.defaultParallel } = state.schedules.peek(name)?.settings ?? {};
   if (active.filter(({ schedule }) => schedule === name).length >= parallel) return false;
   const own = active.filter(({ turn }) => turn?.node === node);
@@ -92,7 +97,7 @@ function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: str
 
 /** Chooses the worker for a backup: the VM's owner, or for the cluster state the next worker after each failure. */
 export function workerFor(
-  state: MachineState,
+  state: ReplicatedState,
   { failures }: BackupRecord,
   vm: VmRecord | undefined,
 ): NodeId | undefined {
@@ -101,11 +106,17 @@ export function workerFor(
   return workers[failures % Math.max(1, workers.length)];
 }
 
-function hasLease(state: MachineState, node: NodeId): boolean {
+function hasLease(state: ReplicatedState, node: NodeId): boolean {
   return state.workers.has(node) && state.leases.get(node)?.held === true;
 }
 
-export function backupEvent(state: MachineState, record: BackupRecord, what: string, text: Text, node?: NodeId): Write {
+export function backupEvent(
+  state: ReplicatedState,
+  record: BackupRecord,
+  what: string,
+  text: Text,
+  node?: NodeId,
+): Write {
   const { schedule, vm, uuid } = record;
   const subject = vm === "" ? "(cluster)" : vm;
   const event = {
@@ -126,7 +137,7 @@ export function lockText(untilMs: number): Text {
 }
 
 /** For a row that is deleted: no run extends the lock of its last backup any more. */
-export function unrenewedLockEvents(state: MachineState, record: BackupRecord): readonly Write[] {
+export function unrenewedLockEvents(state: ReplicatedState, record: BackupRecord): readonly Write[] {
   const untilMs = record.good?.lockedUntilMs;
   return untilMs === undefined ? [] : [backupEvent(state, record, "lock-not-renewed", lockText(untilMs))];
 }

@@ -14,7 +14,7 @@ import {
 import { changedCatalogue } from "../../model/disks/backup-catalogue.ts";
 import { recordEvent } from "../../state/events.ts";
 import { listVms } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { advanceBackups, backupEvent, lockText, unrenewedLockEvents } from "./backup-slots.ts";
@@ -26,7 +26,7 @@ const scheduleLimit = 32;
 /** The pauses before further attempts in one run. */
 const retryPausesMs = [5 * 60_000, 30 * 60_000];
 
-export function decideBackup(state: MachineState, command: BackupCommand, moment: Moment): Decision {
+export function decideBackup(state: ReplicatedState, command: BackupCommand, moment: Moment): Decision {
   if (command.kind === "backup-advance") return accept({}, ...advanceBackups(state, moment));
   if (command.kind === "backup-report") return decideReport(state, command, moment);
   if (command.kind === "backup-schedule") return decideSchedule(state, command, moment);
@@ -43,7 +43,7 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
   return accept({}, { table: "schedule", key: name, record: null }, removed, ...rowsExcept(state, name, new Map()));
 }
 
-function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { dateMs }: Moment): Decision {
+function decideSchedule(state: ReplicatedState, command: Of<"backup-schedule">, { dateMs }: Moment): Decision {
   const { name, encryption: offered } = command;
   const before = state.schedules.get(name);
   const { lockDays = before?.settings.lockDays ?? 0 } = command;
@@ -106,7 +106,7 @@ function encryptionOf(
 }
 
 /** Revokes the slots of running backups, so that those that began unencrypted start again. */
-function revokeSlots(state: MachineState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
+function revokeSlots(state: ReplicatedState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
   return [...subjects.keys()].flatMap((key): readonly Write[] => {
     const was = state.backups.get(key);
     if (was?.turn === undefined) return [];
@@ -117,7 +117,7 @@ function revokeSlots(state: MachineState, subjects: ReadonlyMap<string, Subject>
 
 /** A schedule that is resumed begins with a run of all its VMs. */
 function decideResumption(
-  state: MachineState,
+  state: ReplicatedState,
   command: Of<"backup-run">,
   before: ScheduleRecord,
   at: Moment,
@@ -129,7 +129,7 @@ function decideResumption(
   return { ...run, writes: [scheduleEvent(command.name, "changed", phrase("schedule-resumed")), ...run.writes] };
 }
 
-function decideRun(state: MachineState, command: Of<"backup-run">, schedule: ScheduleRecord, at: Moment): Decision {
+function decideRun(state: ReplicatedState, command: Of<"backup-run">, schedule: ScheduleRecord, at: Moment): Decision {
   const { name, due, author } = command;
   const { author: _, ...before } = schedule;
   if (due !== undefined && due.sinceMs !== before.sinceMs) return refuse("CONFLICT", "run-outdated", name);
@@ -183,7 +183,7 @@ function withoutAlone(record: BackupRecord): BackupRecord {
 
 /** The other VMs of the schedule, and the time of its next run, stay as they are. */
 function decideAlone(
-  state: MachineState,
+  state: ReplicatedState,
   { name, author }: Of<"backup-run">,
   vm: string,
   schedule: ScheduleRecord,
@@ -219,7 +219,7 @@ function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue
   return was.problem?.text ?? phrase("backup-overtaken");
 }
 
-function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs, dateMs }: Moment): Decision {
+function decideReport(state: ReplicatedState, report: Of<"backup-report">, { nowMs, dateMs }: Moment): Decision {
   const { row: key, good, failure: reported = good === undefined ? "no file was written" : undefined } = report;
   const before = state.backups.get(key);
   const schedule = state.schedules.get(before?.schedule ?? "");
@@ -265,7 +265,7 @@ function failedTestsAfter({ failedTests = [] }: BackupRecord, { good, failedTest
   return [...others, ...(failedTest === undefined ? [] : [failedTest])].slice(-mostFailedTests);
 }
 
-function decideForget(state: MachineState, { name, files }: Of<"backup-forget">): Decision {
+function decideForget(state: ReplicatedState, { name, files }: Of<"backup-forget">): Decision {
   const forgotten = new Set(files);
   const writes = state.backups.keys().flatMap((key): readonly Write[] => {
     const record = key.startsWith(backupKey(name, "")) ? state.backups.get(key) : undefined;
@@ -279,7 +279,7 @@ function decideForget(state: MachineState, { name, files }: Of<"backup-forget">)
 type Subject = Pick<BackupRecord, "vm" | "uuid">;
 
 /** Returns what a run backs up, by the keys of the rows. */
-function subjectsOf(state: MachineState, name: string, schedule: ScheduleRecord): ReadonlyMap<string, Subject> {
+function subjectsOf(state: ReplicatedState, name: string, schedule: ScheduleRecord): ReadonlyMap<string, Subject> {
   const { all, vms = [], project, cluster } = schedule.settings;
   const selected = all || project !== undefined ? listVms(state).filter((vm) => covers(schedule, vm)) : [];
   const subjects = new Map<string, Subject>(cluster ? [[backupKey(name, "cluster"), { vm: "", uuid: "" }]] : []);
@@ -294,7 +294,7 @@ function subjectsOf(state: MachineState, name: string, schedule: ScheduleRecord)
 }
 
 /** Deletes the rows of a schedule that are not among `kept`. No file is deleted by this. */
-function rowsExcept(state: MachineState, name: string, kept: ReadonlyMap<string, Subject>): readonly Write[] {
+function rowsExcept(state: ReplicatedState, name: string, kept: ReadonlyMap<string, Subject>): readonly Write[] {
   return state.backups
     .keys()
     .filter((key) => key.startsWith(backupKey(name, "")) && !kept.has(key))

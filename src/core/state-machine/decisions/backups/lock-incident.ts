@@ -3,11 +3,11 @@
 import type { Problem } from "../../model/cluster/incident-record.ts";
 import type { Write } from "../../model/decision.ts";
 import type { ScheduleSettings } from "../../model/disks/schedule-record.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 /** `writes` are those of the entry at `index`, which changes or removes the schedule `name`. */
 export function reducedLockOf(
-  state: MachineState,
+  state: ReplicatedState,
   name: string,
   writes: readonly Write[],
   index: number,

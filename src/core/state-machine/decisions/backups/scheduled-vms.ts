@@ -18,7 +18,7 @@ import type { VmRecord } from "../../model/records.ts";
 import { backupKey, type NameHolder, type ScheduleRecord } from "../../model/disks/schedule-record.ts";
 import { projectIdOf } from "../../state/project-ids.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";
 
 /** Label of the VMs that `backup test` creates. */
@@ -46,7 +46,7 @@ function isNamedIn(schedule: Selection, vm: VmRecord): boolean {
 }
 
 /** Returns the living VMs that the schedule backs up under a former name, or under the former name `name`. */
-export function followedVms(state: MachineState, { followed = [] }: Selection, name?: string): readonly VmRecord[] {
+export function followedVms(state: ReplicatedState, { followed = [] }: Selection, name?: string): readonly VmRecord[] {
   return followed
     .flatMap(({ vm, uuid }) => (vm === (name ?? vm) ? (getVmByUuid(state, uuid) ?? []) : []))
     .filter(({ desired }) => desired !== "deleted");
@@ -54,7 +54,7 @@ export function followedVms(state: MachineState, { followed = [] }: Selection, n
 
 /** Returns the field `followed`, without deleted VMs and without the names that the schedule does not list. */
 export function followedField(
-  state: MachineState,
+  state: ReplicatedState,
   names: readonly string[] = [],
   known: ScheduleRecord["followed"] = [],
 ): Pick<ScheduleRecord, "followed"> {
@@ -63,7 +63,7 @@ export function followedField(
 }
 
 /** Returns the same object unless the VM gives up a name that the schedule lists, or gets it back. */
-function withRenamed(state: MachineState, schedule: ScheduleRecord, before: VmRecord, vm: VmRecord): ScheduleRecord {
+function withRenamed(state: ReplicatedState, schedule: ScheduleRecord, before: VmRecord, vm: VmRecord): ScheduleRecord {
   const { followed = [], ...others } = schedule;
   const { uuid, spec } = before;
   if (spec.name === vm.spec.name || levelOf(state) < scheduleGuardLevel || !isNamedIn(schedule, before))
@@ -79,13 +79,13 @@ export function isLeftOut({ holders = [] }: Selection, { spec, uuid }: VmRecord)
   return holders.some((holder) => holder.vm === spec.name && holder.uuid !== uuid);
 }
 
-function holderOf(state: MachineState, vm: string, { uuid, spec }: VmRecord): NameHolder {
+function holderOf(state: ReplicatedState, vm: string, { uuid, spec }: VmRecord): NameHolder {
   return { vm, uuid, projectId: projectIdOf(state, spec.project) };
 }
 
 /** Returns `holders`, which maps each of `names` to a VM. A name in `known` keeps its VM. */
 export function holdersField(
-  state: MachineState,
+  state: ReplicatedState,
   names: readonly string[] = [],
   known: readonly NameHolder[] = [],
 ): Pick<ScheduleRecord, "holders"> {
@@ -98,7 +98,7 @@ export function holdersField(
 }
 
 /** Adds `holders` to all schedules when the cluster reaches level 8. The last run shows which VM had each name. */
-export function firstHolders(state: MachineState): readonly Write[] {
+export function firstHolders(state: ReplicatedState): readonly Write[] {
   const rows = state.backups.keys().flatMap((key) => state.backups.peek(key) ?? []);
   return state.schedules.keys().map((key) => {
     const schedule = state.schedules.get(key) as ScheduleRecord;
@@ -116,7 +116,7 @@ export function firstHolders(state: MachineState): readonly Write[] {
 const naming: ReadonlySet<Command["kind"]> = new Set(["vm-create", "vm-rename", "vm-set"]);
 
 /** Updates the schedules when a VM gets a name or a project, and lists the affected schedules in the reply. */
-export function withScheduledVms(state: MachineState, command: Command, decision: Decision): Decision {
+export function withScheduledVms(state: ReplicatedState, command: Command, decision: Decision): Decision {
   if (!naming.has(command.kind) || !decision.accepted || levelOf(state) < projectIdLevel) return decision;
   const { uuid } = decision.value as VmAnswered;
   const [vm] = decision.writes.flatMap((one) => (one.table === "vm" && one.record?.uuid === uuid ? one.record : []));
@@ -149,7 +149,7 @@ export function withScheduledVms(state: MachineState, command: Command, decision
 }
 
 /** Returns the same object if the VM does not become the holder of its name. */
-function withHolder(state: MachineState, schedule: ScheduleRecord, vm: VmRecord): ScheduleRecord {
+function withHolder(state: ReplicatedState, schedule: ScheduleRecord, vm: VmRecord): ScheduleRecord {
   const { name } = vm.spec;
   const { settings, holders = [] } = schedule;
   if (settings.vms?.includes(name) !== true) return schedule;

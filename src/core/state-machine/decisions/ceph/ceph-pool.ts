@@ -8,13 +8,13 @@ import { recordEvent } from "../../state/events.ts";
 import { listVms, listWorkers } from "../../state/query.ts";
 import { imageLeftEvent, poolEvent } from "../../state/ceph-recovery.ts";
 import { listCephPools, listCephVolumes } from "../../state/ceph-volumes.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { titleOf } from "../../../../base/workload-name.ts";
 
 type Of<K extends CephPoolCommand["kind"]> = Extract<CephPoolCommand, { kind: K }>;
 
-export function decideCephPool(state: MachineState, command: CephPoolCommand): Decision {
+export function decideCephPool(state: ReplicatedState, command: CephPoolCommand): Decision {
   if (command.kind === "pool-set") return decideSet(state, command);
   const { name } = command;
   const pool = state.cephPools.get(name);
@@ -26,7 +26,7 @@ export function decideCephPool(state: MachineState, command: CephPoolCommand): D
   return written({ table: "shared-pool", key: name, record }, event);
 }
 
-function decideSet(state: MachineState, command: Of<"pool-set">): Decision {
+function decideSet(state: ReplicatedState, command: Of<"pool-set">): Decision {
   const { name, fsid, cephPool, user, secretKey, sizeMib } = command;
   const before = state.cephPools.get(name);
   const refusal = before === undefined ? nameRefusal(state, name) : changeRefusal(state, before, command);
@@ -55,7 +55,7 @@ function isSameLocation(one: CephPoolRecord, other: CephPoolRecord): boolean {
 }
 
 /** A VM can still name a local pool whose worker has left. */
-function nameRefusal(state: MachineState, name: Name): Refused | null {
+function nameRefusal(state: ReplicatedState, name: Name): Refused | null {
   if (name === defaultPool) return refuse("ALREADY_EXISTS", "pool-name-local", name, "every worker");
   const local = listWorkers(state).find(({ worker }) => poolOn(worker, name)?.kind === "directory");
   if (local !== undefined) return refuse("ALREADY_EXISTS", "pool-name-local", name, `worker ${local.worker.name}`);
@@ -64,17 +64,17 @@ function nameRefusal(state: MachineState, name: Name): Refused | null {
   return state.cephPools.size < mostCephPools ? null : refuse("WRONG_STATE", "too-many-ceph-pools", mostCephPools);
 }
 
-function changeRefusal(state: MachineState, before: CephPoolRecord, wanted: CephPoolRecord): Refused | null {
+function changeRefusal(state: ReplicatedState, before: CephPoolRecord, wanted: CephPoolRecord): Refused | null {
   const { name, cephPool, fsid } = before;
   if (isSameLocation(before, wanted) || listCephVolumes(state).every(({ pool }) => pool !== name)) return null;
   return refuse("WRONG_STATE", "ceph-pool-differs", name, cephPool, fsid);
 }
 
-function firstUser(state: MachineState, name: Name): VmRecord | undefined {
+function firstUser(state: ReplicatedState, name: Name): VmRecord | undefined {
   return listVms(state).find((vm) => storageOf(vm.spec) === name || presentPoolOf(vm) === name);
 }
 
-function decideRemove(state: MachineState, { name, leavesImages }: Of<"pool-remove">): Decision {
+function decideRemove(state: ReplicatedState, { name, leavesImages }: Of<"pool-remove">): Decision {
   const user = firstUser(state, name);
   if (user !== undefined) return refuse("WRONG_STATE", "ceph-pool-in-use", name, user.spec.name);
   const left = listCephVolumes(state).filter(({ pool }) => pool === name);

@@ -11,12 +11,16 @@ import { usedMib } from "../../model/disks/volume-layout.ts";
 import { copyKey, hasVolume, wantsReplica } from "../../model/disks/volume-record.ts";
 import { workerName } from "../../state/query.ts";
 import { draftsOf, cephVolumeOf, wantsCephPool } from "../../state/ceph-volumes.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { dropWrite, ownCopyRefusal } from "./ceph-volume.ts";
 import { cephWrite } from "./writers.ts";
 
 /** Returns why a VM cannot have these settings together with a pool in Ceph, or null. */
-export function cephSettingsRefusal(state: MachineState, before: VmRecord | undefined, vm: VmRecord): Refused | null {
+export function cephSettingsRefusal(
+  state: ReplicatedState,
+  before: VmRecord | undefined,
+  vm: VmRecord,
+): Refused | null {
   const isWanted = wantsCephPool(state, vm.spec);
   if (!isWanted && vm.disk !== "shared") return null;
   const { name, driver } = vm.spec;
@@ -30,7 +34,7 @@ export function cephSettingsRefusal(state: MachineState, before: VmRecord | unde
 }
 
 /** Returns the writes for a new VM whose volume a restore, a clone or an import has filled. */
-export function restoredWrites(state: MachineState, vm: VmRecord): readonly Write[] | Refused {
+export function restoredWrites(state: ReplicatedState, vm: VmRecord): readonly Write[] | Refused {
   const pool = storageOf(vm.spec);
   const draft = draftsOf(state, vm.uuid).findLast((one) => one.node === vm.owner && one.pool === pool);
   if (draft === undefined) return refuse("WRONG_STATE", "draft-missing", vm.spec.name, pool);
@@ -40,7 +44,7 @@ export function restoredWrites(state: MachineState, vm: VmRecord): readonly Writ
 
 /** Returns the writes for a VM's Ceph images when the VM is deleted (`after` is null) or changes its owner. */
 export function cephWritesFor(
-  state: MachineState,
+  state: ReplicatedState,
   command: Command,
   before: VmRecord,
   after: VmRecord | null,
@@ -63,6 +67,6 @@ export function cephWritesFor(
 }
 
 /** A draft must not become the volume after the VM has had other content or another owner. */
-export function dropDrafts(state: MachineState, { uuid }: VmRecord): readonly Write[] {
+export function dropDrafts(state: ReplicatedState, { uuid }: VmRecord): readonly Write[] {
   return draftsOf(state, uuid).map((draft) => dropWrite(draft, draft.node));
 }

@@ -16,7 +16,7 @@ import { copyKey, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { getVmByUuid, workerName } from "../../state/query.ts";
 import { isConfirmed, cephVolumeOf } from "../../state/ceph-volumes.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { decideLayout } from "./image-disks.ts";
 import { unassignedCephMib } from "../placement/pool-capacity.ts";
@@ -25,7 +25,7 @@ import { accessRefusal, cephWrite, fencingEpochRefusal } from "./writers.ts";
 type Of<K extends CephVolumeCommand["kind"]> = Extract<CephVolumeCommand, { kind: K }>;
 type FencedCommand = Extract<CephVolumeCommand, { turn: number }>;
 
-export function decideCephVolume(state: MachineState, command: CephVolumeCommand, moment: Moment): Decision {
+export function decideCephVolume(state: ReplicatedState, command: CephVolumeCommand, moment: Moment): Decision {
   if (command.kind === "shared-draft") return decideDraft(state, command, moment);
   if (command.kind === "shared-layout") return decideLayout(state, command, moment.index);
   const { image, node } = command;
@@ -41,7 +41,7 @@ export function decideCephVolume(state: MachineState, command: CephVolumeCommand
   return refusal ?? decideInFencingEpoch(state, volume, command, moment.index);
 }
 
-function decideDraft(state: MachineState, command: Of<"shared-draft">, { index, dateMs }: Moment): Decision {
+function decideDraft(state: ReplicatedState, command: Of<"shared-draft">, { index, dateMs }: Moment): Decision {
   const { uuid, pool, node, diskMib } = command;
   if (!state.cephPools.has(pool)) return refuse("NOT_FOUND", "ceph-pool-missing", pool);
   if (!isConfirmed(state, pool)) return refuse("POOL_UNAVAILABLE", "pool-unconfirmed", pool);
@@ -72,11 +72,11 @@ function decideDraft(state: MachineState, command: Of<"shared-draft">, { index, 
 }
 
 /** Returns whether the worker cannot be expected to finish its drafts, or to delete its dropped images. */
-export function isGone(state: MachineState, node: NodeId): boolean {
+export function isGone(state: ReplicatedState, node: NodeId): boolean {
   return !state.workers.has(node) || state.former.has(node) || state.leases.get(node)?.held === false;
 }
 
-function decideDrop(state: MachineState, volume: CephVolumeRecord, node: NodeId): Decision {
+function decideDrop(state: ReplicatedState, volume: CephVolumeRecord, node: NodeId): Decision {
   if (volume.state === "dropped") return written();
   if (volume.state === "used") return refuse("WRONG_STATE", "image-in-other-state", volume.image, volume.state);
   if (node !== volume.node && !isGone(state, volume.node))
@@ -89,7 +89,7 @@ export function dropWrite(volume: CephVolumeRecord, node: NodeId): Write {
   return cephWrite({ ...volume, state: "dropped", node });
 }
 
-function decideDeleted(state: MachineState, volume: CephVolumeRecord): Decision {
+function decideDeleted(state: ReplicatedState, volume: CephVolumeRecord): Decision {
   const { image, pool } = volume;
   if (volume.state !== "dropped") return refuse("WRONG_STATE", "image-in-other-state", image, volume.state);
   if (!isConfirmed(state, pool)) return refuse("POOL_UNAVAILABLE", "pool-unconfirmed", pool);
@@ -100,7 +100,7 @@ function decideDeleted(state: MachineState, volume: CephVolumeRecord): Decision 
 }
 
 function decideInFencingEpoch(
-  state: MachineState,
+  state: ReplicatedState,
   volume: CephVolumeRecord,
   command: FencedCommand,
   index: number,
@@ -136,7 +136,7 @@ function mixtureRefusal({ image, replacing }: CephVolumeRecord): Refused | null 
 
 /** Makes the draft the VM's volume. If the draft is a copy of an existing volume, that volume may be deleted. */
 function decideUse(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   draft: CephVolumeRecord,
   { formerTurn = -1 }: Of<"shared-use">,
@@ -162,12 +162,18 @@ function formerFile({ spec, uuid, owner: node }: VmRecord, sinceIndex: number): 
 }
 
 /** Returns why the owner must not write the volume of a VM into its own files, or null. */
-export function ownCopyRefusal(state: MachineState, { spec, uuid, owner }: VmRecord): Refused | null {
+export function ownCopyRefusal(state: ReplicatedState, { spec, uuid, owner }: VmRecord): Refused | null {
   if (!state.copies.has(copyKey(uuid, owner))) return null;
   return refuse("WRONG_STATE", "copy-in-the-way", spec.name, workerName(state, owner));
 }
 
-function decideLeave(state: MachineState, vm: VmRecord, volume: CephVolumeRecord, pool: Name, index: number): Decision {
+function decideLeave(
+  state: ReplicatedState,
+  vm: VmRecord,
+  volume: CephVolumeRecord,
+  pool: Name,
+  index: number,
+): Decision {
   if (vm.migration !== undefined || storageOf(vm.spec) !== pool || state.cephPools.has(pool)) return outdated(volume);
   const refusal = mixtureRefusal(volume) ?? ownCopyRefusal(state, vm);
   if (refusal !== null) return refusal;

@@ -7,14 +7,14 @@ import type { VmRecord, VmSpec } from "../../model/records.ts";
 import type { CephVolumeCommand } from "../../model/disks/ceph-volume-record.ts";
 import { getVmByUuid } from "../../state/query.ts";
 import { isConfirmed, cephVolumeOf } from "../../state/ceph-volumes.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { accessRefusal } from "./writers.ts";
 import { takeLayout } from "../disks/found-layout.ts";
 
 type LayoutCommand = Extract<CephVolumeCommand, { kind: "shared-layout" }>;
 
 /** Gives a VM the disks that its image has. They exist already, so the size of the pool does not limit them. */
-export function decideLayout(state: MachineState, command: LayoutCommand, index: number): Decision {
+export function decideLayout(state: ReplicatedState, command: LayoutCommand, index: number): Decision {
   const { image, node, layout, changedIndex } = command;
   const volume = state.cephVolumes.get(image);
   if (volume === undefined) return refuse("NOT_FOUND", "image-unknown", image);
@@ -31,7 +31,7 @@ export function decideLayout(state: MachineState, command: LayoutCommand, index:
  * of an image of 0.4.0 whose disks are elsewhere. The node that receives the request runs this check, because such a
  * cluster is at level 7, whose decisions are frozen.
  */
-export function diskChangeRefusal(state: MachineState, command: Command): Refused | null {
+export function diskChangeRefusal(state: ReplicatedState, command: Command): Refused | null {
   if (state.unsettledImages.size === 0 || !("name" in command)) return null;
   const vm = state.vms.get(command.name);
   const volume = cephVolumeOf(state, vm);

@@ -11,14 +11,14 @@ import { type CephVolumeRecord, unfencedWriters } from "../../model/disks/ceph-v
 import type { Writer, WriterCommand } from "../../model/disks/ceph-volume-record.ts";
 import { getVmByUuid, workerName } from "../../state/query.ts";
 import { isConfirmed } from "../../state/ceph-volumes.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 type Of<K extends WriterCommand["kind"]> = Extract<WriterCommand, { kind: K }>;
 
 /** Maximum number of fenced writers in a row. A dropped address stays on Ceph's blocklist until it expires. */
 const mostFencedWriters = 64;
 
-export function decideWriter(state: MachineState, command: WriterCommand, index: number): Decision {
+export function decideWriter(state: ReplicatedState, command: WriterCommand, index: number): Decision {
   const { image, node } = command;
   const volume = state.cephVolumes.get(image);
   if (volume === undefined) return refuse("NOT_FOUND", "image-unknown", image);
@@ -38,7 +38,7 @@ export function decideWriter(state: MachineState, command: WriterCommand, index:
 }
 
 /** Returns why this worker may neither fence nor write now, or null. During a live migration, only the target may. */
-export function accessRefusal(state: MachineState, volume: CephVolumeRecord, node: NodeId): Refused | null {
+export function accessRefusal(state: ReplicatedState, volume: CephVolumeRecord, node: NodeId): Refused | null {
   if (!isConfirmed(state, volume.pool)) return refuse("POOL_UNAVAILABLE", "pool-unconfirmed", volume.pool);
   if (volume.state === "dropped") return null;
   const vm = userOf(state, volume);
@@ -48,7 +48,7 @@ export function accessRefusal(state: MachineState, volume: CephVolumeRecord, nod
 
 /** Returns why the fencing epoch `turn` is stale, or null. A live migration ends the owner's epoch. */
 export function fencingEpochRefusal(
-  state: MachineState,
+  state: ReplicatedState,
   volume: CephVolumeRecord,
   fencingEpoch: number,
 ): Refused | null {
@@ -59,13 +59,13 @@ export function fencingEpochRefusal(
 }
 
 /** Returns the writers that must be fenced before the worker that has access gets another one. */
-export function writersInTheWay(state: MachineState, volume: CephVolumeRecord): readonly Writer[] {
+export function writersInTheWay(state: ReplicatedState, volume: CephVolumeRecord): readonly Writer[] {
   const vm = userOf(state, volume);
   const source = vm?.migration?.live === true ? vm.owner : undefined;
   return unfencedWriters(volume).filter(({ node }) => node !== source);
 }
 
-function userOf(state: MachineState, volume: CephVolumeRecord): VmRecord | undefined {
+function userOf(state: ReplicatedState, volume: CephVolumeRecord): VmRecord | undefined {
   return volume.state === "used" ? getVmByUuid(state, volume.uuid) : undefined;
 }
 
@@ -82,7 +82,7 @@ function decideFound(volume: CephVolumeRecord, { addresses, replacing }: Of<"wri
 }
 
 function decideFence(
-  state: MachineState,
+  state: ReplicatedState,
   volume: CephVolumeRecord,
   { addresses }: Of<"writer-fence">,
   index: number,
@@ -98,7 +98,7 @@ function decideFence(
 }
 
 function decideAdmit(
-  state: MachineState,
+  state: ReplicatedState,
   volume: CephVolumeRecord,
   command: Of<"writer-admit">,
   index: number,

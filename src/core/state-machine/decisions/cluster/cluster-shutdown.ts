@@ -7,10 +7,14 @@ import type { ClusterShutdownCommand, ShutdownMachine, ShutdownPhase } from "../
 import type { ShutdownRecord, ShutdownStep } from "../../model/cluster/shutdown-record.ts";
 import { recordEvent } from "../../state/events.ts";
 import { awaitedMachines, isShutDown, shutdownOf } from "../../state/shutdown.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 import { dueStops, liveGuests, unstartedVms } from "./start-order.ts";
 
-export function decideClusterShutdown(state: MachineState, command: ClusterShutdownCommand, index: number): Decision {
+export function decideClusterShutdown(
+  state: ReplicatedState,
+  command: ClusterShutdownCommand,
+  index: number,
+): Decision {
   const shutdown = shutdownOf(state);
   switch (command.kind) {
     case "cluster-shutdown":
@@ -36,7 +40,7 @@ export function decideClusterShutdown(state: MachineState, command: ClusterShutd
  * A shutdown may be requested repeatedly: by each machine, or after another power failure. Machines that are off
  * already stay in `awaited`.
  */
-function decideBegin(state: MachineState, machines: readonly ShutdownMachine[], index: number): Decision {
+function decideBegin(state: ReplicatedState, machines: readonly ShutdownMachine[], index: number): Decision {
   const shutdown = shutdownOf(state);
   const answering = machines.map(({ node, name, boot }) => ({ node, name, boot }));
   if (shutdown === undefined || shutdown.phase === "starting")
@@ -45,11 +49,11 @@ function decideBegin(state: MachineState, machines: readonly ShutdownMachine[], 
   return written(state, { ...shutdown, awaited: [...answering, ...silent] });
 }
 
-function beginStartup(state: MachineState, index: number): Decision {
+function beginStartup(state: ReplicatedState, index: number): Decision {
   return written(state, { phase: "starting", sinceIndex: index, awaited: [] }, "startup-begun");
 }
 
-function decideStep(state: MachineState, { since, from }: ShutdownStep, index: number): Decision {
+function decideStep(state: ReplicatedState, { since, from }: ShutdownStep, index: number): Decision {
   const shutdown = shutdownOf(state);
   if (shutdown === undefined || !isInPhase(state, from, since) || !mayEndPhase(state))
     return refuse("CONFLICT", "shutdown-changed", since);
@@ -58,18 +62,18 @@ function decideStep(state: MachineState, { since, from }: ShutdownStep, index: n
 }
 
 /** Only the leader knows when a startup has waited long enough. */
-export function mayEndPhase(state: MachineState): boolean {
+export function mayEndPhase(state: ReplicatedState): boolean {
   if (shutdownOf(state)?.phase === "stopping") return liveGuests(state).length === 0 && dueStops(state).length === 0;
   return awaitedMachines(state).length === 0;
 }
 
-function isInPhase(state: MachineState, phase: ShutdownPhase, since: number): boolean {
+function isInPhase(state: ReplicatedState, phase: ShutdownPhase, since: number): boolean {
   const shutdown = shutdownOf(state);
   return shutdown?.phase === phase && shutdown.sinceIndex === since;
 }
 
 /** Returns the refusal of a command that would start or move a guest during a shutdown, or that comes too late. */
-export function shutdownRefusal(state: MachineState, command: Command): Refused | null {
+export function shutdownRefusal(state: ReplicatedState, command: Command): Refused | null {
   switch (command.kind) {
     case "vm-stop": {
       const { shutdown: since } = command;
@@ -99,13 +103,13 @@ export function shutdownRefusal(state: MachineState, command: Command): Refused 
   }
 }
 
-function whileShutDown(state: MachineState): Refused | null {
+function whileShutDown(state: ReplicatedState): Refused | null {
   return isShutDown(state) ? refuse("WRONG_STATE", "cluster-shut-down") : null;
 }
 
 const unchanged = accept({ changed: false } satisfies WorkerAnswered);
 
-function written(state: MachineState, shutdown: ShutdownRecord | undefined, what?: string): Decision {
+function written(state: ReplicatedState, shutdown: ShutdownRecord | undefined, what?: string): Decision {
   const { shutdown: _, ...cluster } = present(state.cluster.get(clusterKey), "the cluster is initialized");
   return accept(
     { changed: true } satisfies WorkerAnswered,

@@ -7,7 +7,7 @@ import { recordEvent } from "../../state/events.ts";
 import { checkLevel, freezeDefaultLevel, guestWallLevel, treeLimitLevel, levelOf } from "../../model/level.ts";
 import type { TokenRecord } from "../../model/records.ts";
 import { type CredentialCommand, nodeSubject } from "../../model/access/credential-record.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 import { decideCredential, keyWrite } from "../access/credential.ts";
 import { freezeDefaultWrites } from "../failover/lease-terms.ts";
 import { withGuestTrial } from "../networks/guest-access.ts";
@@ -21,7 +21,7 @@ const tokenLimit = 1_024;
 const keptAfterExpiryMs = 3_600_000;
 
 export function decideCluster(
-  state: MachineState,
+  state: ReplicatedState,
   command: ClusterCommand | CredentialCommand,
   moment: Moment,
   newest: number,
@@ -44,7 +44,7 @@ export function decideCluster(
  * Decides `cluster-init`, which must be the first command of the log. `newest` is the newest level that this program
  * supports.
  */
-function decideInit(state: MachineState, command: Command<"cluster-init">, index: number, newest: number): Decision {
+function decideInit(state: ReplicatedState, command: Command<"cluster-init">, index: number, newest: number): Decision {
   const cluster = state.cluster.get(clusterKey);
   if (cluster !== undefined) return refuse("ALREADY_EXISTS", "cluster-initialized", cluster.clusterId);
   const { clusterId, level = 1, onLeaseLoss } = command;
@@ -59,7 +59,12 @@ function decideInit(state: MachineState, command: Command<"cluster-init">, index
  * Decides to raise the level. The present level is accepted as well, because the reply to an earlier request may have
  * been lost.
  */
-function decideLevel(state: MachineState, { level }: Command<"cluster-level">, at: Moment, newest: number): Decision {
+function decideLevel(
+  state: ReplicatedState,
+  { level }: Command<"cluster-level">,
+  at: Moment,
+  newest: number,
+): Decision {
   const now = levelOf(state);
   if (level === now) return accept({ level, changed: false } satisfies LevelAnswered);
   if (level !== now + 1) return refuse("CONFLICT", "level-not-next", now, level);
@@ -94,7 +99,11 @@ export function decideVoters({ count, isHeld }: VoterCommand): Decision {
 }
 
 /** Decides the creation of a token. The command contains only the hash of the secret. */
-function decideTokenCreate(state: MachineState, command: Command<"token-create">, { nowMs, dateMs }: Moment): Decision {
+function decideTokenCreate(
+  state: ReplicatedState,
+  command: Command<"token-create">,
+  { nowMs, dateMs }: Moment,
+): Decision {
   const { tokenId, sha256, name, ttlMs } = command;
   if (state.tokens.has(tokenId)) return refuse("ALREADY_EXISTS", "token-exists", tokenId);
   const forgotten = state.tokens
@@ -113,7 +122,7 @@ function decideTokenCreate(state: MachineState, command: Command<"token-create">
  * Decides the use of a token, which is possible once. The node that used it may repeat the request, because the reply
  * may have been lost.
  */
-function decideTokenUse(state: MachineState, command: Command<"token-use">, { nowMs }: Moment): Decision {
+function decideTokenUse(state: ReplicatedState, command: Command<"token-use">, { nowMs }: Moment): Decision {
   const { tokenId, sha256, name, node, publicKey } = command;
   const token = state.tokens.get(tokenId);
   if (token === undefined) return refuse("NOT_FOUND", "token-missing", tokenId);

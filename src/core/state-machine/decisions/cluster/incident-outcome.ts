@@ -8,7 +8,7 @@ import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { listCephPools } from "../../state/ceph-volumes.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { mayHaveData } from "../disks/local-volume.ts";
 import { isExpired } from "../failover/lease.ts";
 import { shouldBeUp } from "../vms/vm-incidents.ts";
@@ -17,19 +17,19 @@ import { shouldBeUp } from "../vms/vm-incidents.ts";
 const absentSteps: readonly RoundStep[] = ["running", "ran", "reboot", "rebooting", "resync"];
 
 /** Returns the node whose absence a round of maintenance explains. A step that takes too long ends the round. */
-export function maintainedNode(state: MachineState): NodeId | undefined {
+export function maintainedNode(state: ReplicatedState): NodeId | undefined {
   const turn = runningRound(state)?.turn;
   const isAbsent = turn !== undefined && absentSteps.includes(turn.step);
   return isAbsent && levelOf(state) >= incidentLevels["worker-maintained"] ? turn.node : undefined;
 }
 
 /** Returns the incident of a worker without a lease. */
-export function absenceKind(state: MachineState, node: NodeId): "worker-failed" | "worker-maintained" {
+export function absenceKind(state: ReplicatedState, node: NodeId): "worker-failed" | "worker-maintained" {
   return maintainedNode(state) === node ? "worker-maintained" : "worker-failed";
 }
 
 /** Returns why an incident is over whose problem the leader sees no more; undefined if the state does not show it. */
-export function outcomeOf(state: MachineState, { kind, about }: Problem): IncidentOutcome | undefined {
+export function outcomeOf(state: ReplicatedState, { kind, about }: Problem): IncidentOutcome | undefined {
   const [id = "", part = ""] = about.split("/");
   const ofVm = (outcome: (vm: VmRecord) => IncidentOutcome, uuid = id): IncidentOutcome => {
     const vm = getVmByUuid(state, uuid);
@@ -78,7 +78,7 @@ export function outcomeOf(state: MachineState, { kind, about }: Problem): Incide
 }
 
 /** `holder` is a worker, or `ceph` for a pool of the cluster. */
-function poolOutcome(state: MachineState, holder: string, name: string): IncidentOutcome {
+function poolOutcome(state: ReplicatedState, holder: string, name: string): IncidentOutcome {
   if (holder === "ceph") return listCephPools(state).some((pool) => pool.name === name) ? "mended" : "removed";
   const worker = state.workers.get(holder);
   if (worker === undefined || (name !== defaultPool && poolOn(worker, name) === undefined)) return "removed";

@@ -9,7 +9,7 @@ import { levelOf } from "../../model/level.ts";
 import type { Moment } from "../../model/moment.ts";
 import { recordEvent } from "../../state/events.ts";
 import { listIncidents } from "../../state/incidents.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { reducedLockOf } from "../backups/lock-incident.ts";
 import { failureOf } from "../vms/vm-incidents.ts";
 import { absenceKind, outcomeOf } from "./incident-outcome.ts";
@@ -25,7 +25,7 @@ type Of<Kind extends NotifyCommand["kind"]> = Extract<NotifyCommand, { kind: Kin
 const written = (writes: readonly Write[]): Decision =>
   accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 
-export function decideNotify(state: MachineState, command: NotifyCommand, moment: Moment): Decision {
+export function decideNotify(state: ReplicatedState, command: NotifyCommand, moment: Moment): Decision {
   if (command.kind === "notify-report") return decideReport(state, command, moment);
   if (command.kind === "notify-set") return decideSet(state, command, moment);
   const { name } = command;
@@ -41,7 +41,7 @@ export function decideNotify(state: MachineState, command: NotifyCommand, moment
 }
 
 /** A new target gets a notification for each open incident. A changed target keeps its unsent notifications. */
-function decideSet(state: MachineState, { name, settings }: Of<"notify-set">, { index }: Moment): Decision {
+function decideSet(state: ReplicatedState, { name, settings }: Of<"notify-set">, { index }: Moment): Decision {
   const before = state.targets.get(name);
   if (before === undefined && state.targets.size >= mostTargets)
     return refuse("OVERLOADED", "too-many-targets", mostTargets);
@@ -55,7 +55,7 @@ function eventOf(name: string, what: string): Write {
 }
 
 /** Also deletes the incidents that no target needs any more. */
-function withTarget(state: MachineState, name: string, record: TargetRecord | null): readonly Write[] {
+function withTarget(state: ReplicatedState, name: string, record: TargetRecord | null): readonly Write[] {
   const targets = state.targets.keys().flatMap((key) => (key === name ? record : state.targets.get(key)) ?? []);
   const sentIndex = Math.min(...targets.map((target) => target.sentIndex));
   const needless = listIncidents(state).filter(([, { over }]) => (over?.index ?? Infinity) <= sentIndex);
@@ -64,7 +64,11 @@ function withTarget(state: MachineState, name: string, record: TargetRecord | nu
 
 const deleted = (key: string): Write => ({ table: "incident", key, record: null });
 
-function decideReport(state: MachineState, { begun = [], over = [] }: Of<"notify-report">, moment: Moment): Decision {
+function decideReport(
+  state: ReplicatedState,
+  { begun = [], over = [] }: Of<"notify-report">,
+  moment: Moment,
+): Decision {
   const all = listIncidents(state);
   const ending = all.filter(([, record]) => record.over === undefined && over.includes(record.id));
   const ended = ending.flatMap(([key, incident]): readonly Write[] => {
@@ -79,7 +83,7 @@ function decideReport(state: MachineState, { begun = [], over = [] }: Of<"notify
 
 const stampOf = ({ index, dateMs }: Moment) => ({ index, timeMs: dateMs });
 
-function opened(state: MachineState, problems: readonly Problem[], moment: Moment): readonly Write[] {
+function opened(state: ReplicatedState, problems: readonly Problem[], moment: Moment): readonly Write[] {
   if (state.targets.size === 0 || state.incidents.size >= mostIncidents) return [];
   const byKey = new Map(problems.map((problem) => [incidentKey(problem), problem]));
   return [...byKey].flatMap(([key, { kind, about, subject, detail }], index): readonly Write[] => {
@@ -90,7 +94,7 @@ function opened(state: MachineState, problems: readonly Problem[], moment: Momen
 }
 
 /** Opens the incident that an entry causes. The leader's periodic check could miss a short incident. */
-export function withIncident(state: MachineState, command: Command, decision: Decision, moment: Moment): Decision {
+export function withIncident(state: ReplicatedState, command: Command, decision: Decision, moment: Moment): Decision {
   if (state.targets.size === 0 || !decision.accepted || decision.writes.length === 0) return decision;
   const problem = problemOf(state, command, decision.writes, moment);
   return problem === null || belongsToValidation(state, problem)
@@ -98,7 +102,12 @@ export function withIncident(state: MachineState, command: Command, decision: De
     : { ...decision, writes: [...decision.writes, ...opened(state, [problem], moment)] };
 }
 
-function problemOf(state: MachineState, command: Command, writes: readonly Write[], { index }: Moment): Problem | null {
+function problemOf(
+  state: ReplicatedState,
+  command: Command,
+  writes: readonly Write[],
+  { index }: Moment,
+): Problem | null {
   const nameOf = (node: string): string => state.workers.get(node)?.name ?? node;
   if (command.kind === "lease-expire")
     return { kind: absenceKind(state, command.node), about: command.node, subject: nameOf(command.node), detail: "" };

@@ -6,7 +6,7 @@ import type { NodeId, WorkerRecord } from "../../model/records.ts";
 import { machineName, roundKey, runningRound } from "../../model/cluster/round-record.ts";
 import type { MaintenanceCommand, RoundRecord, RoundSettings, RoundStep } from "../../model/cluster/round-record.ts";
 import { recordEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { decideReturnRefusal, withDrain, withReturn } from "../migrations/origin.ts";
@@ -14,7 +14,7 @@ import { decideClusterShutdown } from "./cluster-shutdown.ts";
 
 type Of<Kind extends MaintenanceCommand["kind"]> = Extract<MaintenanceCommand, { kind: Kind }>;
 
-export function decideMaintenance(state: MachineState, command: MaintenanceCommand, index: number): Decision {
+export function decideMaintenance(state: ReplicatedState, command: MaintenanceCommand, index: number): Decision {
   const round = runningRound(state);
   switch (command.kind) {
     case "return-give-up":
@@ -41,14 +41,14 @@ export function decideMaintenance(state: MachineState, command: MaintenanceComma
 }
 
 /** Ends a running maintenance round, because a shutdown during a power failure cannot wait for it. */
-function withoutRound(state: MachineState, decision: Decision): Decision {
+function withoutRound(state: ReplicatedState, decision: Decision): Decision {
   const round = runningRound(state);
   const ended = round && decideEnd(state, round, { outcome: "stopped", reason: "the cluster shuts down" });
   return decision.accepted && ended?.accepted === true ? written(...ended.writes, ...decision.writes) : decision;
 }
 
 /** Drains a worker whose machine shuts down, and undrains it after the boot. An existing drain is not changed. */
-function decideShutdown(state: MachineState, { node, isOver }: Of<"worker-shutdown">, index: number): Decision {
+function decideShutdown(state: ReplicatedState, { node, isOver }: Of<"worker-shutdown">, index: number): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
   if (isOver === true)
@@ -84,7 +84,12 @@ function stepAfter(step: RoundStep, { run, reboot }: RoundSettings): RoundStep |
 
 const stepEvents: Partial<Record<RoundStep, string>> = { drain: "turn", running: "run", rebooting: "reboot" };
 
-function decideStep(state: MachineState, round: RoundRecord, command: Of<"maintenance-step">, index: number): Decision {
+function decideStep(
+  state: ReplicatedState,
+  round: RoundRecord,
+  command: Of<"maintenance-step">,
+  index: number,
+): Decision {
   const { node, from, claim } = command;
   const { turn, ...rest } = round;
   const isDue = round.machines.some((machine) => machine.node === node) && !round.done.includes(node);
@@ -100,7 +105,7 @@ function decideStep(state: MachineState, round: RoundRecord, command: Of<"mainte
 }
 
 /** A worker that an operator has drained stays so. */
-function workerWrites(state: MachineState, { turn, settings }: RoundRecord, index: number): readonly Write[] {
+function workerWrites(state: ReplicatedState, { turn, settings }: RoundRecord, index: number): readonly Write[] {
   const worker = state.workers.get(turn?.node ?? "");
   if (worker === undefined) return [];
   if (turn?.step === "drain" && (worker.admin === "active" || isDrainedBriefly(worker)))
@@ -108,7 +113,7 @@ function workerWrites(state: MachineState, { turn, settings }: RoundRecord, inde
   return turn?.step === "return" && drainOf(worker)?.by === "maintenance" ? [rowOf(withReturn(worker, index))] : [];
 }
 
-function endSlot(state: MachineState, round: RoundRecord, node: NodeId): Decision {
+function endSlot(state: ReplicatedState, round: RoundRecord, node: NodeId): Decision {
   const event = eventOf(round, "machine-done", node);
   if (round.machines.some((one) => !round.done.includes(one.node) && !state.former.has(one.node)))
     return written({ table: "round", key: roundKey, record: round }, event);
@@ -117,7 +122,7 @@ function endSlot(state: MachineState, round: RoundRecord, node: NodeId): Decisio
 }
 
 /** A machine on which a command has begun stays drained, until an operator has looked at it. */
-function decideEnd(state: MachineState, round: RoundRecord, end: NonNullable<RoundRecord["end"]>): Decision {
+function decideEnd(state: ReplicatedState, round: RoundRecord, end: NonNullable<RoundRecord["end"]>): Decision {
   const { node = null, step = "drain" } = round.turn ?? {};
   const worker = state.workers.get(node ?? "");
   const first = stepAfter("drained", round.settings);

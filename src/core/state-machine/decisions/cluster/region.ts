@@ -6,22 +6,22 @@ import type { WorkerAnswered } from "../../model/commands.ts";
 import { accept, type Decision } from "../../model/decision.ts";
 import type { NodeId } from "../../model/records.ts";
 import { recordEvent } from "../../state/events.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 
 export const regionLabel = "region=";
 
 /** Returns "" for a member without a region. */
-export function regionOf(state: MachineState, node: NodeId): string {
+export function regionOf(state: ReplicatedState, node: NodeId): string {
   const label = state.workers.get(node)?.labels?.find((one) => one.startsWith(regionLabel));
   return label?.slice(regionLabel.length) ?? "";
 }
 
 /** Returns "" if no region is preferred. */
-export function preferredRegionOf(state: MachineState): string {
+export function preferredRegionOf(state: ReplicatedState): string {
   return state.cluster.get(clusterKey)?.preferredRegion ?? "";
 }
 
-export function decideRegion(state: MachineState, { region = "" }: RegionCommand): Decision {
+export function decideRegion(state: ReplicatedState, { region = "" }: RegionCommand): Decision {
   if (preferredRegionOf(state) === region) return accept({ changed: false } satisfies WorkerAnswered);
   const { preferredRegion: _, ...cluster } = present(state.cluster.get(clusterKey), "the cluster is initialized");
   const subject = `leader in ${region === "" ? "any region" : `region ${region}`}`;

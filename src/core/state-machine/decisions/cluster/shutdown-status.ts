@@ -10,7 +10,7 @@ import { defaultStopTimeoutMs, stopTimeoutOf } from "../../model/vms/stop-timeou
 import { isTask } from "../../model/vms/task-state.ts";
 import { listVms, workerName } from "../../state/query.ts";
 import { awaitedMachines, shutdownOf } from "../../state/shutdown.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { killText } from "../../texts/event-wording.ts";
 import { standardText } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
@@ -34,7 +34,7 @@ const nextStep = "its next step";
 const mostNamed = 5;
 const mostWarnings = 20;
 
-export function shutdownStatus(state: MachineState): ShutdownStatus {
+export function shutdownStatus(state: ReplicatedState): ShutdownStatus {
   const { phase = "running", sinceIndex = 0 } = shutdownOf(state) ?? {};
   const unstarted = unstartedVms(state);
   const status = { phase, sinceIndex, waits: "", waitMs: 0, count: unstarted.length, warnings: [] } as const;
@@ -59,7 +59,7 @@ export function shutdownStatus(state: MachineState): ShutdownStatus {
   return { ...status, waits, waitMs: sumOfGroups(live, (vm) => stopTimeoutOf(vm) ?? defaultStopTimeoutMs), warnings };
 }
 
-function startupWaits(state: MachineState, booting: readonly VmRecord[]): string {
+function startupWaits(state: ReplicatedState, booting: readonly VmRecord[]): string {
   if (booting.length === 0) return nextStep;
   return `${booting.every((vm) => runsAsDesired(vm)) ? "the health check" : "the start"} of ${named(state, booting)}`;
 }
@@ -71,7 +71,7 @@ function sumOfGroups(vms: readonly VmRecord[], timeOf: (vm: VmRecord) => number)
   return [...longest.values()].reduce((sum, ms) => sum + ms, 0);
 }
 
-function named(state: MachineState, vms: readonly VmRecord[]): string {
+function named(state: ReplicatedState, vms: readonly VmRecord[]): string {
   const names = vms
     .slice(0, mostNamed)
     .map(({ spec, owner }) => `${titleOf(spec.name)} on ${workerName(state, owner)}`);
@@ -79,7 +79,7 @@ function named(state: MachineState, vms: readonly VmRecord[]): string {
 }
 
 /** Returns warnings about the guests that have not shut down cleanly. */
-function endWarnings(state: MachineState, sinceIndex: number): readonly string[] {
+function endWarnings(state: ReplicatedState, sinceIndex: number): readonly string[] {
   return listVms(state).flatMap((vm) => {
     const { spec, owner, killed } = vm;
     const title = titleOf(spec.name);
@@ -91,7 +91,7 @@ function endWarnings(state: MachineState, sinceIndex: number): readonly string[]
   });
 }
 
-function unstartedWarning(state: MachineState, vm: VmRecord): string {
+function unstartedWarning(state: ReplicatedState, vm: VmRecord): string {
   const problem = startProblem(state, vm);
   const why = problem === null ? "" : `: ${standardText(problem.message, levelOf(state))}`;
   return `${titleOf(vm.spec.name)} ran before the shutdown of the cluster, and could not be started${why}. \`blixard cluster startup\` tries again, and a stop of it ends this warning`;

@@ -5,7 +5,7 @@ import type { VmRecord } from "../../model/records.ts";
 import { restartDelayMs } from "../../model/vms/restart-policy.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { copyInSync, listVms } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { isExpired } from "../failover/lease.ts";
 import { staysAtWorker } from "../disks/local-volume.ts";
 import { hasNoProcess } from "../vms/vm-patch.ts";
@@ -16,7 +16,7 @@ export function orderOf({ spec }: VmRecord): number {
 }
 
 /** Returns the VMs and services that are not at rest, by name. */
-function activeVms(state: MachineState): readonly VmRecord[] {
+function activeVms(state: ReplicatedState): readonly VmRecord[] {
   const names = [...state.active.values()].flatMap((ofWorker) => [...ofWorker]).sort();
   return names.flatMap((name) => state.vms.get(name) ?? []).filter((vm) => !isTask(vm));
 }
@@ -28,7 +28,7 @@ export function isToRun(vm: VmRecord): boolean {
 }
 
 /** Returns the guests for whose end a shutdown waits. Nobody can confirm the end of those on a failed worker. */
-export function liveGuests(state: MachineState): readonly VmRecord[] {
+export function liveGuests(state: ReplicatedState): readonly VmRecord[] {
   return activeVms(state).filter((vm) => !hasNoProcess(vm) && !isExpired(state, vm.owner));
 }
 
@@ -39,7 +39,7 @@ export function lastGroup(guests: readonly VmRecord[]): readonly VmRecord[] {
 }
 
 /** Returns the VMs that the leader must stop now. A stop also cancels a move. */
-export function dueStops(state: MachineState): readonly VmRecord[] {
+export function dueStops(state: ReplicatedState): readonly VmRecord[] {
   const live = liveGuests(state);
   const [last] = lastGroup(live).map(orderOf);
   const later = new Set(live.filter((vm) => orderOf(vm) !== last && vm.desired !== "stopped").map(({ uuid }) => uuid));
@@ -49,13 +49,13 @@ export function dueStops(state: MachineState): readonly VmRecord[] {
 }
 
 /** Returns the VMs that a startup has still to start, in their order. */
-export function unstartedVms(state: MachineState): readonly VmRecord[] {
+export function unstartedVms(state: ReplicatedState): readonly VmRecord[] {
   const marked = listVms(state).filter((vm) => vm.startsWithCluster === true && vm.desired !== "deleted");
   return marked.sort((one, other) => orderOf(one) - orderOf(other));
 }
 
 /** Returns the VMs that are on their way up: they boot, restart or fail over, or are not healthy yet. */
-export function bootingVms(state: MachineState): readonly VmRecord[] {
+export function bootingVms(state: ReplicatedState): readonly VmRecord[] {
   const isReady = (vm: VmRecord): boolean => runsAsDesired(vm) && (healthOf(vm) ?? "healthy") === "healthy";
   const isStranded = (vm: VmRecord): boolean =>
     isExpired(state, vm.owner) && staysAtWorker(vm) && copyInSync(state, vm) === undefined;

@@ -5,10 +5,10 @@ import { checkpointKey, keptCheckpoints } from "../../model/cluster/checkpoint-r
 import { accept, type Decision, type Write } from "../../model/decision.ts";
 import { isRecorded, recordEvent } from "../../state/events.ts";
 import { checkChoiceLevel, levelOf } from "../../model/level.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
-export function decideTrace(state: MachineState, command: TraceCommand, index: number): Decision {
+export function decideTrace(state: ReplicatedState, command: TraceCommand, index: number): Decision {
   if (command.kind === "check-set") return decideCheck(state, command.isOn);
   if (command.kind === "trace-use") {
     const { node, name, percent } = command;
@@ -28,12 +28,12 @@ const checkEvent = (what: string) =>
   ({ kind: "cluster", what, subject: "check of traces", node: null, text: "" }) as const;
 
 /** Whether the check is off only because an upgrade has left it so. */
-export function isCheckUnchosen(state: MachineState): boolean {
+export function isCheckUnchosen(state: ReplicatedState): boolean {
   if (levelOf(state) < checkChoiceLevel || state.scalars.peek("checkOff") !== checkOff.byUpgrade) return false;
   return !isRecorded(state, checkEvent("switched-off"));
 }
 
-function decideCheck(state: MachineState, isOn: boolean): Decision {
+function decideCheck(state: ReplicatedState, isOn: boolean): Decision {
   const off = levelOf(state) < checkChoiceLevel ? checkOff.byUpgrade : checkOff.byAdmin;
   const record = isOn ? checkOff.no : off;
   if (record === (state.scalars.peek("checkOff") ?? checkOff.no)) return accept({ changed: false });

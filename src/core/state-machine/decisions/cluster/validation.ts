@@ -13,7 +13,7 @@ import {
 import { recordEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";
 import { isShutDown } from "../../state/shutdown.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 import { leftTestGuests, runningValidation, validationOf } from "../../state/validation.ts";
 import { decideNetwork } from "../networks/network.ts";
 
@@ -22,7 +22,7 @@ type Begin = Extract<ValidationCommand, { kind: "validation-begin" }>;
 /** RFC 2544 reserves this range for tests, so the run takes none that an operator is about to use. */
 const testRange = "198.19.0.0/16";
 
-export function decideValidation(state: MachineState, command: ValidationCommand, index: number): Decision {
+export function decideValidation(state: ReplicatedState, command: ValidationCommand, index: number): Decision {
   if (command.kind === "validation-begin") return decideBegin(state, command, index);
   if (command.kind === "validation-clear") return decideClear(state, command.run);
   const running = runningValidation(state);
@@ -44,7 +44,11 @@ export function decideValidation(state: MachineState, command: ValidationCommand
 }
 
 /** A test guest on a failed worker may keep the network of the last run, so this run takes that network over. */
-function decideBegin(state: MachineState, { run, worker, cutsPower, network: name }: Begin, index: number): Decision {
+function decideBegin(
+  state: ReplicatedState,
+  { run, worker, cutsPower, network: name }: Begin,
+  index: number,
+): Decision {
   if (runningValidation(state) !== undefined) return refuse("CONFLICT", "validation-running");
   if (isShutDown(state)) return refuse("WRONG_STATE", "cluster-shut-down");
   if (worker !== undefined && !state.workers.has(worker)) return refuse("NOT_FOUND", "worker-missing", worker);
@@ -62,26 +66,26 @@ function decideBegin(state: MachineState, { run, worker, cutsPower, network: nam
 }
 
 /** Returns no writes if the cluster can have no further network. The run then skips that check. */
-function newNetwork(state: MachineState, name: Name): readonly Write[] {
+function newNetwork(state: ReplicatedState, name: Name): readonly Write[] {
   const command = { kind: "network-create", name, internal: true } as const;
   const preferred = decideNetwork(state, { ...command, range: testRange });
   const decision = preferred.accepted ? preferred : decideNetwork(state, command);
   return decision.accepted ? decision.writes : [];
 }
 
-function ownNetwork(state: MachineState): ValidationRecord["network"] {
+function ownNetwork(state: ReplicatedState): ValidationRecord["network"] {
   const network = validationOf(state)?.network;
   return network && state.networks.get(network.name)?.number === network.number ? network : undefined;
 }
 
-function decideTrial(state: MachineState, { run, uuid }: { run: string; uuid: string }, change: Trial): Decision {
+function decideTrial(state: ReplicatedState, { run, uuid }: { run: string; uuid: string }, change: Trial): Decision {
   const vm = getVmByUuid(state, uuid);
   if (vm?.spec.validation?.run !== run) return refuse("NOT_FOUND", "not-a-test-guest", uuid);
   return accept({}, { table: "vm", key: vm.spec.name, record: { ...vm, trial: { ...vm.trial, ...change } } });
 }
 
 /** The network stays if somebody has connected another VM to it. */
-function decideClear(state: MachineState, run: string): Decision {
+function decideClear(state: ReplicatedState, run: string): Decision {
   const validation = validationOf(state);
   if (validation?.run !== run || validation.isOver !== true) return refuse("CONFLICT", "validation-running");
   if (leftTestGuests(state).length > 0) return refuse("WRONG_STATE", "validation-has-guests");
@@ -91,7 +95,7 @@ function decideClear(state: MachineState, run: string): Decision {
 }
 
 /** Refuses a test guest that no run would delete, and changes that could protect or pin one. */
-export function testGuestRefusal(state: MachineState, command: Command): Refused | null {
+export function testGuestRefusal(state: ReplicatedState, command: Command): Refused | null {
   if (command.kind === "vm-create") {
     const run = command.spec.validation?.run;
     return run === undefined || run === runningValidation(state)?.run ? null : refuse("WRONG_STATE", "validation-over");
@@ -108,12 +112,12 @@ function setsOnlyRules(command: Command): boolean {
   return Object.keys(others).length === 0 && Object.keys(settings).join() === "allow";
 }
 
-function rowOf(state: MachineState, validation: ValidationRecord | undefined): Write {
+function rowOf(state: ReplicatedState, validation: ValidationRecord | undefined): Write {
   const { validation: _, ...cluster } = present(state.cluster.get(clusterKey), "the cluster is initialized");
   return { table: "cluster", key: clusterKey, record: validation === undefined ? cluster : { ...cluster, validation } };
 }
 
-function eventOf(state: MachineState, { worker }: ValidationRecord, what: string, text: string): Write {
+function eventOf(state: ReplicatedState, { worker }: ValidationRecord, what: string, text: string): Write {
   const subject = worker === undefined ? "all workers" : (state.workers.get(worker)?.name ?? worker);
   return recordEvent({ kind: "cluster", what: `validation-${what}`, subject, node: worker ?? null, text });
 }

@@ -14,11 +14,11 @@ import {
 } from "../../model/cluster/violation-record.ts";
 import { isAcknowledged, isSameLine, reportedLines } from "../../state/acknowledgements.ts";
 import { isRecorded, recordEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
 /** The report becomes an event. Several checks may find the same violation, which is recorded once. */
-export function decideViolation(state: MachineState, violation: TraceViolation): Decision {
+export function decideViolation(state: ReplicatedState, violation: TraceViolation): Decision {
   const { node, seq, law, detail } = violation;
   const text = phrase("trace-violation", seq, detail);
   const happening: Happening = { kind: "trace", what: "violation", subject: law, node, text };
@@ -27,7 +27,7 @@ export function decideViolation(state: MachineState, violation: TraceViolation):
   return accept({ changed: true } satisfies ViolationAnswered, recordEvent(happening));
 }
 
-export function decideAcknowledge(state: MachineState, command: TraceAcknowledge, moment: Moment): Decision {
+export function decideAcknowledge(state: ReplicatedState, command: TraceAcknowledge, moment: Moment): Decision {
   const { by, text } = command;
   const lines = [...(command.lines ?? []), ...reportedLines(state)]
     .filter((line, at, all) => all.findIndex((other) => isSameLine(line, other)) === at && !isAcknowledged(state, line))

@@ -10,7 +10,7 @@ import { copyOfQemu, isSameQemu } from "../../model/vms/qemu-record.ts";
 import { listCopies, listVms } from "../../state/query.ts";
 import type { NodeId, WorkerRecord } from "../../model/records.ts";
 import { runningRound } from "../../model/cluster/round-record.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { isOver } from "../../model/vms/task-state.ts";
 import { holders } from "../../state/views.ts";
 import { kindOf, type WorkloadKind } from "../../../../base/workload-name.ts";
@@ -24,7 +24,7 @@ import { withDrain, withReturn } from "../migrations/origin.ts";
 import { isSamePools, poolFields } from "../../model/disks/pool-record.ts";
 import { storedWrites } from "../disks/pool-rules.ts";
 
-export function decideWorker(state: MachineState, command: WorkerCommand, index: number): Decision {
+export function decideWorker(state: ReplicatedState, command: WorkerCommand, index: number): Decision {
   switch (command.kind) {
     case "worker-register":
       return decideRegister(state, command, index);
@@ -46,7 +46,7 @@ export function decideWorker(state: MachineState, command: WorkerCommand, index:
  * capacity below the present usage is accepted, because it is correct; the worker then gets no more VMs.
  */
 function decideRegister(
-  state: MachineState,
+  state: ReplicatedState,
   command: Extract<WorkerCommand, { kind: "worker-register" }>,
   index: number,
 ): Decision {
@@ -83,7 +83,7 @@ function decideRegister(
 
 /** Decides what a worker says about its machine. Unlike a registration, it changes nothing that an operator has set. */
 function decideReport(
-  state: MachineState,
+  state: ReplicatedState,
   {
     node,
     qemu,
@@ -112,7 +112,7 @@ function decideReport(
 
 /** A worker gets its number with its first report, so it does not matter at which level it was registered. */
 function overlayFields(
-  state: MachineState,
+  state: ReplicatedState,
   before: WorkerRecord | undefined,
   overlay = before?.overlay,
 ): Pick<WorkerRecord, "overlay" | "number"> {
@@ -128,7 +128,7 @@ function bridgeAddressFields(all: WorkerRecord["bridgeAddresses"] = []): Pick<Wo
   return all.length === 0 ? {} : { bridgeAddresses: all.map(({ bridge, address }) => ({ bridge, address })) };
 }
 
-function freeNumber({ workers }: MachineState): number {
+function freeNumber({ workers }: ReplicatedState): number {
   const taken = new Set(workers.keys().map((node) => workers.get(node)?.number));
   let number = 1;
   while (taken.has(number)) number += 1;
@@ -136,7 +136,7 @@ function freeNumber({ workers }: MachineState): number {
 }
 
 /** Decides whether a worker accepts VMs, is being drained, or is drained. */
-function decideAdmin(state: MachineState, command: AdminCommand, index: number): Decision {
+function decideAdmin(state: ReplicatedState, command: AdminCommand, index: number): Decision {
   const { node, admin } = command;
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
@@ -156,7 +156,12 @@ function decideAdmin(state: MachineState, command: AdminCommand, index: number):
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
 }
 
-function administered(state: MachineState, worker: WorkerRecord, command: AdminCommand, index: number): WorkerRecord {
+function administered(
+  state: ReplicatedState,
+  worker: WorkerRecord,
+  command: AdminCommand,
+  index: number,
+): WorkerRecord {
   const { admin, live, returns } = command;
   if (admin === "active" && returns === true) return withReturn(worker, index);
   if (admin !== "draining") return { ...worker, admin };
@@ -166,7 +171,7 @@ function administered(state: MachineState, worker: WorkerRecord, command: AdminC
 }
 
 /** Decides the removal of a worker. It is refused while the worker has VMs. */
-function decideRemove(state: MachineState, node: string): Decision {
+function decideRemove(state: ReplicatedState, node: string): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
   const vms = state.usage.get(node)?.vms ?? 0;
@@ -181,7 +186,7 @@ function decideRemove(state: MachineState, node: string): Decision {
   return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record: null }, ...writes);
 }
 
-function decideLeave(state: MachineState, nodes: readonly NodeId[]): Decision {
+function decideLeave(state: ReplicatedState, nodes: readonly NodeId[]): Decision {
   const [needed] = nodes.flatMap((node) => copyRefusal(state, { kind: "remove", node, others: nodes }) ?? []);
   return needed ?? accept({ changed: false } satisfies WorkerAnswered);
 }
@@ -204,7 +209,7 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
 }
 
 /** Returns which workloads must leave a worker first, such as `2 VMs, 1 service`. */
-export function remainingWorkloads(state: MachineState, node: NodeId): Phrase {
+export function remainingWorkloads(state: ReplicatedState, node: NodeId): Phrase {
   const counts = new Map<WorkloadKind, number>([
     ["vm", 0],
     ["service", 0],

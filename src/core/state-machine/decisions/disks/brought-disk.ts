@@ -12,7 +12,7 @@ import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, containsData } from "../../model/disks/volume-record.ts";
 import { formerDiskOf, isStartBlocked, listFormerWorkers } from "../../state/former-disks.ts";
 import { getVmByUuid, isAlive } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { pinnedTo, mayRunUnseen } from "../failover/pinning.ts";
 
 export type BroughtSource =
@@ -28,7 +28,7 @@ export type BroughtSource =
   | { readonly kind: "missing" };
 
 /** Returns where the newest disk is; null if no record says that the VM waits for a former worker. */
-export function broughtSource(state: MachineState, vm: VmRecord): BroughtSource | null {
+export function broughtSource(state: ReplicatedState, vm: VmRecord): BroughtSource | null {
   const record = formerDiskOf(state, vm);
   if (record === undefined) return null;
   const workers = record.isRecovered === true ? awaitedWorkers(state, isPinned(vm)) : [];
@@ -44,7 +44,12 @@ export function broughtSource(state: MachineState, vm: VmRecord): BroughtSource 
 }
 
 /** Returns the successor that has the intact file of this former worker. */
-function broughtFile(state: MachineState, vm: VmRecord, record: FormerDiskRecord, former?: NodeId): NodeId | undefined {
+function broughtFile(
+  state: ReplicatedState,
+  vm: VmRecord,
+  record: FormerDiskRecord,
+  former?: NodeId,
+): NodeId | undefined {
   if (former === undefined || !record.brought.includes(former)) return undefined;
   const node = state.formerWorkers.get(former)?.successor;
   const file = node === undefined ? undefined : state.copies.get(copyKey(vm.uuid, node));
@@ -52,7 +57,7 @@ function broughtFile(state: MachineState, vm: VmRecord, record: FormerDiskRecord
 }
 
 /** Returns the node that has rejoined with a disk which the logs prove newer than the one the VM started from. */
-export function newerBroughtDisk(state: MachineState, vm: VmRecord): NodeId | undefined {
+export function newerBroughtDisk(state: ReplicatedState, vm: VmRecord): NodeId | undefined {
   const record = state.formerDisks.get(vm.uuid);
   const owner = record?.startedFrom === undefined ? undefined : lastOwner(record.views);
   if (record === undefined || owner === undefined) return undefined;
@@ -62,7 +67,7 @@ export function newerBroughtDisk(state: MachineState, vm: VmRecord): NodeId | un
 }
 
 /** Records that the VM starts from the file on `node`, for comparison with the logs of nodes that rejoin later. */
-export function startedFromWrites(state: MachineState, vm: VmRecord, node: NodeId | undefined): readonly Write[] {
+export function startedFromWrites(state: ReplicatedState, vm: VmRecord, node: NodeId | undefined): readonly Write[] {
   const record = vm.disk === "given-up" ? state.formerDisks.get(vm.uuid) : formerDiskOf(state, vm);
   if (record?.isRecovered !== true || levelOf(state) < ownDiskLevel) return [];
   const former = listFormerWorkers(state).find(({ successor }) => successor !== undefined && successor === node);
@@ -70,7 +75,7 @@ export function startedFromWrites(state: MachineState, vm: VmRecord, node: NodeI
 }
 
 /** Returns the former workers that may still have a newer disk, or run a VM. */
-export function awaitedWorkers(state: MachineState, isForPinnedVm: boolean): readonly FormerWorkerRecord[] {
+export function awaitedWorkers(state: ReplicatedState, isForPinnedVm: boolean): readonly FormerWorkerRecord[] {
   const isDead = ({ dead }: FormerWorkerRecord): boolean => (isForPinnedVm ? dead === "confirmed" : dead !== undefined);
   return listFormerWorkers(state).filter((one) => one.isLost === true && one.successor === undefined && !isDead(one));
 }
@@ -99,7 +104,7 @@ export type ReturnCommand =
   | Extract<FormerCommand, { kind: "former-settle" }>;
 
 /** Returns the commands that the leader must propose for the VMs of former workers. Each may be repeated. */
-export function pendingReturns(state: MachineState): readonly ReturnCommand[] {
+export function pendingReturns(state: ReplicatedState): readonly ReturnCommand[] {
   if (state.formerWorkers.size === 0) return [];
   const joined = listFormerWorkers(state).filter(({ successor }) => successor !== undefined);
   const starts = joined.length === 0 ? [] : pendingStarts(state);
@@ -110,14 +115,14 @@ export function pendingReturns(state: MachineState): readonly ReturnCommand[] {
  * Returns the fencing confirmation for a former worker, whose successor has ended the pinned VMs on that machine. After
  * a recovery it waits for the other former workers, because lost entries may have moved these VMs there.
  */
-function releaseOf(state: MachineState, { node, isLost }: FormerWorkerRecord): readonly ReturnCommand[] {
+function releaseOf(state: ReplicatedState, { node, isLost }: FormerWorkerRecord): readonly ReturnCommand[] {
   const lease = state.leases.get(node);
   if (lease?.held !== false || lease.off !== undefined || (state.usage.get(node)?.vms ?? 0) === 0) return [];
   if ((isLost === true && awaitedWorkers(state, true).length > 0) || pinnedTo(state, node).length === 0) return [];
   return [{ kind: "lease-off", node, epoch: lease.epoch, asserted: "it has ended its VMs, and joined as a new node" }];
 }
 
-function pendingStarts(state: MachineState): readonly ReturnCommand[] {
+function pendingStarts(state: ReplicatedState): readonly ReturnCommand[] {
   return state.formerDisks.keys().flatMap((uuid) => {
     const vm = state.formerDisks.get(uuid)?.brought.length === 0 ? undefined : getVmByUuid(state, uuid);
     if (vm === undefined || mayRunUnseen(state, vm)) return [];
@@ -132,13 +137,13 @@ function pendingStarts(state: MachineState): readonly ReturnCommand[] {
  * Returns whether the VM is blocked from starting on the recovered node and has no process. That node does not start
  * the VM, so its disk can be given up although the node is alive.
  */
-export function isIdleOnFounder(state: MachineState, vm: VmRecord): boolean {
+export function isIdleOnFounder(state: ReplicatedState, vm: VmRecord): boolean {
   const mayRun = ["starting", "running", "paused"].includes(vm.observed);
   const mayMove = vm.migration === undefined && (vm.desired === "running" || vm.desired === "stopped");
   return isStartBlocked(state, vm) && !mayRun && mayMove;
 }
 
-function pendingSettlements(state: MachineState): readonly ReturnCommand[] {
+function pendingSettlements(state: ReplicatedState): readonly ReturnCommand[] {
   const isAwaiting = awaitedWorkers(state, false).length > 0;
   return state.formerDisks.keys().flatMap((uuid): readonly ReturnCommand[] => {
     const record = state.formerDisks.get(uuid);

@@ -10,7 +10,7 @@ import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { placeReplica } from "../placement/placement.ts";
@@ -39,7 +39,7 @@ const namedLimit = 10;
 
 /** Returns why the command must not be given, or null. */
 export function copyObjection(
-  state: MachineState,
+  state: ReplicatedState,
   sacrifice: Sacrifice,
   hasAnswered: Answers = () => true,
 ): CopyObjection | null {
@@ -58,14 +58,14 @@ export function copyObjection(
 }
 
 /** The safety check as the state machine runs it. */
-export function copyRefusal(state: MachineState, sacrifice: Sacrifice): Refused | null {
+export function copyRefusal(state: ReplicatedState, sacrifice: Sacrifice): Refused | null {
   const objection = levelOf(state) < copyOrderLevel ? null : copyObjection(state, sacrifice);
   return objection && refuse("WRONG_STATE", "problem-with-advice", objection.problem, objection.advice);
 }
 
 /** Returns the copies on `node` that may have data which no other worker that answers has. */
 export function lastCopiesOn(
-  state: MachineState,
+  state: ReplicatedState,
   node: NodeId,
   answers: Answers = (other) => isAlive(state, other),
 ): readonly StoredCopy[] {
@@ -75,7 +75,7 @@ export function lastCopiesOn(
 }
 
 /** Returns the copies on `node` that have data of a VM that exists. */
-export function copiesOn(state: MachineState, node: NodeId): readonly StoredCopy[] {
+export function copiesOn(state: ReplicatedState, node: NodeId): readonly StoredCopy[] {
   return listCopies(state).flatMap((copy) => {
     const vm = copy.node === node && containsData(copy) ? getVmByUuid(state, copy.uuid) : undefined;
     return vm === undefined || vm.desired === "deleted" || vm.disk === "absent" ? [] : [{ vm, copy }];
@@ -83,7 +83,7 @@ export function copiesOn(state: MachineState, node: NodeId): readonly StoredCopy
 }
 
 /** Objects to forgetting a copy while the owner does not answer, because the copy may be the best one left. */
-function toForgetting(state: MachineState, uuid: string, node: NodeId, answers: Answers): CopyObjection | null {
+function toForgetting(state: ReplicatedState, uuid: string, node: NodeId, answers: Answers): CopyObjection | null {
   const vm = getVmByUuid(state, uuid);
   if (vm?.disk !== "made" || answers(vm.owner)) return null;
   const name = vm.spec.name;
@@ -94,7 +94,7 @@ function toForgetting(state: MachineState, uuid: string, node: NodeId, answers: 
   };
 }
 
-function toLastCopies(state: MachineState, node: NodeId, answers: Answers): CopyObjection | null {
+function toLastCopies(state: ReplicatedState, node: NodeId, answers: Answers): CopyObjection | null {
   const last = lastCopiesOn(state, node, answers);
   const [first] = last;
   if (first === undefined) return null;
@@ -108,7 +108,7 @@ function toLastCopies(state: MachineState, node: NodeId, answers: Answers): Copy
 }
 
 /** A drain leaves these copies where they are. A removal gives them up. */
-function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
+function toRemoval(state: ReplicatedState, node: NodeId): CopyObjection | null {
   const worker = workerName(state, node);
   const stored = copiesOn(state, node);
   const only = stored.filter(({ copy }) => copy.isOnly === true);
@@ -132,7 +132,7 @@ function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
  * replacement is filled; from then on, the drain would wait for that worker. A VM that leaves a worker leaves its copy
  * there. Each placement affects the next, so any worker that accepts VMs may be chosen.
  */
-function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers): CopyObjection | null {
+function toSilentSuccessor(state: ReplicatedState, node: NodeId, answers: Answers): CopyObjection | null {
   const silent = state.workers.keys().filter((other) => {
     const { admin, drivers = [] } = state.workers.get(other) ?? {};
     return admin === "active" && drivers.includes("qemu") && isAlive(state, other) && !answers(other);

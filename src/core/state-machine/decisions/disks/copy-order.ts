@@ -10,7 +10,7 @@ import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { asOlderCopy, copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { getVmByUuid, listCopies } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 /** A VM and its copies, before or after an entry. */
 interface Volume {
@@ -19,7 +19,12 @@ interface Volume {
 }
 
 /** Sets `syncedIndex` of the affected copies, and protects those that may be newer than the copy a VM starts from. */
-export function withCopyOrder(state: MachineState, _command: Command, decision: Decision, { index }: Moment): Decision {
+export function withCopyOrder(
+  state: ReplicatedState,
+  _command: Command,
+  decision: Decision,
+  { index }: Moment,
+): Decision {
   if (!decision.accepted || !decision.writes.some(isAboutVolume) || levelOf(state) < copyOrderLevel) return decision;
   const uuids = new Set(decision.writes.filter(isAboutVolume).flatMap(({ record }) => record?.uuid ?? []));
   const rows = [...uuids].flatMap((uuid) => orderedRows(state, decision.writes, uuid, index));
@@ -33,7 +38,7 @@ function isAboutVolume(write: Write): write is Extract<Write, { table: "vm" | "c
 }
 
 /** Returns the copy rows that still need an update after `writes`. */
-function orderedRows(state: MachineState, writes: readonly Write[], uuid: string, index: number): readonly Write[] {
+function orderedRows(state: ReplicatedState, writes: readonly Write[], uuid: string, index: number): readonly Write[] {
   const before: Volume = { vm: getVmByUuid(state, uuid), copies: listCopies(state, uuid) };
   const after = afterWrites(before, writes, uuid);
   return after.copies.flatMap((copy): Write[] => {

@@ -7,13 +7,13 @@ import type { VmRecord } from "../../model/records.ts";
 import { backupKey } from "../../model/disks/schedule-record.ts";
 import { containsData } from "../../model/disks/volume-record.ts";
 import { listCopies, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { cephVolumeOf } from "../../state/ceph-volumes.ts";
 
 const namedLimit = 10;
 
 /** Returns whole sentences, for a VM that cannot start from a copy in sync. */
-export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage): string {
+export function damageAdvice(state: ReplicatedState, vm: VmRecord, { kind }: Damage): string {
   const volume = cephVolumeOf(state, vm);
   if (volume !== undefined) {
     const location = `Its disks belong in the image ${volume.namespace}/${volume.image} of pool ${volume.pool}.`;
@@ -39,7 +39,7 @@ export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage
   ].join(" ");
 }
 
-function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord, age = "an older"): readonly string[] {
+function copyAdvice(state: ReplicatedState, { uuid, spec: { name } }: VmRecord, age = "an older"): readonly string[] {
   return listCopies(state, uuid)
     .filter(containsData)
     .slice(0, namedLimit)
@@ -51,7 +51,7 @@ function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord, age
     });
 }
 
-function snapshotAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord): string {
+function snapshotAdvice(state: ReplicatedState, { uuid, spec: { name } }: VmRecord): string {
   if (levelOf(state) < snapshotLevel) return `\`blixard snapshot list ${name}\` shows its snapshots.`;
   const stored = state.workers.keys().flatMap((node) => storedSnapshots(state, node));
   const names = stored.filter((one) => one.uuid === uuid).map((one) => one.name);
@@ -60,7 +60,7 @@ function snapshotAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord)
   return `It has the snapshots ${names.slice(0, namedLimit).join(", ")}: ${restore}.`;
 }
 
-function backupAdvice(state: MachineState, { uuid }: VmRecord, restore: string): string {
+function backupAdvice(state: ReplicatedState, { uuid }: VmRecord, restore: string): string {
   const [newest] = state.schedules
     .keys()
     .flatMap((schedule) => state.backups.get(backupKey(schedule, uuid))?.good ?? [])

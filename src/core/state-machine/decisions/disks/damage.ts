@@ -7,18 +7,18 @@ import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, containsData } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { getVmByUuid, listCopies, replicaOf, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { exclude } from "./replica.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 
-export function decideDamage(state: MachineState, command: DamageCommand, moment: Moment): Decision {
+export function decideDamage(state: ReplicatedState, command: DamageCommand, moment: Moment): Decision {
   const vm = state.vms.get(command.name);
   if (vm === undefined) return noSuchVm(command.name);
   return command.kind === "volume-damage" ? decideReport(state, vm, command, moment) : decideAcknowledgement(state, vm);
 }
 
-function decideReport(state: MachineState, vm: VmRecord, report: DamageReport, moment: Moment): Decision {
+function decideReport(state: ReplicatedState, vm: VmRecord, report: DamageReport, moment: Moment): Decision {
   const { name, uuid, node, damage } = report;
   if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);
   const kept = copyWrites(state, vm, report, moment.index);
@@ -30,7 +30,7 @@ function decideReport(state: MachineState, vm: VmRecord, report: DamageReport, m
   return accept(answerFor(record, true), { table: "vm", key: name, record }, event, ...kept);
 }
 
-function copyWrites(state: MachineState, vm: VmRecord, report: DamageReport, index: number): readonly Write[] {
+function copyWrites(state: ReplicatedState, vm: VmRecord, report: DamageReport, index: number): readonly Write[] {
   const { uuid, node, keepsCopies, excludes } = report;
   return listCopies(state, uuid).flatMap((copy): readonly Write[] => {
     const isKept = keepsCopies === true && containsData(copy);
@@ -41,7 +41,7 @@ function copyWrites(state: MachineState, vm: VmRecord, report: DamageReport, ind
   });
 }
 
-function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {
+function decideAcknowledgement(state: ReplicatedState, vm: VmRecord): Decision {
   const { damages, ...record } = vm;
   if (damages === undefined) return accept(answerFor(vm, false));
   const event = recordVmEvent(state, vm, "damage-acknowledged", "");
@@ -51,7 +51,7 @@ function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {
 }
 
 /** Sets or clears `isGivenUp` of a replica that is behind. After further damage, it may have the best data. */
-function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readonly Write[] {
+function markedCopy(state: ReplicatedState, uuid: string, givesUp: boolean): readonly Write[] {
   const copy = replicaOf(state, uuid);
   if (copy?.state !== "behind") return [];
   const { isGivenUp: _, ...kept } = copy;
@@ -59,7 +59,7 @@ function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readon
 }
 
 /** Returns whether `node` may delete its copy, and the snapshot of it from a scrub, to free space for a resync. */
-export function isGivenUp(state: MachineState, uuid: string, node: NodeId): boolean {
+export function isGivenUp(state: ReplicatedState, uuid: string, node: NodeId): boolean {
   const copy = replicaOf(state, uuid);
   return copy?.node === node && copy.isGivenUp === true && getVmByUuid(state, uuid)?.damages === undefined;
 }

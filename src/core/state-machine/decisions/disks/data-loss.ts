@@ -10,7 +10,7 @@ import { copyKey, type CopyRecord, containsData, isAsNew } from "../../model/dis
 import { pastIn } from "../../model/vms/life-index.ts";
 import { eventsAfter } from "../../state/events.ts";
 import { getVmByUuid, isAlive, listCopies, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { lackBeside, placeAgain, placeAtCopy, placeBeside, type Placed } from "../placement/placement.ts";
 
 /** `copy` is null for an empty disk. */
@@ -19,7 +19,7 @@ export interface Source {
 }
 
 /** Returns the newest copy that can be reached, or the one on the worker `from`. Refuses if the VM cannot run there. */
-export function chooseSource(state: MachineState, vm: VmRecord, from?: NodeId): Source | Refused {
+export function chooseSource(state: ReplicatedState, vm: VmRecord, from?: NodeId): Source | Refused {
   const { name } = vm.spec;
   const reached = listCopies(state, vm.uuid).filter((copy) => containsData(copy) && isAlive(state, copy.node));
   // A removed worker may report its file again. The removal gave that file up, so prefer the other copies.
@@ -39,7 +39,7 @@ export function chooseSource(state: MachineState, vm: VmRecord, from?: NodeId): 
 }
 
 /** Places a VM whose owner has lost its lease, and that has no copy in sync. */
-export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
+export function placeWithoutVolume(state: ReplicatedState, vm: VmRecord): Placed {
   if (vm.disk === "shared") return placeAgain(state, vm);
   if (vm.disk !== "given-up" || levelOf(state) < copyOrderLevel) return placeAtCopy(state, vm) ?? placeAgain(state, vm);
   const source = chooseSource(state, vm, vm.source);
@@ -51,7 +51,7 @@ export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
  * Returns the index of the latest start that may have passed over the copy on `node`, or 0. Its worker must keep that
  * copy as a snapshot: after a start with a damaged file, and below level 7 after a start without the volume.
  */
-export function passedOverAt(state: MachineState, uuid: string, node: NodeId): number {
+export function passedOverAt(state: ReplicatedState, uuid: string, node: NodeId): number {
   const vm = getVmByUuid(state, uuid);
   const own = state.copies.get(copyKey(uuid, node));
   if (vm === undefined || own === undefined || !containsData(own)) return 0;

@@ -8,7 +8,7 @@ import { type NewDisk, type RevivedDisk, withNewDisk } from "../../model/disks/v
 import { diskLimit, disksOf, rootDisk } from "../../model/disks/volume-layout.ts";
 import { hasVolume } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { freeOn } from "../placement/placement.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
@@ -30,7 +30,7 @@ export function withNewDisks(spec: VmSpec, added: readonly NewDisk[]): VmSpec | 
 
 /** Decides another disk. The worker enlarges the volume before the next start, at which the guest gets the disk. */
 export function decideAddition(
-  state: MachineState,
+  state: ReplicatedState,
   { name, disk }: Extract<VolumeCommand, { kind: "volume-add" }>,
   index: number,
 ): Decision {
@@ -45,13 +45,13 @@ export function decideAddition(
   return accept(answerFor(record, true), { table: "vm", key: name, record }, event);
 }
 
-function withAddedDisk(state: MachineState, vm: VmRecord, disk: NewDisk): VmRecord | Refused {
+function withAddedDisk(state: ReplicatedState, vm: VmRecord, disk: NewDisk): VmRecord | Refused {
   const spec = withNewDisks(vm.spec, [disk]);
   return isRefusal(spec) ? spec : withLargerVolume(state, vm, spec);
 }
 
 /** Returns the VM with the disks of `spec`, or a refusal if its worker lacks the additional space. */
-export function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec): VmRecord | Refused {
+export function withLargerVolume(state: ReplicatedState, vm: VmRecord, spec: VmSpec): VmRecord | Refused {
   const { name } = spec;
   const worker = state.workers.get(vm.owner);
   const freeMib = worker === undefined ? 0 : Math.max(0, freeOn(state, worker, name).diskMib);
@@ -63,7 +63,7 @@ export function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec
 }
 
 /** Returns the VM with the `wanted` disks at these sizes. Its other disks stay. */
-export function withDisks(state: MachineState, vm: VmRecord, wanted: readonly NewDisk[]): VmRecord | Refused {
+export function withDisks(state: ReplicatedState, vm: VmRecord, wanted: readonly NewDisk[]): VmRecord | Refused {
   let record = vm;
   for (const disk of wanted) {
     const spec = specWithDisk(state, record, disk);
@@ -90,7 +90,7 @@ export function withRevivals(before: VmRecord, vm: VmRecord, revived: readonly R
   return { ...vm, revivals: revivals.slice(-keptRevivals) };
 }
 
-function specWithDisk(state: MachineState, vm: VmRecord, wanted: NewDisk): VmSpec | Refused {
+function specWithDisk(state: ReplicatedState, vm: VmRecord, wanted: NewDisk): VmSpec | Refused {
   const { spec } = vm;
   const { name, diskMib } = wanted;
   const disks = disksOf(spec);

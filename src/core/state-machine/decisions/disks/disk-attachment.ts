@@ -7,7 +7,7 @@ import type { VolumeCommand } from "../../model/commands.ts";
 import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import type { VmDisk, VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { disksOf } from "../../model/disks/volume-layout.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
@@ -15,7 +15,7 @@ import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
 export function decideAttachment(
-  state: MachineState,
+  state: ReplicatedState,
   { name, disk, isAttached }: Of<"volume-attach">,
   index: number,
 ): Decision {
@@ -31,7 +31,7 @@ export function decideAttachment(
 }
 
 /** Decides that the content of a disk is deleted. Only a disk that the guest does not have can be deleted. */
-export function decideDeletion(state: MachineState, { name, disk }: Of<"volume-delete">, index: number): Decision {
+export function decideDeletion(state: ReplicatedState, { name, disk }: Of<"volume-delete">, index: number): Decision {
   const found = diskOf(state, name, disk);
   if (isRefusal(found)) return found;
   const { vm, chosen } = found;
@@ -42,7 +42,7 @@ export function decideDeletion(state: MachineState, { name, disk }: Of<"volume-d
 }
 
 function diskOf(
-  state: MachineState,
+  state: ReplicatedState,
   name: string,
   disk: string,
 ): { readonly vm: VmRecord; readonly chosen: VmDisk } | Refused {
@@ -55,7 +55,7 @@ function diskOf(
 }
 
 function written(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   disks: readonly VmDisk[],
   index: number,

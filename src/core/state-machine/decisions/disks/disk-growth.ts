@@ -5,11 +5,11 @@ import type { VmRecord, VmSpec } from "../../model/records.ts";
 import { disksOf } from "../../model/disks/volume-layout.ts";
 import { withLargerRange } from "../../model/disks/vm-disks.ts";
 import { hasVolume } from "../../model/disks/volume-record.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { freeOn } from "../placement/placement.ts";
 
 /** Returns the specification in which the disk has this size, or a refusal. `disk` names one of several disks. */
-export function withLargerDisk(state: MachineState, vm: VmRecord, diskMib: number, disk?: string): VmSpec | Refused {
+export function withLargerDisk(state: ReplicatedState, vm: VmRecord, diskMib: number, disk?: string): VmSpec | Refused {
   const { spec } = vm;
   const { name } = spec;
   if (!hasVolume(spec)) return refuse("WRONG_STATE", "vm-without-disk", name);

@@ -9,21 +9,21 @@ import { accept, type Decision, isRefusal, refuse, type Refused } from "../../mo
 import type { VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { replicaOf } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { exclude } from "./replica.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import { isVolumeMade } from "../../model/disks/volume-record.ts";
 import { dropDrafts } from "../ceph/ceph-rules.ts";
 
 /** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner runs this check. */
-function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
+function replaceableVm(state: ReplicatedState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   const isSame = vm.uuid === uuid && vm.owner === node && vm.desired !== "deleted" && vm.disk !== "given-up";
   return isSame && vm.migration === undefined ? vm : refuse("CONFLICT", "disk-not-replaced", name);
 }
 
-export function decideReplacement(state: MachineState, command: ReplaceCommand, index: number): Decision {
+export function decideReplacement(state: ReplicatedState, command: ReplaceCommand, index: number): Decision {
   const vm = replaceableVm(state, command);
   if (isRefusal(vm)) return vm;
   if (!isVolumeMade(vm)) return refuse("CONFLICT", "disk-not-replaced", command.name);

@@ -8,7 +8,7 @@ import type { Name, VmRecord } from "../../model/records.ts";
 import { recordEvent } from "../../state/events.ts";
 import { formerDiskOf, ofOtherEpoch, viewOf } from "../../state/former-disks.ts";
 import { getVmByUuid, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { newerDiskDamage } from "../../texts/stamp-wording.ts";
 import { phrase } from "../../texts/wording.ts";
 import { broughtSource, newerBroughtDisk } from "./brought-disk.ts";
@@ -19,7 +19,7 @@ type Of<Kind extends FormerCommand["kind"]> = Extract<FormerCommand, { kind: Kin
 const written = (writes: readonly Write[]): Decision =>
   accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 
-export function decideFormer(state: MachineState, command: FormerCommand, moment: Moment): Decision {
+export function decideFormer(state: ReplicatedState, command: FormerCommand, moment: Moment): Decision {
   const { index } = moment;
   if (command.kind === "former-settle") return decideSettlement(state, command, moment);
   if (command.kind === "former-dead") return decideDead(state, command);
@@ -34,11 +34,11 @@ export function decideFormer(state: MachineState, command: FormerCommand, moment
 }
 
 /** A node that has joined in lost entries is neither present nor among the former members. */
-function isPresent(state: MachineState, node: string): boolean {
+function isPresent(state: ReplicatedState, node: string): boolean {
   return state.leases.has(node) && !state.former.has(node);
 }
 
-function diskRows(state: MachineState, command: Of<"former-disks">, report: DiskReport, index: number): Write[] {
+function diskRows(state: ReplicatedState, command: Of<"former-disks">, report: DiskReport, index: number): Write[] {
   const { former, epoch } = command;
   const vm = getVmByUuid(state, report.uuid);
   if (vm === undefined) return [];
@@ -53,12 +53,12 @@ function diskRows(state: MachineState, command: Of<"former-disks">, report: Disk
   return [{ table: "former-disk", key: vm.uuid, record: { ...record, views, brought } }];
 }
 
-function afterStart(state: MachineState, { uuid }: VmRecord): FormerDiskRecord | undefined {
+function afterStart(state: ReplicatedState, { uuid }: VmRecord): FormerDiskRecord | undefined {
   const record = state.formerDisks.get(uuid);
   return record?.startedFrom === undefined ? undefined : record;
 }
 
-function afterRemoval(state: MachineState, vm: VmRecord, index: number): FormerDiskRecord | undefined {
+function afterRemoval(state: ReplicatedState, vm: VmRecord, index: number): FormerDiskRecord | undefined {
   if (!state.former.has(vm.owner) || vm.disk !== "made") return undefined;
   return { owner: vm.owner, views: [viewOf(state, vm, { lastIndex: index, appliedIndex: index })], brought: [] };
 }
@@ -77,7 +77,7 @@ function withView(views: readonly DiskView[], { owner, lastIndex, sureIndex, cop
   return [...views.filter((view) => view !== same), merged];
 }
 
-function decideJoined(state: MachineState, command: Of<"former-joined">): Decision {
+function decideJoined(state: ReplicatedState, command: Of<"former-joined">): Decision {
   const { node: successor, former, unknown = [] } = command;
   const { unknown: _, ...before } = state.formerWorkers.get(former.node) ?? { node: former.node, name: former.name };
   const disks = unknown.map(({ uuid, name, diskMib }) => ({ uuid, name, diskMib }));
@@ -90,7 +90,7 @@ function decideJoined(state: MachineState, command: Of<"former-joined">): Decisi
 }
 
 /** The former worker keeps its VMs until they start elsewhere, and the successor may want its name. */
-function freedName(state: MachineState, { name, former: { node } }: Of<"former-joined">): readonly Write[] {
+function freedName(state: ReplicatedState, { name, former: { node } }: Of<"former-joined">): readonly Write[] {
   const worker = state.workers.get(node);
   if (worker?.name !== name) return [];
   const other = `${name.slice(0, 54)}-${node.slice(0, 8).toLowerCase()}` as Name;
@@ -98,7 +98,7 @@ function freedName(state: MachineState, { name, former: { node } }: Of<"former-j
 }
 
 /** Workers that were registered in lost entries may have disks, too. */
-function furtherWorkers(state: MachineState, { former, workers = [] }: Of<"former-joined">): readonly Write[] {
+function furtherWorkers(state: ReplicatedState, { former, workers = [] }: Of<"former-joined">): readonly Write[] {
   const isKnown = (node: string): boolean =>
     node === former.node || state.former.has(node) || state.leases.has(node) || state.formerWorkers.has(node);
   const further = new Map(workers.filter(({ node }) => !isKnown(node)).map(({ node, name }) => [node, name]));
@@ -109,7 +109,7 @@ function furtherWorkers(state: MachineState, { former, workers = [] }: Of<"forme
   }));
 }
 
-function obsoleteRows(state: MachineState): readonly Write[] {
+function obsoleteRows(state: ReplicatedState): readonly Write[] {
   const isObsolete = (uuid: string): boolean => {
     const vm = getVmByUuid(state, uuid);
     return vm === undefined || (formerDiskOf(state, vm) ?? afterStart(state, vm)) === undefined;
@@ -120,7 +120,7 @@ function obsoleteRows(state: MachineState): readonly Write[] {
     .map((key) => ({ table: "former-disk", key, record: null }));
 }
 
-function decideDead(state: MachineState, { former, isConfirmed }: Of<"former-dead">): Decision {
+function decideDead(state: ReplicatedState, { former, isConfirmed }: Of<"former-dead">): Decision {
   const record = state.formerWorkers.get(former);
   if (record === undefined) return refuse("NOT_FOUND", "worker-missing", former);
   const dead = isConfirmed === true ? "confirmed" : (record.dead ?? "asserted");
@@ -129,7 +129,7 @@ function decideDead(state: MachineState, { former, isConfirmed }: Of<"former-dea
   return written([{ table: "former-worker", key: former, record: { ...record, dead } }, event]);
 }
 
-function decideSettlement(state: MachineState, { uuid, isAccepted }: Of<"former-settle">, moment: Moment): Decision {
+function decideSettlement(state: ReplicatedState, { uuid, isAccepted }: Of<"former-settle">, moment: Moment): Decision {
   const vm = getVmByUuid(state, uuid);
   const record = state.formerDisks.get(uuid);
   if (vm === undefined || record === undefined) return written([]);

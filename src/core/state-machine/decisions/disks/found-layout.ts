@@ -8,7 +8,7 @@ import type { VmRecord } from "../../model/records.ts";
 import { needsNvram } from "../../model/vms/pc-settings.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { noSuchVm } from "../vms/vm-answer.ts";
 import { copyOfSpec } from "../vms/vm-spec.ts";
@@ -16,7 +16,7 @@ import { copyOfSpec } from "../vms/vm-spec.ts";
 type LayoutCommand = Extract<VolumeCommand, { kind: "volume-layout" }>;
 
 /** The disks exist already, so the capacity of the worker does not limit them. */
-export function decideFileLayout(state: MachineState, command: LayoutCommand, index: number): Decision {
+export function decideFileLayout(state: ReplicatedState, command: LayoutCommand, index: number): Decision {
   const { name, uuid, node, layout, changedIndex } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -30,7 +30,7 @@ export function decideFileLayout(state: MachineState, command: LayoutCommand, in
 }
 
 export function takeLayout(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   layout: Volume,
   index: number,

@@ -12,7 +12,7 @@ import { patched } from "../../model/vms/vm-settings.ts";
 import { copyKey, hasVolume } from "../../model/disks/volume-record.ts";
 import { formerDiskOf, ofOtherEpoch } from "../../state/former-disks.ts";
 import { getVmByUuid, listImages } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { pinnedTo } from "../failover/pinning.ts";
 
 const mebibyte = 2 ** 20;
@@ -25,7 +25,7 @@ export interface LeftFile {
 }
 
 /** Returns the node that has used a directory of `node` last. A successor goes on using the directory. */
-export function lastUserOf(state: MachineState, node: NodeId, self: NodeId): NodeId {
+export function lastUserOf(state: ReplicatedState, node: NodeId, self: NodeId): NodeId {
   const successor = state.formerWorkers.get(node)?.successor;
   return successor === undefined || successor === self ? node : lastUserOf(state, successor, self);
 }
@@ -34,7 +34,7 @@ export function lastUserOf(state: MachineState, node: NodeId, self: NodeId): Nod
  * Returns whether `self` can adopt the file as a copy of its VM. An existing copy is never replaced. A file that is too
  * large is refused, because it has disks that the VM's record lacks after a recovery.
  */
-export function fitsVm(state: MachineState, { uuid, bytes }: LeftFile, self: NodeId): boolean {
+export function fitsVm(state: ReplicatedState, { uuid, bytes }: LeftFile, self: NodeId): boolean {
   const vm = getVmByUuid(state, uuid);
   if (vm === undefined || !hasVolume(vm.spec) || vm.desired === "deleted" || vm.disk === "shared") return false;
   const isHere = vm.owner === self || vm.migration?.disk?.to === self || state.copies.has(copyKey(uuid, self));
@@ -42,7 +42,7 @@ export function fitsVm(state: MachineState, { uuid, bytes }: LeftFile, self: Nod
 }
 
 /** Returns whether this is the whole file that the cluster knows on `former`, and not the draft of a move to `pool`. */
-export function isKnownFile(state: MachineState, file: LeftFile, former: NodeId, pool: string): boolean {
+export function isKnownFile(state: ReplicatedState, file: LeftFile, former: NodeId, pool: string): boolean {
   const { uuid, bytes, description } = file;
   const vm = getVmByUuid(state, uuid);
   if (vm === undefined || (description?.node ?? former) !== former) return false;
@@ -52,7 +52,11 @@ export function isKnownFile(state: MachineState, file: LeftFile, former: NodeId,
 }
 
 /** After a recovery, `former` may have become the owner of these VMs in lost entries. No log can disprove that. */
-export function viewsWithoutLog(state: MachineState, uuids: readonly string[], former: NodeId): readonly DiskReport[] {
+export function viewsWithoutLog(
+  state: ReplicatedState,
+  uuids: readonly string[],
+  former: NodeId,
+): readonly DiskReport[] {
   const view = ofOtherEpoch({ owner: former, lastIndex: 0, sureIndex: 0 });
   return uuids.flatMap((uuid) => {
     const vm = getVmByUuid(state, uuid);
@@ -64,7 +68,7 @@ export function viewsWithoutLog(state: MachineState, uuids: readonly string[], f
  * Returns whether an operator must still declare the former worker dead. Unlike a rejoin, finding its pool proves
  * neither that the worker's pinned VMs have ended, nor that it has no other pool with newer disks.
  */
-export function awaitsDeath(state: MachineState, former: NodeId): boolean {
+export function awaitsDeath(state: ReplicatedState, former: NodeId): boolean {
   const record = state.formerWorkers.get(former);
   if (record?.isLost === true && record.successor === undefined && record.dead !== "confirmed") return true;
   return state.leases.get(former)?.off === undefined && pinnedTo(state, former).length > 0;
@@ -77,7 +81,7 @@ export function isDescribed({ bytes, description }: LeftFile): boolean {
 
 /** Returns the settings of a new VM with a described file. `uuid` is that of the new VM. */
 export function importedSpec(
-  state: MachineState,
+  state: ReplicatedState,
   { uuid: formerUuid, description }: LeftFile & { readonly description: object },
   { name, uuid, pool }: { readonly name: Name; readonly uuid: string; readonly pool: Name },
 ): VmSpec {

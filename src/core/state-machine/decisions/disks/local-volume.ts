@@ -7,7 +7,7 @@ import { isExpired } from "../failover/lease.ts";
 import { isPinned } from "../../model/vms/pinning.ts";
 import { isEmptied } from "../../model/placement/drain-record.ts";
 import type { VmRecord } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { kindOf } from "../../../../base/workload-name.ts";
 import { isStartBlocked } from "../../state/former-disks.ts";
 import { copyInSync } from "../../state/query.ts";
@@ -33,7 +33,7 @@ export function staysAtWorker(vm: VmRecord): boolean {
  * Returns whether the worker of the replica should take over a VM whose owner has no lease. A stopped VM waits for its
  * owner, because then its copies stay in sync.
  */
-export function failsOverToCopy(state: MachineState, vm: VmRecord): boolean {
+export function failsOverToCopy(state: ReplicatedState, vm: VmRecord): boolean {
   const isNeeded = vm.desired !== "stopped" || vm.migration !== undefined;
   return (isNeeded || isEmptied(state.workers.get(vm.owner))) && copyInSync(state, vm) !== undefined;
 }
@@ -44,7 +44,7 @@ export function hasRun({ observed, exit }: VmRecord): boolean {
 }
 
 /** Returns what a VM waits for because of its volume, or null. The text follows "waits for". */
-export function volumeWait(state: MachineState, vm: VmRecord): string | null {
+export function volumeWait(state: ReplicatedState, vm: VmRecord): string | null {
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
   if (isStartBlocked(state, vm) && requiredAction(vm) === "start" && !isExpired(state, vm.owner))
     return `the newest disk, which ${worker} may not have after the recovery`;
@@ -71,7 +71,7 @@ export function isGivingWay({ migration }: VmRecord): boolean {
 }
 
 /** Returns the names of the VMs that should run and wait until `node`, which has their volumes, is back. */
-export function waitingForVolumesOf(state: MachineState, node: string): readonly string[] {
+export function waitingForVolumesOf(state: ReplicatedState, node: string): readonly string[] {
   if (!isExpired(state, node)) return [];
   return state.vms
     .keys()

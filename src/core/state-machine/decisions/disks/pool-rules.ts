@@ -13,7 +13,7 @@ import { copyKey, type CopyRecord, hasVolume } from "../../model/disks/volume-re
 import { recordVmEvent } from "../../state/events.ts";
 import { withRows } from "../../state/forecast.ts";
 import { getVmByUuid, replicaOf, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { poolLack, poolUnavailable, unassignedMib } from "../placement/pool-capacity.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
@@ -22,9 +22,9 @@ type MoveCommand = Extract<VmCommand, { kind: "vm-migrate" | "vm-carry" }>;
 
 /** Decides a move that may give the VM another pool. Its present worker need not have that pool. */
 export function decideWithStorage(
-  state: MachineState,
+  state: ReplicatedState,
   command: MoveCommand,
-  decideMove: (state: MachineState) => Decision,
+  decideMove: (state: ReplicatedState) => Decision,
 ): Decision {
   const { name } = command;
   const vm = state.vms.get(name);
@@ -50,7 +50,7 @@ export function decideWithStorage(
 }
 
 /** Adds the pools to the rows of a decision. Returns a refusal if a worker cannot give a VM its new pool. */
-export function withPools(state: MachineState, command: Command, decision: Decision): Decision {
+export function withPools(state: ReplicatedState, command: Command, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < storageLevel || command.kind === "worker-report") return decision;
   if (!decision.writes.some(({ table }) => table === "vm" || table === "copy")) return decision;
   const writes: Write[] = [];
@@ -69,7 +69,7 @@ export function withPools(state: MachineState, command: Command, decision: Decis
 }
 
 /** The worker that the VM stays on or moves to needs the new pool, and so does that of its replica. */
-function storageRefusal(state: MachineState, command: Command, before: VmRecord, vm: VmRecord): Refused | null {
+function storageRefusal(state: ReplicatedState, command: Command, before: VmRecord, vm: VmRecord): Refused | null {
   const { name } = vm.spec;
   const storage = storageOf(vm.spec);
   const target = vm.migration?.disk?.to ?? vm.migration?.to;
@@ -94,14 +94,14 @@ function storageRefusal(state: MachineState, command: Command, before: VmRecord,
 }
 
 /** Returns the pool in which a worker has data of the VM, if it has some. */
-function poolOnWorker(state: MachineState, vm: VmRecord, node: NodeId): Name | undefined {
+function poolOnWorker(state: ReplicatedState, vm: VmRecord, node: NodeId): Name | undefined {
   if (vm.disk === "shared") return presentPoolOf(vm);
   if (node === vm.owner) return vm.disk === "absent" || !hasVolume(vm.spec) ? undefined : presentPoolOf(vm);
   const copy = state.copies.get(copyKey(vm.uuid, node));
   return copy === undefined || copy.state === "empty" ? undefined : storageOf(copy);
 }
 
-function located(state: MachineState, command: Command, before: VmRecord, vm: VmRecord): VmRecord {
+function located(state: ReplicatedState, command: Command, before: VmRecord, vm: VmRecord): VmRecord {
   if (command.kind === "shared-use" || command.kind === "shared-leave") return vm;
   const pool = poolOnWorker(state, before, vm.owner);
   if (vm.owner !== before.owner) return storedIn(vm, pool, command.kind === "vm-reassign" ? vm.generation : undefined);
@@ -117,7 +117,7 @@ function storedIn(vm: VmRecord, pool: Name | undefined, failedOver?: number): Vm
   return { ...rest, storedIn: { pool, ...(failedOver !== undefined && { failedOver }) } };
 }
 
-function poolOfCopy(state: MachineState, writes: readonly Write[], { uuid, node }: CopyRecord): Name {
+function poolOfCopy(state: ReplicatedState, writes: readonly Write[], { uuid, node }: CopyRecord): Name {
   const known = state.copies.get(copyKey(uuid, node));
   if (known !== undefined) return storageOf(known);
   const before = getVmByUuid(state, uuid);
@@ -135,7 +135,7 @@ function inPool<Row extends { readonly storage?: Name }>(row: Row, pool: Name): 
 }
 
 /** Returns the writes for a worker that says in which pools it has its files. */
-export function storedWrites(state: MachineState, node: NodeId, stored: readonly StoredVolume[]): readonly Write[] {
+export function storedWrites(state: ReplicatedState, node: NodeId, stored: readonly StoredVolume[]): readonly Write[] {
   return [...new Map(stored.map(({ uuid, pool }) => [uuid, pool]))].flatMap(([uuid, pool]): readonly Write[] => {
     const key = copyKey(uuid, node);
     const copy = state.copies.get(key);

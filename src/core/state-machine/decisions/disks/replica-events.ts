@@ -8,9 +8,9 @@ import type { Decision, Write } from "../../model/decision.ts";
 import { levelOf, replicaEventLevel } from "../../model/level.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { copyInSync, getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
-export function withReplicaEvents(state: MachineState, _command: Command, decision: Decision): Decision {
+export function withReplicaEvents(state: ReplicatedState, _command: Command, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < replicaEventLevel) return decision;
   const { writes } = decision;
   if (!writes.some(({ table }) => table === "copy")) return decision;

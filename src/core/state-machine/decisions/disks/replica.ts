@@ -23,7 +23,7 @@ import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyKey, wantsReplica, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { replicaOf, successorOf, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
 import { freeOn, placeReplica } from "../placement/placement.ts";
@@ -31,7 +31,7 @@ import { stampWrites } from "./stamps.ts";
 import { decideSwap, decideWithdrawal, nextReplicaNode, release, rowOf } from "./successor.ts";
 import { noSuchVm } from "../vms/vm-answer.ts";
 
-export function decideReplica(state: MachineState, command: ReplicaCommand, index: number): Decision {
+export function decideReplica(state: ReplicatedState, command: ReplicaCommand, index: number): Decision {
   const { name, uuid, node } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -55,7 +55,7 @@ export function decideReplica(state: MachineState, command: ReplicaCommand, inde
 }
 
 /** A replica in sync stays, and gets a successor on another worker. Any other is replaced, if possible by that one. */
-function decidePlace(state: MachineState, vm: VmRecord, copy: CopyRecord | undefined, index: number): Decision {
+function decidePlace(state: ReplicatedState, vm: VmRecord, copy: CopyRecord | undefined, index: number): Decision {
   const next = successorOf(state, vm.uuid);
   const stays = copy?.state === "in-sync" && levelOf(state) >= successorLevel;
   // Keep the copy on a migration's target: deleting it would also delete the volume that was sent there.
@@ -73,7 +73,7 @@ function decidePlace(state: MachineState, vm: VmRecord, copy: CopyRecord | undef
 
 /** Marks the replica as out of sync. `sinceIndex` always changes, to invalidate any in-sync report in flight. */
 export function exclude(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   copy: CopyRecord,
   reason: string,
@@ -85,20 +85,20 @@ export function exclude(
   return [rowOf({ ...changed, state: "behind" }), recordVmEvent(state, vm, "copy-excluded", text)];
 }
 
-function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly Write[] {
+function include(state: ReplicatedState, vm: VmRecord, copy: CopyRecord): readonly Write[] {
   const text = phrase("copy-in-sync", workerName(state, copy.node));
   const { keptIndex: _, isGivenUp: __, ...filled } = copy;
   return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 
 /** Returns the writes for a replica on a worker that has none yet. */
-function placed(state: MachineState, vm: VmRecord, node: NodeId, index: number): readonly Write[] {
+function placed(state: ReplicatedState, vm: VmRecord, node: NodeId, index: number): readonly Write[] {
   const text = phrase("copy-placed", workerName(state, node));
   return [rowOf(newCopy(state, vm, node, index)), recordVmEvent(state, vm, "copy-placed", text)];
 }
 
 /** Returns the row of a copy that is to be filled, which reserves its disk space. */
-function newCopy(state: MachineState, { spec, uuid }: VmRecord, node: NodeId, index: number): CopyRecord {
+function newCopy(state: ReplicatedState, { spec, uuid }: VmRecord, node: NodeId, index: number): CopyRecord {
   const older = state.copies.get(copyKey(uuid, node));
   const copyState = older === undefined || older.state === "empty" ? "empty" : "behind";
   const kept = older?.keptIndex === undefined ? {} : { keptIndex: older.keptIndex };
@@ -107,7 +107,7 @@ function newCopy(state: MachineState, { spec, uuid }: VmRecord, node: NodeId, in
 
 /** Returns what follows when a VM is created, or its settings change: it gets or loses its replica. */
 export function copyWritesFor(
-  state: MachineState,
+  state: ReplicatedState,
   before: VmRecord | undefined,
   vm: VmRecord,
   index: number,
@@ -125,7 +125,7 @@ export function copyWritesFor(
  * If the decision enlarges the disks of a VM, reserves the additional space on the workers of its replica and of its
  * successor. Returns a refusal if one of them lacks the space.
  */
-export function withCopyCapacity(state: MachineState, decision: Decision): Decision {
+export function withCopyCapacity(state: ReplicatedState, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;
   const vm = decision.writes.find((write) => write.table === "vm")?.record;
   if (vm == null || !wantsReplica(vm.spec)) return decision;
@@ -133,7 +133,7 @@ export function withCopyCapacity(state: MachineState, decision: Decision): Decis
   return withCapacityFor(state, withReplica, vm, successorOf(state, vm.uuid));
 }
 
-function withCapacityFor(state: MachineState, decision: Decision, vm: VmRecord, copy?: CopyRecord): Decision {
+function withCapacityFor(state: ReplicatedState, decision: Decision, vm: VmRecord, copy?: CopyRecord): Decision {
   const worker = copy && state.workers.get(copy.node);
   if (!decision.accepted || copy === undefined || worker === undefined) return decision;
   const { name } = vm.spec;

@@ -11,11 +11,11 @@ import {
 } from "../../model/disks/stamp-record.ts";
 import { copyKey, hasVolume } from "../../model/disks/volume-record.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 /** Records a stamp report. A worker may report only on its own file, but the owner also on the other copies. */
 export function stampWrites(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   node: NodeId,
   report: StampReport | undefined,
@@ -45,7 +45,7 @@ function raise(records: readonly StampRecord[], { node, run, tick }: PlacedStamp
 }
 
 /** A worker has deleted its file, so its next one begins without a stamp. */
-export function droppedStampWrites(state: MachineState, uuid: string, node: NodeId): readonly Write[] {
+export function droppedStampWrites(state: ReplicatedState, uuid: string, node: NodeId): readonly Write[] {
   const vm = getVmByUuid(state, uuid);
   if (vm?.stamps === undefined) return [];
   const others = vm.stamps.filter((record) => record.node !== node);

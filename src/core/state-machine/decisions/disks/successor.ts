@@ -18,13 +18,13 @@ import { isEmptied } from "../../model/placement/drain-record.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { copyInSync, isAlive, successorOf, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { lastingLack } from "../failover/takeover.ts";
 import { placeReplica } from "../placement/placement.ts";
 
 /** Returns the successor if `volume-swap` would be accepted for it now. */
-export function swappableSuccessor(state: MachineState, vm: VmRecord): CopyRecord | undefined {
+export function swappableSuccessor(state: ReplicatedState, vm: VmRecord): CopyRecord | undefined {
   const copy = copyInSync(state, vm);
   const next = successorOf(state, vm.uuid);
   const isCurrent = copy !== undefined && next !== undefined && copy.sinceIndex < next.sinceIndex;
@@ -32,7 +32,7 @@ export function swappableSuccessor(state: MachineState, vm: VmRecord): CopyRecor
 }
 
 /** Returns whether a replica on the worker of the successor would stay there. */
-export function isFitSuccessor(state: MachineState, vm: VmRecord, { node }: CopyRecord): boolean {
+export function isFitSuccessor(state: ReplicatedState, vm: VmRecord, { node }: CopyRecord): boolean {
   const isOpen = isAlive(state, node) && !isEmptied(state.workers.get(node));
   if (!isOpen || lastingLack(state, vm, node) === null) return isOpen;
   const other = placeReplica(state, vm);
@@ -40,13 +40,13 @@ export function isFitSuccessor(state: MachineState, vm: VmRecord, { node }: Copy
 }
 
 /** Returns the worker to which the replica would move: that of a fit successor, or another one. */
-export function nextReplicaNode(state: MachineState, vm: VmRecord): NodeId | Refused {
+export function nextReplicaNode(state: ReplicatedState, vm: VmRecord): NodeId | Refused {
   const next = successorOf(state, vm.uuid);
   return next !== undefined && isFitSuccessor(state, vm, next) ? next.node : placeReplica(state, vm);
 }
 
 /** `stamped` are the writes for the stamps in the command. */
-export function decideSwap(state: MachineState, vm: VmRecord, since: number, stamped: readonly Write[]): Decision {
+export function decideSwap(state: ReplicatedState, vm: VmRecord, since: number, stamped: readonly Write[]): Decision {
   const next = swappableSuccessor(state, vm);
   if (next?.sinceIndex !== since) return refuse("CONFLICT", "copy-changed", vm.spec.name, since);
   const { keptIndex: _, isGivenUp: __, ...filled } = asOlderCopy(next);
@@ -59,7 +59,7 @@ export function decideSwap(state: MachineState, vm: VmRecord, since: number, sta
 }
 
 /** With `releases`, the VM has no successor afterwards. */
-export function decideWithdrawal(state: MachineState, vm: VmRecord, releases: boolean, index: number): Decision {
+export function decideWithdrawal(state: ReplicatedState, vm: VmRecord, releases: boolean, index: number): Decision {
   const next = successorOf(state, vm.uuid);
   if (next === undefined) return written();
   // Deleting the copy on a migration's target would also delete the volume that was sent there.

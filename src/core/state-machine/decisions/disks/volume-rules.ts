@@ -20,7 +20,7 @@ import { levelOf, volumeLevel } from "../../model/level.ts";
 import { mayHaveData } from "./local-volume.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { listCopies, replicaOf, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { asOlderCopy, copyKey, hasVolume, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { copyWritesFor } from "./replica.ts";
 import { rowOf } from "./successor.ts";
@@ -33,7 +33,7 @@ type VmWrite = Extract<Write, { table: "vm" }>;
  * Adds to a decision the writes that follow for the volumes of the VMs concerned. Returns a refusal if a VM would be
  * separated from its volume.
  */
-export function withVolume(state: MachineState, command: Command, decision: Decision, index: number): Decision {
+export function withVolume(state: ReplicatedState, command: Command, decision: Decision, index: number): Decision {
   if (!decision.accepted || levelOf(state) < volumeLevel) return decision;
   const writes: Write[] = [];
   for (const write of decision.writes) {
@@ -54,7 +54,12 @@ export function withVolume(state: MachineState, command: Command, decision: Deci
   return { ...decision, writes };
 }
 
-function writesFor(state: MachineState, command: Command, write: VmWrite, index: number): readonly Write[] | Refused {
+function writesFor(
+  state: ReplicatedState,
+  command: Command,
+  write: VmWrite,
+  index: number,
+): readonly Write[] | Refused {
   const before = state.vms.get(write.formerKey ?? write.key);
   const { record } = write;
   if (write.formerKey !== undefined) return [write, ...renameCopies(state, write)];
@@ -85,7 +90,7 @@ function isRestoring(command: Command): boolean {
 }
 
 function changeOwner(
-  state: MachineState,
+  state: ReplicatedState,
   before: VmRecord,
   record: VmRecord,
   cause: Command["kind"],
@@ -132,7 +137,7 @@ function afterHandOver({ migration }: VmRecord, index: number): Pick<CopyRecord,
 }
 
 /** If a move ends without a change of owner, its target keeps a copy. */
-function endMigration(state: MachineState, before: VmRecord, record: VmRecord, index: number): readonly Write[] {
+function endMigration(state: ReplicatedState, before: VmRecord, record: VmRecord, index: number): readonly Write[] {
   const { migration, uuid } = before;
   if (migration?.disk === undefined || record.migration?.disk !== undefined) return [];
   const { to, state: copied } = migration.disk;
@@ -143,7 +148,7 @@ function endMigration(state: MachineState, before: VmRecord, record: VmRecord, i
 }
 
 /** The copies of a volume have the name of its VM. */
-function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[] {
+function renameCopies(state: ReplicatedState, { record }: VmWrite): readonly Write[] {
   if (record === null) return [];
   const { uuid, spec } = record;
   return listCopies(state, uuid).map((copy) => ({
@@ -154,7 +159,7 @@ function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[
 }
 
 /** `isLeft` is true if the owner has not deleted the volume, because it does not answer. */
-function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
+function forgetCopies(state: ReplicatedState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
   const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
   const writes = copies.map((copy) => rowOf({ ...asOlderCopy(copy), isForgotten: true }));
   return isLeft && vm.disk !== "shared" ? [...writes, copyOf(vm, vm.owner, index, { isForgotten: true })] : writes;

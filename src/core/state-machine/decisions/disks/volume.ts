@@ -23,7 +23,7 @@ import { decideAttachment, decideDeletion } from "./disk-attachment.ts";
 import { withLargerDisk } from "./disk-growth.ts";
 import { decideReplacement } from "./disk-replacement.ts";
 import type { NodeId, VmRecord, VolumeState } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import { copyKey, hasVolume, isVolumeMade, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { phrase } from "../../texts/wording.ts";
@@ -39,7 +39,7 @@ import { decideFileLayout } from "./found-layout.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
-export function decideVolume(state: MachineState, command: VolumeCommand, index: number): Decision {
+export function decideVolume(state: ReplicatedState, command: VolumeCommand, index: number): Decision {
   switch (command.kind) {
     case "volume-made":
       return decideMade(state, command, index);
@@ -79,7 +79,7 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
 }
 
 /** Returns the VM to which a worker's report refers, which must have a volume. */
-function vmOf(state: MachineState, { name, uuid }: Pick<Of<"volume-made">, "name" | "uuid">): VmRecord | Refused {
+function vmOf(state: ReplicatedState, { name, uuid }: Pick<Of<"volume-made">, "name" | "uuid">): VmRecord | Refused {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);
@@ -95,7 +95,7 @@ function write(vm: VmRecord, index: number): Accepted {
  * Decides a report on whether the volume exists. A volume that was created once is never created again. If a VM ran
  * before level 4, its volume counts as created, even if it is missing.
  */
-function decideMade(state: MachineState, command: Of<"volume-made">, index: number): Decision {
+function decideMade(state: ReplicatedState, command: Of<"volume-made">, index: number): Decision {
   const vm = vmOf(state, command);
   if (isRefusal(vm)) return vm;
   if (vm.owner !== command.node)
@@ -112,7 +112,7 @@ function decideMade(state: MachineState, command: Of<"volume-made">, index: numb
  * stopped when the copy was completed, during the present move. For a live migration, the target knows that the guest
  * is suspended, because it has received all of the memory.
  */
-function decideCopied(state: MachineState, command: Of<"volume-copied">, index: number): Decision {
+function decideCopied(state: ReplicatedState, command: Of<"volume-copied">, index: number): Decision {
   const vm = vmOf(state, command);
   if (isRefusal(vm)) return vm;
   const { node, move, failure } = command;
@@ -130,7 +130,7 @@ function decideCopied(state: MachineState, command: Of<"volume-copied">, index: 
  * Gives up the volume of a VM. The leader then assigns the VM to another worker as if it had no volume. The volume is
  * kept on its worker.
  */
-function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index: number): Decision {
+function decideGiveUp(state: ReplicatedState, command: Of<"volume-give-up">, index: number): Decision {
   const { name, from, isBrought } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -160,7 +160,7 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
 }
 
 /** Lets a VM start from the disk of a former worker that has rejoined. The leader proposes this, not an operator. */
-function decideBrought(state: MachineState, vm: VmRecord, from: NodeId | undefined, index: number): Decision {
+function decideBrought(state: ReplicatedState, vm: VmRecord, from: NodeId | undefined, index: number): Decision {
   const brought = broughtSource(state, vm);
   const worker = workerName(state, from ?? vm.owner);
   if (brought?.kind !== "found" || brought.node !== from)
@@ -176,7 +176,7 @@ function decideBrought(state: MachineState, vm: VmRecord, from: NodeId | undefin
 }
 
 /** From level 7 on, an operator can also give up a copy in sync on a failed worker, and choose another copy again. */
-function hasVolumeToGiveUp(state: MachineState, vm: VmRecord): boolean {
+function hasVolumeToGiveUp(state: ReplicatedState, vm: VmRecord): boolean {
   if (!hasVolume(vm.spec)) return false;
   const copy = copyInSync(state, vm);
   if (levelOf(state) < copyOrderLevel) return mayHaveData(vm) && copy === undefined;
@@ -185,7 +185,7 @@ function hasVolumeToGiveUp(state: MachineState, vm: VmRecord): boolean {
 }
 
 /** Enlarges the disk. Its worker enlarges the file at once if the VM runs, otherwise at the next start. */
-function decideGrow(state: MachineState, { name, diskMib, disk }: Of<"volume-grow">, index: number): Decision {
+function decideGrow(state: ReplicatedState, { name, diskMib, disk }: Of<"volume-grow">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   const spec = withLargerDisk(state, vm, diskMib, disk);
@@ -197,7 +197,7 @@ function decideGrow(state: MachineState, { name, diskMib, disk }: Of<"volume-gro
 }
 
 /** Records a copy that was unknown. It may have data that no other copy has, so no move may overwrite it. */
-function decideFound(state: MachineState, command: Of<"volume-found">, index: number): Decision {
+function decideFound(state: ReplicatedState, command: Of<"volume-found">, index: number): Decision {
   const vm = vmOf(state, command);
   if (isRefusal(vm)) return vm;
   const { node, uuid } = command;
@@ -211,7 +211,7 @@ function decideFound(state: MachineState, command: Of<"volume-found">, index: nu
 }
 
 /** Allows the worker to delete its copy, unless it may be the last one. */
-function decideForget(state: MachineState, { uuid, node }: Of<"volume-forget">): Decision {
+function decideForget(state: ReplicatedState, { uuid, node }: Of<"volume-forget">): Decision {
   const key = copyKey(uuid, node);
   const copy = state.copies.get(key);
   if (copy === undefined) return refuse("NOT_FOUND", "copy-missing", node);
@@ -229,7 +229,7 @@ function decideForget(state: MachineState, { uuid, node }: Of<"volume-forget">):
   });
 }
 
-function decideDropped(state: MachineState, { uuid, node }: Of<"volume-dropped">): Decision {
+function decideDropped(state: ReplicatedState, { uuid, node }: Of<"volume-dropped">): Decision {
   const key = copyKey(uuid, node);
   const copy = state.copies.get(key);
   if (copy === undefined) return changed(false);
@@ -241,7 +241,7 @@ function decideDropped(state: MachineState, { uuid, node }: Of<"volume-dropped">
   );
 }
 
-function decideStamp(state: MachineState, { uuid, node, stamps }: Of<"volume-stamp">): Decision {
+function decideStamp(state: ReplicatedState, { uuid, node, stamps }: Of<"volume-stamp">): Decision {
   const vm = getVmByUuid(state, uuid);
   const writes = vm === undefined ? [] : stampWrites(state, vm, node, stamps);
   return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);

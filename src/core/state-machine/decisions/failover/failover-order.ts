@@ -3,14 +3,14 @@
 import type { VmCommand } from "../../model/commands.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { isOver } from "../../model/vms/task-state.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { mayRunUnseen } from "./pinning.ts";
 import { failsOverToCopy, mayHaveData } from "../disks/local-volume.ts";
 import { needOf } from "../placement/placement.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";
 
 /** A VM whose only volume is on the worker stays and waits for it, and so does a pinned VM. */
-export function mustLeave(state: MachineState, vm: VmRecord): boolean {
+export function mustLeave(state: ReplicatedState, vm: VmRecord): boolean {
   if (isOver(vm) || mayRunUnseen(state, vm)) return false;
   return vm.desired === "deleted" || !mayHaveData(vm) || failsOverToCopy(state, vm);
 }

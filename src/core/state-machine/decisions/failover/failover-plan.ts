@@ -12,7 +12,7 @@ import { isOver, isTask } from "../../model/vms/task-state.ts";
 import { wantsReplica } from "../../model/disks/volume-record.ts";
 import { Forecast } from "../../state/forecast.ts";
 import { isAlive, listVms, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { standardText } from "../../texts/wording.ts";
 import { inFailoverOrder, mustLeave, reassignOf } from "./failover-order.ts";
 import { decideReassign } from "./lease.ts";
@@ -37,7 +37,7 @@ export interface FailoverOutcome {
   readonly reason: string;
 }
 
-export function* planFailover(real: MachineState, node: NodeId): Work<readonly FailoverOutcome[]> {
+export function* planFailover(real: ReplicatedState, node: NodeId): Work<readonly FailoverOutcome[]> {
   const forecast = new Forecast(real);
   const { state } = forecast;
   forecast.expireLease(node);
@@ -66,7 +66,7 @@ export function* planFailover(real: MachineState, node: NodeId): Work<readonly F
   return vms.flatMap(({ uuid, desired }) => (desired === "deleted" ? [] : (outcomes.get(uuid) ?? [])));
 }
 
-function decisionFor(state: MachineState, vm: VmRecord): Decision {
+function decisionFor(state: ReplicatedState, vm: VmRecord): Decision {
   const command = reassignOf(vm);
   const index = state.lastIndex + 1;
   return withVolume(state, command, decideReassign(state, command, index), index);
@@ -75,7 +75,7 @@ function decisionFor(state: MachineState, vm: VmRecord): Decision {
 const isStopped = (vm: VmRecord): boolean => vm.desired === "stopped" && vm.migration?.restart !== true;
 
 /** Returns the outcome for a VM that gets no other worker. */
-function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
+function stayOf(state: ReplicatedState, vm: VmRecord): FailoverOutcome {
   if (isStopped(vm)) return { vm, action: "stay", reason: "" };
   const worker = workerName(state, vm.owner);
   const disk = wantsReplica(vm.spec) ? "its replica is not in sync" : "its disk has no replica";
@@ -84,7 +84,7 @@ function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
   return { vm, action: "down", reason: `${titleOf(vm.spec.name)} waits for worker ${worker}, because ${why}` };
 }
 
-function outcomeOf(state: MachineState, vm: VmRecord, decision: Decision): FailoverOutcome {
+function outcomeOf(state: ReplicatedState, vm: VmRecord, decision: Decision): FailoverOutcome {
   const title = titleOf(vm.spec.name);
   if (!decision.accepted) {
     if (isStopped(vm)) return stayOf(state, vm);

@@ -7,7 +7,7 @@
 import type { NodeId, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { neededSize, type VmSize } from "../../model/vms/vm-size.ts";
 import { failoverKind, type FailoverLoad, isInLoad, type Load, noLoad, withVm } from "../../state/failover-loads.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { acceptsVms } from "../placement/affinity.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
 
@@ -27,14 +27,14 @@ interface Loss {
 const nothing: VmSize = { cpus: 0, memoryMib: 0 };
 
 export class FailoverRisk {
-  readonly #state: MachineState;
+  readonly #state: ReplicatedState;
   readonly #spec: VmSpec;
   /** Free capacity of the workers that accept VMs. This map and `#loads` leave out the VM that is being placed. */
   readonly #free = new Map<NodeId, VmSize>();
   readonly #loads: Map<NodeId, FailoverLoad>;
   #losses: ReadonlyMap<NodeId, Loss> | undefined;
 
-  constructor(state: MachineState, spec: VmSpec, freeOn: (worker: WorkerRecord) => VmSize) {
+  constructor(state: ReplicatedState, spec: VmSpec, freeOn: (worker: WorkerRecord) => VmSize) {
     this.#state = state;
     this.#spec = spec;
     this.#loads = new Map(state.failoverLoads);

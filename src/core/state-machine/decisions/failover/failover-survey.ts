@@ -10,7 +10,7 @@ import { isOver, isTask } from "../../model/vms/task-state.ts";
 import type { VmSize } from "../../model/vms/vm-size.ts";
 import { copyInSync, isAlive, listWorkers } from "../../state/query.ts";
 import { reachesPool } from "../../state/ceph-volumes.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { acceptsVms, Affinity } from "../placement/affinity.ts";
 import { type FailoverOutcome, planFailover, type Work } from "./failover-plan.ts";
 import { mayHaveData } from "../disks/local-volume.ts";
@@ -26,7 +26,7 @@ export interface BlockedFailover {
 }
 
 /** Returns the first `most` such workers, by name. */
-export function* surveyFailovers(state: MachineState, most = Infinity): Work<readonly BlockedFailover[]> {
+export function* surveyFailovers(state: ReplicatedState, most = Infinity): Work<readonly BlockedFailover[]> {
   const workers = listWorkers(state).map(({ worker }) => worker);
   const accepting = workers.filter((worker) => acceptsVms(state, worker));
   const blocked: BlockedFailover[] = [];
@@ -48,7 +48,7 @@ export function* surveyFailovers(state: MachineState, most = Infinity): Work<rea
   return blocked;
 }
 
-function needsPlace(state: MachineState, vm: VmRecord): boolean {
+function needsPlace(state: ReplicatedState, vm: VmRecord): boolean {
   if (isOver(vm) || isPinned(vm) || needOf(vm).memoryMib === 0) return false;
   return !mayHaveData(vm) || copyInSync(state, vm) !== undefined;
 }
@@ -58,14 +58,14 @@ function needsPlace(state: MachineState, vm: VmRecord): boolean {
  * target lacks its image, a replica whose worker lacks more than capacity, and a pool in Ceph that not even the owner
  * can use.
  */
-function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): boolean {
+function isReported(state: ReplicatedState, { vm, action, to }: FailoverOutcome): boolean {
   if (action !== "blocked" || to !== undefined) return false;
   if (vm.disk === "shared" && !reachesPool(state, vm.owner, presentPoolOf(vm))) return false;
   return isToRun(vm) && !isTask(vm) && !isTestGuest(vm) && takeoverProblem(state, vm) === null;
 }
 
 /** Returns true only if all these VMs of one worker fit on other workers, in any order and by any strategy. */
-function evidentlyFit(state: MachineState, vms: readonly VmRecord[], others: readonly WorkerRecord[]): boolean {
+function evidentlyFit(state: ReplicatedState, vms: readonly VmRecord[], others: readonly WorkerRecord[]): boolean {
   if (!vms.every((vm) => isIndependent(state, vm))) return false;
   const free = new Map<NodeId, VmSize>(others.map((worker) => [worker.node, freeOn(state, worker, "")]));
   const diskless: VmSpec[] = [];
@@ -85,7 +85,7 @@ function evidentlyFit(state: MachineState, vms: readonly VmRecord[], others: rea
 }
 
 /** Returns whether the neighbours of the VM compete with it only for processors and memory. Their ports differ. */
-function isIndependent(state: MachineState, vm: VmRecord): boolean {
+function isIndependent(state: ReplicatedState, vm: VmRecord): boolean {
   return vm.spec.place?.near === undefined && new Affinity(state, vm.spec).problem(vm.owner) === null;
 }
 
@@ -95,7 +95,7 @@ function isIndependent(state: MachineState, vm: VmRecord): boolean {
  * worker always accepts.
  */
 function haveAmpleCapacity(
-  state: MachineState,
+  state: ReplicatedState,
   needs: readonly VmSpec[],
   workers: readonly WorkerRecord[],
   free: ReadonlyMap<NodeId, VmSize>,

@@ -16,22 +16,22 @@ import { accept, refuse, type Decision, type Write } from "../../model/decision.
 import type { Happening, LeaseRecord } from "../../model/records.ts";
 import { isRecorded, recordEvent } from "../../state/events.ts";
 import { shareOf } from "../../state/shards.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 
 /** A renewal lasts `leaseMs`. All VMs of the worker have ended `killBudgetMs` later. */
 export type LeaseTerms = Pick<LeaseRecord, "leaseMs" | "killBudgetMs">;
 
 /** Returns the failover time that holds for the whole cluster, or undefined if the settings of each node decide. */
-export function failoverAfterOf(state: MachineState): number | undefined {
+export function failoverAfterOf(state: ReplicatedState): number | undefined {
   return state.cluster.get(clusterKey)?.failoverAfterMs || undefined;
 }
 
 /** Returns whether the cluster has, or once had, a failover time of its own. */
-export function hasSetFailover(state: MachineState): boolean {
+export function hasSetFailover(state: ReplicatedState): boolean {
   return state.cluster.get(clusterKey)?.failoverAfterMs !== undefined;
 }
 
-export function onLeaseLossOf(state: MachineState): LeaseLossAction {
+export function onLeaseLossOf(state: ReplicatedState): LeaseLossAction {
   return state.cluster.get(clusterKey)?.onLeaseLoss ?? "kill";
 }
 
@@ -51,7 +51,7 @@ export function usualLeaseMs({ leaseMs, changed }: LeaseRecord): number {
 }
 
 export function decideLeaseTimes(
-  state: MachineState,
+  state: ReplicatedState,
   command: FailoverCommand | LeaseLossCommand | TermsCommand,
   index: number,
 ): Decision {
@@ -59,7 +59,7 @@ export function decideLeaseTimes(
   return command.kind === "failover-set" ? decideFailover(state, command) : decideTerms(state, command, index);
 }
 
-function decideFailover(state: MachineState, { afterMs }: FailoverCommand): Decision {
+function decideFailover(state: ReplicatedState, { afterMs }: FailoverCommand): Decision {
   if ((failoverAfterOf(state) ?? 0) === afterMs) return accept({ changed: false } satisfies WorkerAnswered);
   const cluster = present(state.cluster.get(clusterKey), "the cluster is initialized");
   const subject = afterMs === 0 ? "failover as each node sets it" : `failover after ${afterMs / 1_000} s`;
@@ -70,12 +70,12 @@ function decideFailover(state: MachineState, { afterMs }: FailoverCommand): Deci
   );
 }
 
-function decideLeaseLoss(state: MachineState, { action }: LeaseLossCommand): Decision {
+function decideLeaseLoss(state: ReplicatedState, { action }: LeaseLossCommand): Decision {
   if (onLeaseLossOf(state) === action) return accept({ changed: false } satisfies WorkerAnswered);
   return accept({ changed: true } satisfies WorkerAnswered, ...leaseLossWrites(state, action));
 }
 
-function leaseLossWrites(state: MachineState, action: LeaseLossAction): readonly Write[] {
+function leaseLossWrites(state: ReplicatedState, action: LeaseLossAction): readonly Write[] {
   const { onLeaseLoss: _, ...cluster } = present(state.cluster.get(clusterKey), "the cluster is initialized");
   return [
     { table: "cluster", key: clusterKey, record: action === "kill" ? cluster : { ...cluster, onLeaseLoss: action } },
@@ -92,13 +92,13 @@ function leaseLossEvent(action: LeaseLossAction): Happening {
  * The record of the cluster does not say whether `kill` is a choice or the former default. Only the event of that
  * choice does, which all members keep equally long. A shard has neither the setting nor these events.
  */
-export function freezeDefaultWrites(state: MachineState): readonly Write[] {
+export function freezeDefaultWrites(state: ReplicatedState): readonly Write[] {
   const isShard = (shareOf(state)?.shard ?? 0) > 0;
   if (isShard || onLeaseLossOf(state) === "freeze" || isRecorded(state, leaseLossEvent("kill"))) return [];
   return leaseLossWrites(state, "freeze");
 }
 
-function decideTerms(state: MachineState, command: TermsCommand, index: number): Decision {
+function decideTerms(state: ReplicatedState, command: TermsCommand, index: number): Decision {
   const { node, version, leaseMs, killBudgetMs, usualMs, by } = command;
   const lease = state.leases.get(node);
   if (lease === undefined || versionOf(lease) !== version)

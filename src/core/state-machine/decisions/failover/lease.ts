@@ -22,7 +22,7 @@ import { isPinned } from "../../model/vms/pinning.ts";
 import { pinningProblem, pinnedTo, returnEvents } from "./pinning.ts";
 import { placeWithoutVolume } from "../disks/data-loss.ts";
 import { placeBeside } from "../placement/placement.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { reassignTask } from "../vms/task.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
@@ -33,7 +33,7 @@ import { copyInSync } from "../../state/query.ts";
 type Command<K extends LeaseCommand["kind"]> = Extract<LeaseCommand, { kind: K }>;
 
 /** Returns whether an entry has declared the lease of `node` expired, and no new lease was granted. */
-export function isExpired(state: MachineState, node: NodeId): boolean {
+export function isExpired(state: ReplicatedState, node: NodeId): boolean {
   return state.leases.get(node)?.held === false;
 }
 
@@ -41,7 +41,7 @@ export function isExpired(state: MachineState, node: NodeId): boolean {
  * Returns whether the owner got a new lease after it reported the VM as running. Then the VM has ended, because a
  * worker requests a lease only when nothing runs on it, except for pinned VMs.
  */
-export function ranUnderFormerLease(state: MachineState, vm: VmRecord): boolean {
+export function ranUnderFormerLease(state: ReplicatedState, vm: VmRecord): boolean {
   return vm.observed === "running" && !isPinned(vm) && (state.leases.get(vm.owner)?.epoch ?? 0) > vm.changedIndex;
 }
 
@@ -49,7 +49,7 @@ export function ranUnderFormerLease(state: MachineState, vm: VmRecord): boolean 
  * Returns what a VM waits for because its worker has lost its lease, or null. The text follows "waits for". Such a VM
  * does not run, whatever its worker has reported, until the leader assigns it to another worker.
  */
-export function workerWait(state: MachineState, vm: VmRecord): string | null {
+export function workerWait(state: ReplicatedState, vm: VmRecord): string | null {
   const { owner, observed, desired } = vm;
   const hasEnded = vm.observedGeneration === vm.generation && (observed === "stopped" || observed === "failed");
   const isToRun = desired === "running" || desired === "paused";
@@ -75,7 +75,7 @@ export function endedByItself(exit: VmExit | null | undefined): boolean {
  * true if the present daemon saw the VM running, so that it ended later.
  */
 export function endedWithWorker(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   exit: VmExit | null | undefined,
   wasSeen: boolean,
@@ -88,7 +88,7 @@ export function endedWithWorker(
  * Decides a new lease, which replaces the one with `epoch` (0: none). The worker guarantees that it runs nothing
  * (`AskLease`).
  */
-export function decideAcquire(state: MachineState, command: Command<"lease-acquire">, index: number): Decision {
+export function decideAcquire(state: ReplicatedState, command: Command<"lease-acquire">, index: number): Decision {
   const { node, epoch, leaseMs, killBudgetMs } = command;
   const now = state.leases.get(node)?.epoch ?? 0;
   if (now !== epoch) return refuse("CONFLICT", "lease-epoch-differs", node, now, epoch);
@@ -101,7 +101,7 @@ export function decideAcquire(state: MachineState, command: Command<"lease-acqui
  * Decides that a lease has expired. Only the leader proposes this, after it has acknowledged no renewal for long
  * enough.
  */
-export function decideExpire(state: MachineState, command: Command<"lease-expire">): Decision {
+export function decideExpire(state: ReplicatedState, command: Command<"lease-expire">): Decision {
   const { node, epoch, asserted = "" } = command;
   const lease = state.leases.get(node);
   if (lease?.epoch !== epoch) return refuse("CONFLICT", "lease-epoch-differs", node, lease?.epoch ?? 0, epoch);
@@ -121,7 +121,7 @@ export function decideExpire(state: MachineState, command: Command<"lease-expire
  * its record at once, because its worker does not run it any more. Its directory may remain there.
  */
 export function decideReassign(
-  state: MachineState,
+  state: ReplicatedState,
   command: Extract<VmCommand, { kind: "vm-reassign" }>,
   index: number,
 ): Decision {

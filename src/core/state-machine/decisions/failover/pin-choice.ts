@@ -14,24 +14,24 @@ import type { VmFacts } from "../../model/troubles/vm-troubles.ts";
 import { pinningOf } from "../../model/vms/pinning.ts";
 import { patched } from "../../model/vms/vm-settings.ts";
 import { wantsCephPool } from "../../state/ceph-volumes.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { findImage } from "../vms/image.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
 /** Returns whether these settings give another worker access to the disks. */
-function sharesDisks(state: MachineState, spec: Pick<VmSpec, "replicas" | "storage">): boolean {
+function sharesDisks(state: ReplicatedState, spec: Pick<VmSpec, "replicas" | "storage">): boolean {
   return wantsReplica(spec) || wantsCephPool(state, spec);
 }
 
 /** Records that the request for a new VM has asked for its pin. */
-export function withChosenPin(state: MachineState, command: Of<"vm-create">): Of<"vm-create"> {
+export function withChosenPin(state: ReplicatedState, command: Of<"vm-create">): Of<"vm-create"> {
   const isChosen = command.spec.failover === "never" && levelOf(state) >= pinChoiceLevel;
   return isChosen ? { ...command, spec: { ...command.spec, isPinChosen: true } } : command;
 }
 
 /** Pins a new VM whose volume has one local copy. Any other copy of a VM loses a pin that nobody has chosen. */
-export function withDefaultPin(state: MachineState, command: Of<"vm-create">): Of<"vm-create"> {
+export function withDefaultPin(state: ReplicatedState, command: Of<"vm-create">): Of<"vm-create"> {
   const { spec, volumes = [] } = command;
   if (levelOf(state) < pinningLevel) return command;
   if (sharesDisks(state, spec))
@@ -43,7 +43,7 @@ export function withDefaultPin(state: MachineState, command: Of<"vm-create">): O
 }
 
 /** Records the choice of a change that names `failover`. Any other change that shares the disks lifts a default pin. */
-export function withPinChange(state: MachineState, command: Of<"vm-set">): Of<"vm-set"> {
+export function withPinChange(state: ReplicatedState, command: Of<"vm-set">): Of<"vm-set"> {
   const { name, settings } = command;
   const vm = state.vms.get(name);
   if (vm === undefined || settings === undefined || levelOf(state) < pinChoiceLevel) return command;
@@ -55,12 +55,12 @@ export function withPinChange(state: MachineState, command: Of<"vm-set">): Of<"v
 }
 
 /** Below `pinChoiceLevel`, every pin may have been chosen. */
-function hasUnchosenPin(state: MachineState, { failover, isPinChosen }: VmSpec): boolean {
+function hasUnchosenPin(state: ReplicatedState, { failover, isPinChosen }: VmSpec): boolean {
   return failover === "never" && isPinChosen !== true && levelOf(state) >= pinChoiceLevel;
 }
 
 /** Returns the pin that keeps a VM from failing over although another worker is meant to have its disks. */
-export function unwantedPin(state: MachineState, vm: VmRecord): VmFacts["unwantedPin"] {
+export function unwantedPin(state: ReplicatedState, vm: VmRecord): VmFacts["unwantedPin"] {
   if (vm.spec.failover !== "never" || !sharesDisks(state, vm.spec)) return undefined;
   if (pinningOf(vm) === "ending") return "ending";
   return hasUnchosenPin(state, vm.spec) ? "unchosen" : undefined;

@@ -10,7 +10,7 @@ import type { VmRecord } from "../../model/records.ts";
 import type { DiskFault, Rescue } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { copyInSync } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { decideMigrate } from "../migrations/migration.ts";
 import { takeoverProblem } from "./takeover.ts";
@@ -19,13 +19,13 @@ import { strayReport } from "../vms/vm-report.ts";
 
 export type RescueCommand = Extract<VmCommand, { kind: "vm-migrate" }> & { readonly rescue: Rescue };
 
-export function rescueOf(state: MachineState, vm: VmRecord, fault: DiskFault): RescueCommand {
+export function rescueOf(state: ReplicatedState, vm: VmRecord, fault: DiskFault): RescueCommand {
   const { spec, uuid, owner: node, generation } = vm;
   const to = state.replicaHolders.get(uuid) ?? node;
   return { kind: "vm-migrate", name: spec.name, to, rescue: { uuid, node, generation, fault } };
 }
 
-export function decideRescue(state: MachineState, { rescue, ...move }: RescueCommand, index: number): Decision {
+export function decideRescue(state: ReplicatedState, { rescue, ...move }: RescueCommand, index: number): Decision {
   const { name, to } = move;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);

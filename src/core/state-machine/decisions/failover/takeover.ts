@@ -7,7 +7,7 @@ import type { ImageRecord } from "../../model/vms/image-record.ts";
 import type { NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { copyInSync } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { findImage } from "../vms/image.ts";
@@ -18,7 +18,7 @@ import { copyKey } from "../../model/disks/volume-record.ts";
 import { poolUnavailable } from "../placement/pool-capacity.ts";
 
 /** Returns the image that `node` must fetch before the VM can boot there. A VM that has its disk may need none. */
-export function missingImage(state: MachineState, vm: VmRecord, node: NodeId): ImageRecord | undefined {
+export function missingImage(state: ReplicatedState, vm: VmRecord, node: NodeId): ImageRecord | undefined {
   const { image: name, imageDigest } = withNextSettings(vm).spec;
   const image = imageDigest === undefined ? undefined : findImage(state, name, imageDigest);
   return image !== undefined && lacksBootFiles(image, node) ? image : undefined;
@@ -30,12 +30,12 @@ export function lacksBootFiles({ manifest, holders }: ImageRecord, node: NodeId)
 }
 
 /** Returns what the worker lacks for the VM and cannot get by itself, or null. The text follows its name. */
-export function lastingLack(state: MachineState, vm: VmRecord, node: NodeId): Phrase | null {
+export function lastingLack(state: ReplicatedState, vm: VmRecord, node: NodeId): Phrase | null {
   const worker = state.workers.get(node);
   return worker === undefined ? null : lackOn(state, vm, worker);
 }
 
-function lackOn(state: MachineState, vm: VmRecord, worker: WorkerRecord): Phrase | null {
+function lackOn(state: ReplicatedState, vm: VmRecord, worker: WorkerRecord): Phrase | null {
   const { spec } = withNextSettings(vm);
   if (spec.imageDigest !== undefined && findImage(state, spec.image, spec.imageDigest) === undefined)
     return phrase("without-removed-image", spec.image);
@@ -43,7 +43,7 @@ function lackOn(state: MachineState, vm: VmRecord, worker: WorkerRecord): Phrase
 }
 
 /** Returns why the worker of the replica could not start the VM, or null. The text follows its name. */
-export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | null {
+export function takeoverProblem(state: ReplicatedState, vm: VmRecord): Phrase | null {
   const node = state.replicaHolders.get(vm.uuid);
   if (node === undefined) return null;
   const image = missingImage(state, vm, node);
@@ -56,6 +56,6 @@ export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | nul
 }
 
 /** Returns whether the VM would start from its replica if its machine were lost. */
-export function isProtected(state: MachineState, vm: VmRecord): boolean {
+export function isProtected(state: ReplicatedState, vm: VmRecord): boolean {
   return copyInSync(state, vm) !== undefined && takeoverProblem(state, vm) === null;
 }

@@ -8,7 +8,7 @@ import { shardName, shardOf } from "../../model/kv/shard-layout.ts";
 import type { ShareRecord } from "../../model/kv/shard-record.ts";
 import { findReply } from "../../state/session.ts";
 import { isOver, layoutOf, partsOf, shareOf, type BatchPart } from "../../state/shards.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { writeBlocker, keysBlocker, shareWrite } from "./share.ts";
@@ -29,7 +29,7 @@ const mostPendingOfShards = 64;
  * Returns why a client's request must wait, or null. Such a refusal is not stored in the session: the daemon sends the
  * request again with the same id, perhaps to another group.
  */
-export function reasonToWait(state: MachineState, command: Command): Refused | null {
+export function reasonToWait(state: ReplicatedState, command: Command): Refused | null {
   switch (command.kind) {
     case "kv-put":
     case "kv-put-if-absent":
@@ -45,7 +45,7 @@ export function reasonToWait(state: MachineState, command: Command): Refused | n
   }
 }
 
-function reasonToDelayBegin(meta: MachineState, operations: readonly KvOperation[]): Refused | null {
+function reasonToDelayBegin(meta: ReplicatedState, operations: readonly KvOperation[]): Refused | null {
   // Locked keys cannot move to a new shard, so new batches on such keys wait until the split is done.
   const { count, depth } = layoutOf(meta);
   const next = { count: count + 1, depth };
@@ -60,7 +60,7 @@ function reasonToDelayBegin(meta: MachineState, operations: readonly KvOperation
 
 const bitsOf = (parts: readonly BatchPart[]): number => parts.reduce((bits, { shard }) => bits | (1 << shard), 0);
 
-export function decideSpanning(state: MachineState, command: SpanningCommand, index: number): Decision {
+export function decideSpanning(state: ReplicatedState, command: SpanningCommand, index: number): Decision {
   const share = shareOf(state);
   const isForShard = command.kind === "batch-lock" || command.kind === "batch-finish";
   if (share === undefined || isForShard !== share.shard > 0)
@@ -81,7 +81,7 @@ export function decideSpanning(state: MachineState, command: SpanningCommand, in
 
 const changed = (id: number): Refused => refuse("CONFLICT", "batch-changed", id);
 
-function decideBegin(meta: MachineState, { asked, operations }: Step<"batch-begin">, id: number): Decision {
+function decideBegin(meta: ReplicatedState, { asked, operations }: Step<"batch-begin">, id: number): Decision {
   const bytes = Buffer.byteLength(JSON.stringify(operations));
   if (bytes > largestBatch) return refuse("MESSAGE_TOO_LARGE", "batch-too-large", bytes, largestBatch);
   const record = { id, asked, operations, bytes, shards: bitsOf(partsOf(meta, operations)) };
@@ -89,7 +89,7 @@ function decideBegin(meta: MachineState, { asked, operations }: Step<"batch-begi
 }
 
 /** A repeated command gets the same answer, because the keys are locked. A late one is refused. */
-function decideLock(state: MachineState, share: ShareRecord, command: Step<"batch-lock">, index: number): Decision {
+function decideLock(state: ReplicatedState, share: ShareRecord, command: Step<"batch-lock">, index: number): Decision {
   const { id, asked, operations } = command;
   if (isOver(share, id)) return changed(id);
   const refused = keysBlocker(state, operations, id);
@@ -103,7 +103,7 @@ function decideLock(state: MachineState, share: ShareRecord, command: Step<"batc
   return accept(tried.value, ...[...keys].map((key): Write => ({ table: "lock", key, record: id })));
 }
 
-function decideOutcome(meta: MachineState, { id, votes, isLate }: Step<"batch-decide">, index: number): Decision {
+function decideOutcome(meta: ReplicatedState, { id, votes, isLate }: Step<"batch-decide">, index: number): Decision {
   const batch = meta.batches.get(batchKey(id));
   if (batch === undefined || batch.outcome !== undefined) return changed(id);
   // Ignore the vote of a group that has been replaced, or that voted on keys which have moved since.
@@ -144,7 +144,12 @@ function outcomeOf(
 }
 
 /** Applies the outcome of a batch. It requires no locks, so that a recovered shard can replay lost batches. */
-function decideFinish(state: MachineState, share: ShareRecord, command: Step<"batch-finish">, index: number): Decision {
+function decideFinish(
+  state: ReplicatedState,
+  share: ShareRecord,
+  command: Step<"batch-finish">,
+  index: number,
+): Decision {
   const { id, operations } = command;
   if (isOver(share, id)) return accept({});
   const { batchesUpTo } = share;
@@ -161,12 +166,12 @@ function decideFinish(state: MachineState, share: ShareRecord, command: Step<"ba
 }
 
 /** Returns false if `batch-end` has never evicted an outcome. */
-export function mayHaveDroppedOutcomes({ outcomes }: MachineState): boolean {
+export function mayHaveDroppedOutcomes({ outcomes }: ReplicatedState): boolean {
   return outcomes.size >= mostBatches || outcomes.bytes > mostKeptBytes - largestBatch;
 }
 
 /** The batch is kept for a while: for its client, and for a shard that is recovered. */
-function decideEnd(meta: MachineState, { id, groups }: Step<"batch-end">): Decision {
+function decideEnd(meta: ReplicatedState, { id, groups }: Step<"batch-end">): Decision {
   const key = batchKey(id);
   const record = meta.batches.get(key);
   if (record?.outcome === undefined) return changed(id);

@@ -6,12 +6,12 @@ import { groupIdOf, shardName } from "../../model/kv/shard-layout.ts";
 import { layoutKey, type ShardCommand, type ShardFound, type ShardRecord } from "../../model/kv/shard-record.ts";
 import { recordEvent } from "../../state/events.ts";
 import { getShard, holdersOf, layoutOf, listShards, shareOf, wantedLayout } from "../../state/shards.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { decideDrop, decidePart } from "./share.ts";
 
 type Command<K extends ShardCommand["kind"]> = Extract<ShardCommand, { kind: K }>;
 
-export function decideShard(state: MachineState, command: ShardCommand, index: number): Decision {
+export function decideShard(state: ReplicatedState, command: ShardCommand, index: number): Decision {
   if (command.kind === "shard-part") return decidePart(state, command, index);
   if (command.kind === "shard-drop") return decideDrop(state, command);
   if ((shareOf(state)?.shard ?? 0) > 0) return refuse("INVALID_ARGUMENT", "shard-wrong-group", command.kind);
@@ -46,7 +46,7 @@ const eventOf = ({ shard }: ShardRecord, what: string, node: NodeId | null = nul
 
 const write = (record: ShardRecord, ...more: readonly Write[]): Decision => accept({}, rowOf(record), ...more);
 
-function decideLayout(state: MachineState, command: Command<"shards-set">): Decision {
+function decideLayout(state: ReplicatedState, command: Command<"shards-set">): Decision {
   const now = wantedLayout(state);
   const { count, depth = now.depth, voters = now.voters } = command;
   if (count < now.count) return refuse("CONFLICT", "shards-never-merge", now.count);
@@ -60,7 +60,7 @@ function decideLayout(state: MachineState, command: Command<"shards-set">): Deci
   );
 }
 
-function decideRetire(state: MachineState, { node, isRetiring }: Command<"shard-retire">): Decision {
+function decideRetire(state: ReplicatedState, { node, isRetiring }: Command<"shard-retire">): Decision {
   const now = wantedLayout(state);
   if (now.count === 0 || now.retiring.includes(node) === isRetiring) return accept({});
   const retiring = isRetiring ? [...now.retiring, node] : now.retiring.filter((other) => other !== node);
@@ -68,7 +68,7 @@ function decideRetire(state: MachineState, { node, isRetiring }: Command<"shard-
 }
 
 /** Plans the next shard, or plans a founding again. The group of an earlier plan is never opened. */
-function decidePlan(state: MachineState, command: Command<"shard-plan">, index: number): Decision {
+function decidePlan(state: ReplicatedState, command: Command<"shard-plan">, index: number): Decision {
   const { shard, since, founder, voters, learners, preferred } = command;
   const now = getShard(state, shard);
   const isNext = shard === layoutOf(state).count + 1 && shard <= wantedLayout(state).count;
@@ -113,7 +113,7 @@ function decidePrefer(now: ShardRecord, { node }: Command<"shard-prefer">, index
 
 /** The leader of `meta` plans the voters afterwards. `group` is the present group, or the source of a recovery. */
 function decideRecover(
-  state: MachineState,
+  state: ReplicatedState,
   now: ShardRecord,
   { group, founder, isEmpty }: Command<"shard-recover">,
   index: number,

@@ -4,7 +4,7 @@ import { accept, refuse, type Decision, type Refused, type Write } from "../../m
 import { parentOf, shardOf } from "../../model/kv/shard-layout.ts";
 import { shareKey, type ShardCommand, type ShardParted, type ShareRecord } from "../../model/kv/shard-record.ts";
 import { ownsKey, shareOf } from "../../state/shards.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 
 /** Number of keys that one `shard-drop` examines. It blocks each member for some milliseconds. */
 const droppedAtOnce = 2_000;
@@ -23,7 +23,7 @@ const allKeys: ShareRecord = {
 export const shareWrite = (record: ShareRecord): Write => ({ table: "share", key: shareKey, record });
 
 export function decidePart(
-  state: MachineState,
+  state: ReplicatedState,
   { count, depth }: Extract<ShardCommand, { kind: "shard-part" }>,
   index: number,
 ): Decision {
@@ -38,7 +38,7 @@ export function decidePart(
   return accept({ parted: index } satisfies ShardParted, shareWrite(record));
 }
 
-export function decideDrop(state: MachineState, { count }: Extract<ShardCommand, { kind: "shard-drop" }>): Decision {
+export function decideDrop(state: ReplicatedState, { count }: Extract<ShardCommand, { kind: "shard-drop" }>): Decision {
   const now = shareOf(state);
   if (now === undefined || count > now.count) return refuse("INVALID_ARGUMENT", "shard-wrong-group", "shard-drop");
   if (count <= now.dropped) return accept({});
@@ -55,7 +55,7 @@ export function decideDrop(state: MachineState, { count }: Extract<ShardCommand,
 }
 
 /** Returns why the key cannot be written here now, or null. A lock of the batch `holder` is ignored. */
-export function writeBlocker(state: MachineState, key: string, holder?: number): Refused | null {
+export function writeBlocker(state: ReplicatedState, key: string, holder?: number): Refused | null {
   if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);
   const batch = state.locks.size === 0 ? undefined : state.locks.get(key);
   return batch === undefined || batch === holder ? null : refuse("CHANGE_PENDING", "key-locked", key, batch);
@@ -65,14 +65,14 @@ export function writeBlocker(state: MachineState, key: string, holder?: number):
  * Returns why the key cannot be read here now, or null. `holder` is the batch that had the lock when the read could
  * begin. A later lock does not matter, because its batch is decided after the read began.
  */
-export function readBlocker(state: MachineState, key: string, holder?: number): Refused | null {
+export function readBlocker(state: ReplicatedState, key: string, holder?: number): Refused | null {
   if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);
   const isLocked = holder !== undefined && state.locks.get(key) === holder;
   return isLocked ? refuse("CHANGE_PENDING", "key-locked", key, holder) : null;
 }
 
 export function keysBlocker(
-  state: MachineState,
+  state: ReplicatedState,
   operations: readonly { readonly key: string }[],
   holder?: number,
 ): Refused | null {

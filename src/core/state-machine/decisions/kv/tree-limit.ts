@@ -6,18 +6,18 @@ import { accept, refuse, type Decision, type Refused } from "../../model/decisio
 import { levelOf, treeLimitLevel } from "../../model/level.ts";
 import type { KvRecord } from "../../model/records.ts";
 import { recordEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { kvCodec, mostBytesOf } from "../../tables/kv-row.ts";
 
 const mebibyte = 2 ** 20;
 const defaultLimitMib = 2_048;
 
 /** Returns the limit in bytes; 0 if there is none. */
-export function treeLimitOf(state: MachineState): number {
+export function treeLimitOf(state: ReplicatedState): number {
   return (state.scalars.get("treeLimitMib") ?? (levelOf(state) < treeLimitLevel ? 0 : defaultLimitMib)) * mebibyte;
 }
 
-export function decideTreeLimit(state: MachineState, { limitMib }: TreeLimitCommand): Decision {
+export function decideTreeLimit(state: ReplicatedState, { limitMib }: TreeLimitCommand): Decision {
   if (treeLimitOf(state) === limitMib * mebibyte) return accept({ changed: false } satisfies WorkerAnswered);
   const subject = limitMib === 0 ? "no limit for keys" : `${limitMib} MiB of keys`;
   return accept(
@@ -28,14 +28,14 @@ export function decideTreeLimit(state: MachineState, { limitMib }: TreeLimitComm
 }
 
 /** Returns whether the record certainly fits. This decodes no value, so nearly all writes need nothing more. */
-export function isFarFromLimit(state: MachineState, record: KvRecord | null): boolean {
+export function isFarFromLimit(state: ReplicatedState, record: KvRecord | null): boolean {
   const limit = treeLimitOf(state);
   return record === null || limit === 0 || state.kv.bytes + mostBytesOf(record) <= limit;
 }
 
 /** Refuses changes that make the tree larger, and larger than its limit. Null deletes a key. */
 export function excessOfTree(
-  state: MachineState,
+  state: ReplicatedState,
   changes: Iterable<readonly [string, KvRecord | null]>,
 ): Refused | null {
   const limit = treeLimitOf(state);

@@ -7,7 +7,7 @@ import { unreachable } from "../../../../base/assert.ts";
 import type { BatchCommand, BatchItem, KvDeleted, KvOperation, KvWritten } from "../../model/commands.ts";
 import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import type { KvRecord } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { UnreadPut } from "../../tables/unread-value.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
@@ -17,7 +17,7 @@ import { excessOfTree, isFarFromLimit } from "./tree-limit.ts";
 export const batchLimit = 1_024;
 
 /** Decides one operation. */
-export function decideOperation(state: MachineState, operation: KvOperation, index: number): Decision {
+export function decideOperation(state: ReplicatedState, operation: KvOperation, index: number): Decision {
   const now = state.kv.get(operation.key);
   const refused = conditionRefused(operation, now);
   if (refused !== null) return refused;
@@ -33,7 +33,7 @@ export function decideOperation(state: MachineState, operation: KvOperation, ind
  * Decides a batch: all operations are applied, or none. They are applied in order, so each sees the results of the
  * previous ones. If one is refused, nothing is written, and the refusal contains the result of each operation.
  */
-export function decideBatch(state: MachineState, batch: BatchCommand, index: number): Decision {
+export function decideBatch(state: ReplicatedState, batch: BatchCommand, index: number): Decision {
   const written = new Map<string, KvRecord | null>();
   const items: BatchItem<Phrase>[] = [];
   let firstRefused: { readonly position: number; readonly refused: Refused } | null = null;
@@ -69,7 +69,7 @@ export function decideBatch(state: MachineState, batch: BatchCommand, index: num
 
 /** Returns the rows that the operations write if their conditions are ignored. */
 export function writesWithoutConditions(
-  state: MachineState,
+  state: ReplicatedState,
   operations: readonly KvOperation[],
   index: number,
 ): readonly Write[] {
@@ -85,7 +85,7 @@ export function writesWithoutConditions(
 }
 
 /** Returns the rows to write. A key that was absent before the batch and is absent after it needs none. */
-function writesOf(state: MachineState, written: ReadonlyMap<string, KvRecord | null>): readonly Write[] {
+function writesOf(state: ReplicatedState, written: ReadonlyMap<string, KvRecord | null>): readonly Write[] {
   const writes: Write[] = [];
   for (const [key, record] of written) {
     const formerVersion = state.kv.get(key)?.version ?? 0;

@@ -4,13 +4,13 @@ import { isDrainedBriefly, isEmptied } from "../../model/placement/drain-record.
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { type CopyRecord, copyKey, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { getVmByUuid, isAlive, replicaOf, successorOf } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { type StoredCopy, lastCopiesOn } from "../disks/copy-guard.ts";
 import { isExpired } from "../failover/lease.ts";
 import { placeReplica } from "../placement/placement.ts";
 
 /** Returns whether a replica should leave its worker. */
-export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
+export function isLeaving(state: ReplicatedState, { node }: CopyRecord): boolean {
   return isEmptied(state.workers.get(node)) || state.former.has(node);
 }
 
@@ -19,7 +19,7 @@ export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
  * one that is being filled, if there is one. A copy that no other worker can take stays, so that a cluster of two
  * workers can be drained. A copy on a failed worker protects nothing, so its drain does not wait for a new one.
  */
-export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
+export function* copiesInDrain(state: ReplicatedState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
   if (isDrainedBriefly(state.workers.get(node)) || isExpired(state, node)) return;
   for (const uuid of [...state.replicaHolders.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
     const vm = getVmByUuid(state, uuid);
@@ -39,18 +39,18 @@ export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ v
 }
 
 /** Returns whether `node` keeps a newer copy than `copy`, which may be its failed replacement. */
-function isBetterOn(state: MachineState, node: NodeId, copy: CopyRecord): boolean {
+function isBetterOn(state: ReplicatedState, node: NodeId, copy: CopyRecord): boolean {
   const kept = state.copies.get(copyKey(copy.uuid, node));
   if (kept === undefined || !containsData(kept) || kept.isOnly === true || !isAlive(state, node)) return false;
   return !isAsNew(copy, kept);
 }
 
 /** Returns the copies that a drain must not leave behind, because the workers of their VMs have failed. */
-export function strandedCopies(state: MachineState, node: NodeId): readonly StoredCopy[] {
+export function strandedCopies(state: ReplicatedState, node: NodeId): readonly StoredCopy[] {
   return isAlive(state, node) && !isDrainedBriefly(state.workers.get(node)) ? lastCopiesOn(state, node) : [];
 }
 
 /** Returns whether the owner maintains the replica, now or after the present start or stop. */
-function isCopyKept(state: MachineState, vm: VmRecord): boolean {
+function isCopyKept(state: ReplicatedState, vm: VmRecord): boolean {
   return vm.disk === "made" && vm.desired !== "deleted" && vm.waiting === undefined && !isExpired(state, vm.owner);
 }

@@ -7,7 +7,7 @@ import type { NodeId, VmRecord } from "../../model/records.ts";
 import { isOver } from "../../model/vms/task-state.ts";
 import { Forecast } from "../../state/forecast.ts";
 import { listVms } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { type Guest, type MoveOptions, type PlannedMove, planDeparture } from "./planned-move.ts";
 
 /** A generator that yields each VM before planning its migration, and receives the owner's report on the guest. */
@@ -19,7 +19,7 @@ export interface WorkloadPlan extends PlannedMove {
 
 /** Returns the plans by workload name. Each planned migration reduces the capacity for the later ones. */
 export function* planDrain(
-  real: MachineState,
+  real: ReplicatedState,
   node: NodeId,
   drain: Pick<Drain, "by" | "fallback">,
   options: MoveOptions = {},

@@ -6,7 +6,7 @@ import { levelOf } from "../../model/level.ts";
 import type { Name, NodeId, VmRecord } from "../../model/records.ts";
 import { isOver, isTask } from "../../model/vms/task-state.ts";
 import { copyInSync, listVms, workerName } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { standardText } from "../../texts/wording.ts";
 import { pinningProblem } from "../failover/pinning.ts";
 import { isExpired } from "../failover/lease.ts";
@@ -26,7 +26,7 @@ export interface DrainObstacle {
  * Returns the first `limit` workloads that cannot leave a worker now, by name. Only the first `drainPartLength`
  * workloads are examined; later ones move up as these leave.
  */
-export function drainObstacles(state: MachineState, node: NodeId, limit: number): readonly DrainObstacle[] {
+export function drainObstacles(state: ReplicatedState, node: NodeId, limit: number): readonly DrainObstacle[] {
   const obstacles: DrainObstacle[] = [];
   for (const vm of listVms(state, node).slice(0, drainPartLength)) {
     const reason = isOver(vm) ? null : obstacleOf(state, vm);
@@ -60,7 +60,7 @@ export function drainObstacles(state: MachineState, node: NodeId, limit: number)
  * Returns whether a drain can end only after a further command: a workload cannot leave, and nothing is under way in
  * the cluster that could give it a place.
  */
-export function isDrainStuck(state: MachineState, node: NodeId): boolean {
+export function isDrainStuck(state: ReplicatedState, node: NodeId): boolean {
   const drain = drainOf(state.workers.get(node)) ?? { by: "operator" };
   const own = listVms(state, node).slice(0, drainPartLength);
   const isBlocked = (vm: VmRecord): boolean =>
@@ -74,7 +74,7 @@ export function isDrainStuck(state: MachineState, node: NodeId): boolean {
   return own.some(isBlocked) && !listVms(state).some(mayFreeCapacity) && !state.workers.keys().some(mayReturn);
 }
 
-function obstacleOf(state: MachineState, vm: VmRecord): string | null {
+function obstacleOf(state: ReplicatedState, vm: VmRecord): string | null {
   const { name } = vm.spec;
   const title = titleOf(name);
   const level = levelOf(state);
@@ -99,7 +99,7 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   return mayHaveData(vm) && vm.disk !== "made" ? `${title} has a disk, which cannot move at level ${level}` : null;
 }
 
-function liveObstacleOf(state: MachineState, vm: VmRecord, drain: Drain): string | null {
+function liveObstacleOf(state: ReplicatedState, vm: VmRecord, drain: Drain): string | null {
   const { action, reason, waits } = planDeparture(state, vm, drain);
   if (action === "blocked") return reason;
   if (action === "stay" || action === "shutdown") return null;
@@ -110,7 +110,7 @@ function liveObstacleOf(state: MachineState, vm: VmRecord, drain: Drain): string
 }
 
 /** Returns whether only an operator can give the VM another worker, by giving up its volume. */
-function isStranded(state: MachineState, vm: VmRecord): boolean {
+function isStranded(state: ReplicatedState, vm: VmRecord): boolean {
   const isGone = state.former.has(vm.owner) && isExpired(state, vm.owner);
   return isGone && vm.disk === "made" && vm.desired !== "deleted" && copyInSync(state, vm) === undefined;
 }

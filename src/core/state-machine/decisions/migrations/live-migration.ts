@@ -26,7 +26,7 @@ import { continuationProblem } from "../vms/processor.ts";
 import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "../placement/placement.ts";
 import { usesWorker } from "../../model/vms/worker-resources.ts";
 import { copyInSync } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { unconfirmedRefusal, volumeTransfer } from "./migration.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import type { Phrase } from "../../texts/phrase.ts";
@@ -56,13 +56,13 @@ export function nextCopyNode(vm: LiveMigratingVm): NodeId | undefined {
 }
 
 /** Returns whether the copy was excluded or removed since the move began. The guest may have written without it. */
-export function hasLostCopy(state: MachineState, vm: LiveMigratingVm): boolean {
+export function hasLostCopy(state: ReplicatedState, vm: LiveMigratingVm): boolean {
   const { copy } = vm.migration;
   return copy !== undefined && copyInSync(state, vm)?.sinceIndex !== copy.since;
 }
 
 /** Returns the VMs whose live migration has `node` as target, by name. Returns quickly if no VM moves. */
-export function arrivalsAt(state: MachineState, node: NodeId): readonly LiveMigratingVm[] {
+export function arrivalsAt(state: ReplicatedState, node: NodeId): readonly LiveMigratingVm[] {
   if (state.migrating.size === 0) return [];
   return [...state.migrating]
     .sort()
@@ -73,7 +73,7 @@ export function arrivalsAt(state: MachineState, node: NodeId): readonly LiveMigr
 
 /** Decides a step of a live migration. */
 export function decideLiveMigration(
-  state: MachineState,
+  state: ReplicatedState,
   command: Command<"vm-carry" | "vm-hand-over" | "vm-keep">,
   index: number,
 ): Decision {
@@ -90,7 +90,7 @@ export function decideLiveMigration(
 }
 
 /** Decides the beginning of a live migration. From this entry on, capacity is reserved at the target as well. */
-function decideBegin(state: MachineState, command: Command<"vm-carry">, index: number): Decision {
+function decideBegin(state: ReplicatedState, command: Command<"vm-carry">, index: number): Decision {
   const { name, to, guest } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -123,7 +123,7 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
 }
 
 /** Places a running guest on a worker whose QEMU and processor can continue it. */
-function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Command<"vm-carry">): Placed {
+function placeGuest(state: ReplicatedState, vm: VmRecord, { name, to, guest }: Command<"vm-carry">): Placed {
   const placed = placeElsewhere(state, vm, to);
   if (isRefusal(placed) || guest === undefined) return placed;
   const source = state.workers.get(vm.owner);
@@ -153,7 +153,10 @@ function obstacleOf(vm: VmRecord, { disk }: Command<"vm-carry">, level: number):
 }
 
 /** Returns the VM whose live migration `command` refers to, or a refusal if that migration is not in progress. */
-function migratingVmOf(state: MachineState, command: Command<"vm-hand-over" | "vm-keep">): LiveMigratingVm | Refused {
+function migratingVmOf(
+  state: ReplicatedState,
+  command: Command<"vm-hand-over" | "vm-keep">,
+): LiveMigratingVm | Refused {
   const vm = state.vms.get(command.name);
   if (vm === undefined) return noSuchVm(command.name);
   if (vm.uuid === command.uuid && isMigratingLive(vm) && vm.migration.sinceIndex === command.move) return vm;
@@ -164,7 +167,7 @@ function migratingVmOf(state: MachineState, command: Command<"vm-hand-over" | "v
  * Decides that the target, which has received all of the memory, becomes the owner. If the VM has a volume, the target
  * must have reported that its copy is complete (`volume-rules.ts`).
  */
-function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, index: number): Decision {
+function decideHandOver(state: ReplicatedState, command: Command<"vm-hand-over">, index: number): Decision {
   const vm = migratingVmOf(state, command);
   if (isRefusal(vm)) return vm;
   const { migration, ...rest } = vm;
@@ -191,7 +194,7 @@ function decideHandOver(state: MachineState, command: Command<"vm-hand-over">, i
 }
 
 /** Decides that the VM stays on its worker, because the live migration has failed or was cancelled. */
-function decideKeep(state: MachineState, command: Command<"vm-keep">, index: number): Decision {
+function decideKeep(state: ReplicatedState, command: Command<"vm-keep">, index: number): Decision {
   const vm = migratingVmOf(state, command);
   if (isRefusal(vm)) return vm;
   const { migration, ...rest } = vm;

@@ -4,7 +4,7 @@ import { type Decision, isRefusal } from "../../model/decision.ts";
 import { levelOf, volumeLevel } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyInSync } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase, Text } from "../../texts/phrase.ts";
 import { type Worded, worded } from "../../texts/wording.ts";
 import { decideLiveMigration } from "./live-migration.ts";
@@ -28,7 +28,7 @@ export interface MigrationPlan extends Refusals {
 
 const mostTargets = 50;
 
-export function planMigration(state: MachineState, vm: VmRecord, guest: Guest): MigrationPlan {
+export function planMigration(state: ReplicatedState, vm: VmRecord, guest: Guest): MigrationPlan {
   const copy = copyInSync(state, vm)?.node;
   const { able, unfit } = evaluateWorkers(state, needOf(vm), vm.owner);
   const ranked = new Set([...(copy === undefined ? [] : [copy]), ...[...able, ...unfit].map(({ node }) => node)]);
@@ -43,7 +43,7 @@ export function planMigration(state: MachineState, vm: VmRecord, guest: Guest): 
   return { ...refusalsOf(state, vm, vm.owner, guest), targets };
 }
 
-function refusalsOf(state: MachineState, vm: VmRecord, to: NodeId, guest: Guest): Refusals {
+function refusalsOf(state: ReplicatedState, vm: VmRecord, to: NodeId, guest: Guest): Refusals {
   const level = levelOf(state);
   const index = state.lastIndex + 1;
   const { name } = vm.spec;

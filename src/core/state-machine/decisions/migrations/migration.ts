@@ -25,7 +25,7 @@ import { listVms } from "../../state/query.ts";
 import type { Migration, NodeId, VmRecord } from "../../model/records.ts";
 import { rollbackLimit } from "../vms/rollback.ts";
 import { placeElsewhere, startProblem, type Placed } from "../placement/placement.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { pendingTaskSteps } from "../vms/task.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
@@ -46,7 +46,7 @@ export type MigrationCommand =
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
 /** Decides the beginning of a move. A VM has one move at a time, and it is stopped only if a target can take it. */
-export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate">, index: number): Decision {
+export function decideMigrate(state: ReplicatedState, { name, to }: Of<"vm-migrate">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.desired === "deleted") return refuse("WRONG_STATE", "vm-in-deletion", name, "moved");
@@ -81,7 +81,7 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
 }
 
 /** No other worker could start the VM, so a guest that has survived a recovery is not moved. */
-export function unconfirmedRefusal(state: MachineState, vm: VmRecord): Refused | null {
+export function unconfirmedRefusal(state: ReplicatedState, vm: VmRecord): Refused | null {
   const pool = cephVolumeOf(state, vm)?.pool;
   return pool === undefined || isConfirmed(state, pool) ? null : refuse("WRONG_STATE", "pool-unconfirmed", pool);
 }
@@ -90,7 +90,7 @@ export function unconfirmedRefusal(state: MachineState, vm: VmRecord): Refused |
  * Returns the copying of the volume that must precede the change of owner, or null if there is no volume. Refuses a
  * target with a copy that must not be overwritten.
  */
-export function volumeTransfer(state: MachineState, vm: VmRecord, to: NodeId): VolumeTransfer | Refused | null {
+export function volumeTransfer(state: ReplicatedState, vm: VmRecord, to: NodeId): VolumeTransfer | Refused | null {
   const { name } = vm.spec;
   if (!hasVolume(vm.spec) || !mayHaveData(vm)) return null;
   if (vm.disk === undefined)
@@ -105,7 +105,7 @@ export function volumeTransfer(state: MachineState, vm: VmRecord, to: NodeId): V
  * Adds the copying of a volume to a move that began before the volume was created. If no other worker has capacity, the
  * VM stays when it has ended.
  */
-export function withVolumeTransfer(state: MachineState, vm: VmRecord): VmRecord {
+export function withVolumeTransfer(state: ReplicatedState, vm: VmRecord): VmRecord {
   if (!lacksCopy(vm)) return vm;
   const { migration } = vm;
   const placed = placeElsewhere(state, vm, migration.to ?? undefined);
@@ -135,7 +135,7 @@ export function isFree(vm: VmRecord): boolean {
 
 /** Decides the change of owner. */
 export function decideSwitch(
-  state: MachineState,
+  state: ReplicatedState,
   { name, uuid, generation }: Of<"vm-switch">,
   index: number,
 ): Decision {
@@ -172,14 +172,14 @@ export function decideSwitch(
  * Places the VM on the requested worker, or on another one if that is impossible. A VM with a volume can only go to the
  * worker with the copy of its volume; otherwise it stays.
  */
-function placeToSwitch(state: MachineState, vm: VmRecord, { to, disk }: Migration): Placed {
+function placeToSwitch(state: ReplicatedState, vm: VmRecord, { to, disk }: Migration): Placed {
   if (disk !== undefined) return placeAtVolume(state, vm, disk);
   if (lacksCopy(vm)) return refuse("WRONG_STATE", "disk-elsewhere", vm.spec.name, vm.owner);
   const wanted = placeElsewhere(state, vm, to ?? undefined);
   return isRefusal(wanted) && to !== null ? placeElsewhere(state, vm) : wanted;
 }
 
-function placeAtVolume(state: MachineState, vm: VmRecord, disk: VolumeTransfer): Placed {
+function placeAtVolume(state: ReplicatedState, vm: VmRecord, disk: VolumeTransfer): Placed {
   const worker = state.workers.get(disk.to)?.name ?? disk.to;
   if (disk.state === "failed") return refuse("WRONG_STATE", "disk-not-moved", worker, disk.failure ?? "");
   // The disk space for the volume is reserved already.
@@ -189,7 +189,7 @@ function placeAtVolume(state: MachineState, vm: VmRecord, disk: VolumeTransfer):
     : refuse("WRONG_STATE", "disk-copying", vm.spec.name, worker);
 }
 
-function isLost(state: MachineState, node: NodeId): boolean {
+function isLost(state: ReplicatedState, node: NodeId): boolean {
   // A worker that was removed before it had a lease has none that could expire.
   return isExpired(state, node) || !state.workers.has(node) || state.former.has(node);
 }
@@ -214,7 +214,7 @@ function placedBy(
  * capacity if it was preempted. Otherwise it stays on its worker, or fails if its capacity there is taken.
  */
 function withoutPlace(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   { preemptedBy, unconfirmed }: Migration,
   message: Phrase,
@@ -241,7 +241,7 @@ function failed(vm: VmRecord, failure: Phrase): Partial<VmRecord> {
  * workers that are being drained. Each command may be repeated. `pass` counts the calls: a large drain is examined in
  * parts, one in each.
  */
-export function pendingMigrations(state: MachineState, pass = 0): readonly MigrationCommand[] {
+export function pendingMigrations(state: ReplicatedState, pass = 0): readonly MigrationCommand[] {
   const draining = state.workers.keys().filter((node) => state.workers.get(node)?.admin === "draining");
   const moves: MigrationCommand[] = [...pendingTaskSteps(state), ...pendingAdmissions(state)];
   if (draining.length === 0 && state.migrating.size === 0) return moves;
@@ -257,7 +257,7 @@ export function pendingMigrations(state: MachineState, pass = 0): readonly Migra
  * Returns the command that continues a move after the VM has ended. A preempted VM with a volume starts again on its
  * own worker as soon as there is capacity. Other VMs change their owner.
  */
-function pendingSwitch(state: MachineState, vm: VmRecord): readonly MigrationCommand[] {
+function pendingSwitch(state: ReplicatedState, vm: VmRecord): readonly MigrationCommand[] {
   const {
     spec: { name },
     uuid,
@@ -273,7 +273,7 @@ function pendingSwitch(state: MachineState, vm: VmRecord): readonly MigrationCom
 export const drainPartLength = 100;
 export const drainMigrationsAtOnce = 16;
 
-function pendingDrainMigrations(state: MachineState, node: NodeId, pass: number): readonly MigrationCommand[] {
+function pendingDrainMigrations(state: ReplicatedState, node: NodeId, pass: number): readonly MigrationCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) {
     const hasCopies = copiesInDrain(state, node).next().done !== true || strandedCopies(state, node).length > 0;
     const isEmpty = !hasCopies && snapshotsInDrain(state, node).length === 0;

@@ -9,7 +9,7 @@ import { levelOf, maintenanceLevel } from "../../model/level.ts";
 import type { NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 
@@ -26,26 +26,26 @@ export function withReturn(worker: WorkerRecord, index: number): WorkerRecord {
 }
 
 /** Returns the worker that the VM has left in the last drain of that worker. */
-export function originOf(state: MachineState, { origin, desired }: VmRecord): WorkerRecord | undefined {
+export function originOf(state: ReplicatedState, { origin, desired }: VmRecord): WorkerRecord | undefined {
   if (origin === undefined || desired === "deleted" || state.former.has(origin.node)) return undefined;
   const worker = state.workers.get(origin.node);
   return worker?.drain?.sinceIndex === origin.drain ? worker : undefined;
 }
 
 /** Returns whether the VM's original worker has requested its return, and the present owner has not given up. */
-export function isReturning(state: MachineState, vm: VmRecord): boolean {
+export function isReturning(state: ReplicatedState, vm: VmRecord): boolean {
   const asked = originOf(state, vm)?.drain?.returnIndex;
   return asked !== undefined && asked !== vm.origin?.stays?.returnIndex;
 }
 
 /** Returns the workloads that have left `node` in its last drain and are not back, by name. */
-export function awayFrom(state: MachineState, node: NodeId): readonly VmRecord[] {
+export function awayFrom(state: ReplicatedState, node: NodeId): readonly VmRecord[] {
   const vms = [...state.displaced].flatMap((name) => state.vms.get(name) ?? []);
   return vms.filter((vm) => originOf(state, vm)?.node === node).sort((a, b) => (a.spec.name < b.spec.name ? -1 : 1));
 }
 
 /** Updates the origin of each VM that gets another owner by this decision. */
-export function withOrigins(state: MachineState, decision: Decision): Decision {
+export function withOrigins(state: ReplicatedState, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < maintenanceLevel) return decision;
   const writes = decision.writes.map((write): Write => {
     if (write.table !== "vm" || write.record === null) return write;
@@ -59,7 +59,7 @@ export function withOrigins(state: MachineState, decision: Decision): Decision {
 }
 
 /** A VM that is drained twice keeps its first origin. A VM that leaves an active worker has none. */
-function originAfterMove(state: MachineState, vm: VmRecord, to: NodeId): VmRecord["origin"] {
+function originAfterMove(state: ReplicatedState, vm: VmRecord, to: NodeId): VmRecord["origin"] {
   const drain = drainOf(state.workers.get(vm.owner));
   if (drain === undefined) return undefined;
   const isAwaited = drainOf(originOf(state, vm)) !== undefined || isReturning(state, vm);
@@ -68,7 +68,7 @@ function originAfterMove(state: MachineState, vm: VmRecord, to: NodeId): VmRecor
 }
 
 /** Decides that a VM stays where it is. Another request for the return tries again. */
-export function decideReturnRefusal(state: MachineState, { name, uuid, node, reason }: ReturnRefusal): Decision {
+export function decideReturnRefusal(state: ReplicatedState, { name, uuid, node, reason }: ReturnRefusal): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);

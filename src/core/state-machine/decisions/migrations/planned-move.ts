@@ -14,7 +14,7 @@ import { isTask } from "../../model/vms/task-state.ts";
 import { copyKey } from "../../model/disks/volume-record.ts";
 import { withRows } from "../../state/forecast.ts";
 import { copyInSync, replicaOf } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase, Text } from "../../texts/phrase.ts";
 import { standardText } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
@@ -92,7 +92,7 @@ export function isUp({ desired, observed, generation, observedGeneration, waitin
 
 /** Plans the move of a workload whose worker is in this drain. */
 export function planDeparture(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   { by, fallback }: Pick<Drain, "by" | "fallback">,
   options: MoveOptions = {},
@@ -116,7 +116,7 @@ export function planDeparture(
 }
 
 /** Plans the return of a workload to `node`. No guest is restarted for it. */
-export function planReturn(state: MachineState, vm: VmRecord, node: NodeId, options: MoveOptions): PlannedMove {
+export function planReturn(state: ReplicatedState, vm: VmRecord, node: NodeId, options: MoveOptions): PlannedMove {
   const title = titleOf(vm.spec.name);
   if (vm.migration !== undefined) return moveUnderWay(vm);
   const origin = state.workers.get(node)?.name ?? node;
@@ -136,7 +136,12 @@ function moveUnderWay({ spec, migration }: VmRecord): PlannedMove {
 }
 
 /** Plans a live migration to `to`, or to the best worker. The result is `live` or `blocked`. */
-export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefined, options: MoveOptions): PlannedMove {
+export function planLive(
+  real: ReplicatedState,
+  vm: VmRecord,
+  to: NodeId | undefined,
+  options: MoveOptions,
+): PlannedMove {
   const { state, waits } = whenReady(real, vm, options);
   const obstacle = lastingObstacle(vm, options.guest);
   const guest = guestFieldOf(options.guest ?? undefined);
@@ -154,7 +159,7 @@ export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefine
 }
 
 /** Returns a forecast of the state in which nothing delays the live migration, and the reason for the delay. */
-function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false }: MoveOptions) {
+function whenReady(state: ReplicatedState, vm: VmRecord, { guest, isUrgent = false }: MoveOptions) {
   const { uuid, generation, spec } = vm;
   const copy = replicaOf(state, uuid);
   const isFilling = !isUrgent && copy !== undefined && copy.state !== "in-sync" && !isExpired(state, copy.node);
@@ -179,7 +184,13 @@ function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false 
 }
 
 /** Plans a move that stops the VM if it runs. `reason` says why it does not move live. */
-function planCold(state: MachineState, vm: VmRecord, reason: string, options: MoveOptions, to?: NodeId): PlannedMove {
+function planCold(
+  state: ReplicatedState,
+  vm: VmRecord,
+  reason: string,
+  options: MoveOptions,
+  to?: NodeId,
+): PlannedMove {
   const attempt = (node: NodeId | undefined): PlannedMove => {
     const command: MoveCommand = { kind: "vm-migrate", name: vm.spec.name, ...(node !== undefined && { to: node }) };
     const decision = decideMigrate(state, command, state.lastIndex + 1);
@@ -194,7 +205,7 @@ function planCold(state: MachineState, vm: VmRecord, reason: string, options: Mo
 
 /** Returns the move to the worker that the scheduler chooses, or to the next best if that one should be avoided. */
 function bestOf(
-  state: MachineState,
+  state: ReplicatedState,
   vm: VmRecord,
   attempt: (node: NodeId | undefined) => PlannedMove,
   avoids: (node: NodeId) => boolean = () => false,
@@ -209,7 +220,7 @@ function bestOf(
 }
 
 /** Returns the reason of a refusal, without the advice for users of `vm migrate`. */
-export function refusalText(state: MachineState, { spec, desired }: VmRecord, { message }: Refused): Text {
+export function refusalText(state: ReplicatedState, { spec, desired }: VmRecord, { message }: Refused): Text {
   const title = titleOf(spec.name);
   const text = (value: unknown): string => standardText(value as Phrase, levelOf(state));
   const [wording, , first, second] = message;

@@ -7,15 +7,15 @@ import type { GuestAccessCommand, GuestAccessRecord } from "../../model/networks
 import { mostExceptions, trialMs } from "../../model/networks/guest-access.ts";
 import { recordEvent } from "../../state/events.ts";
 import { shareOf } from "../../state/shards.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 
 const unchanged = accept({ changed: false } satisfies WorkerAnswered);
 
-export function guestAccessOf(state: MachineState): GuestAccessRecord {
+export function guestAccessOf(state: ReplicatedState): GuestAccessRecord {
   return state.cluster.get(clusterKey)?.guestAccess ?? {};
 }
 
-export function decideGuestAccess(state: MachineState, command: GuestAccessCommand): Decision {
+export function decideGuestAccess(state: ReplicatedState, command: GuestAccessCommand): Decision {
   if (command.kind === "guest-access") return decideSettings(state, command);
   const { node, addresses, takenPorts } = command;
   const record = { addresses, ...(takenPorts && { takenPorts }) };
@@ -24,7 +24,10 @@ export function decideGuestAccess(state: MachineState, command: GuestAccessComma
   return accept({ changed: true } satisfies WorkerAnswered, { table: "node-address", key: node, record });
 }
 
-function decideSettings(state: MachineState, command: Extract<GuestAccessCommand, { kind: "guest-access" }>): Decision {
+function decideSettings(
+  state: ReplicatedState,
+  command: Extract<GuestAccessCommand, { kind: "guest-access" }>,
+): Decision {
   const { allow = [], remove = [], enforces = false } = command;
   const { allowed: before = [], trialUntilMs } = guestAccessOf(state);
   const missing = remove.find((exception) => !before.includes(exception));
@@ -45,13 +48,13 @@ function decideSettings(state: MachineState, command: Extract<GuestAccessCommand
   );
 }
 
-function settingsWrite(state: MachineState, guestAccess: GuestAccessRecord): Write {
+function settingsWrite(state: ReplicatedState, guestAccess: GuestAccessRecord): Write {
   const cluster = present(state.cluster.get(clusterKey), "the cluster is initialized");
   return { table: "cluster", key: clusterKey, record: { ...cluster, guestAccess } };
 }
 
 /** Adds the trial to the other writes of the raise to `guestWallLevel`, one of which may change the same row. */
-export function withGuestTrial(state: MachineState, writes: readonly Write[], dateMs: number): readonly Write[] {
+export function withGuestTrial(state: ReplicatedState, writes: readonly Write[], dateMs: number): readonly Write[] {
   const stored = state.cluster.get(clusterKey);
   if (stored === undefined || (shareOf(state)?.shard ?? 0) > 0) return writes;
   const cluster = writes.find((write) => write.table === "cluster")?.record ?? stored;

@@ -17,14 +17,14 @@ import {
 import type { Nic, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { addressKey, networkProblem, nicCopy } from "../../model/networks/vm-network.ts";
 import { reservedSpecs } from "../../model/vms/vm-size.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 
 /**
  * Returns the specification with complete interfaces. Unless it names another address, `vm` keeps the one that it has.
  * A complete specification does not change. `connectionTaken` checks whether a named address is free.
  */
-export function withAddresses(state: MachineState, spec: VmSpec, vm?: VmRecord): VmSpec | Refused {
+export function withAddresses(state: ReplicatedState, spec: VmSpec, vm?: VmRecord): VmSpec | Refused {
   if (spec.nics?.some(({ network }) => network !== undefined) !== true) return spec;
   const nics: Nic[] = [];
   for (const asked of spec.nics) {
@@ -38,7 +38,7 @@ export function withAddresses(state: MachineState, spec: VmSpec, vm?: VmRecord):
   return problem === null ? whole : refuse("INVALID_ARGUMENT", "settings-contradict", spec.name, problem);
 }
 
-function completed(state: MachineState, spec: VmSpec, asked: Nic, vm: VmRecord | undefined): Nic | Refused {
+function completed(state: ReplicatedState, spec: VmSpec, asked: Nic, vm: VmRecord | undefined): Nic | Refused {
   const { network: name = "", mac, addresses: [named] = [] } = asked;
   const network = state.networks.get(name);
   if (network === undefined) return refuse("NOT_FOUND", "network-missing", name);
@@ -63,7 +63,7 @@ function keptAddress(vm: VmRecord | undefined, name: string): string | undefined
 }
 
 /** Returns the first address behind `lastAddress` that no VM has, or null. */
-function freeAddress(state: MachineState, network: NetworkRecord): string | null {
+function freeAddress(state: ReplicatedState, network: NetworkRecord): string | null {
   const { first, last } = vmAddresses(network);
   const count = last - first + 1;
   const start = network.lastAddress === undefined ? 0 : ipv4Number(network.lastAddress) - first + 1;
@@ -78,7 +78,7 @@ function freeAddress(state: MachineState, network: NetworkRecord): string | null
 }
 
 /** Returns the known addresses of other machines on a pool's bridge, including workers that joined later. */
-function otherMachines(state: MachineState, { bridge, dns = [] }: NetworkRecord): ReadonlySet<string> {
+function otherMachines(state: ReplicatedState, { bridge, dns = [] }: NetworkRecord): ReadonlySet<string> {
   if (bridge === undefined || levelOf(state) < poolLevel) return new Set();
   const workers = state.workers.keys().map((node) => state.workers.get(node));
   return new Set([
@@ -89,7 +89,7 @@ function otherMachines(state: MachineState, { bridge, dns = [] }: NetworkRecord)
 }
 
 /** Returns the rows of the networks whose next free address the complete specification takes. */
-export function addressWrites(state: MachineState, { nics = [] }: VmSpec): readonly Write[] {
+export function addressWrites(state: ReplicatedState, { nics = [] }: VmSpec): readonly Write[] {
   return nics.flatMap(({ network: name, addresses: [address = ""] = [] }): readonly Write[] => {
     const network = name === undefined ? undefined : state.networks.get(name);
     if (network === undefined || freeAddress(state, network) !== hostOf(address)) return [];
@@ -98,7 +98,7 @@ export function addressWrites(state: MachineState, { nics = [] }: VmSpec): reado
 }
 
 /** Returns why the worker cannot take part in a private network of the VM, or null. */
-export function overlayMissing(state: MachineState, worker: WorkerRecord, { nics = [] }: VmSpec): Phrase | null {
+export function overlayMissing(state: ReplicatedState, worker: WorkerRecord, { nics = [] }: VmSpec): Phrase | null {
   for (const { network = "" } of nics.filter(isOverlay)) {
     const record = state.networks.get(network);
     const problem = record === undefined ? null : overlayProblem(worker, record);

@@ -6,7 +6,7 @@ import { accept, refuse, type Decision, type Refused, type Write } from "../../m
 import type { NetworkCommand, NetworkRecord, NetworkSettings } from "../../model/networks/network-record.ts";
 import { recordEvent } from "../../state/events.ts";
 import { listNetworks } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
 type Create = Extract<NetworkCommand, { kind: "network-create" }>;
@@ -19,11 +19,11 @@ const userNetwork = "10.0.2.0/24";
 const reservedRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
 const defaultRanges = Array.from({ length: 156 }, (_, index) => `10.${100 + index}.0.0/16`);
 
-export function decideNetwork(state: MachineState, command: NetworkCommand): Decision {
+export function decideNetwork(state: ReplicatedState, command: NetworkCommand): Decision {
   return command.kind === "network-create" ? decideCreate(state, command) : decideDelete(state, command.name);
 }
 
-function decideCreate(state: MachineState, command: Create): Decision {
+function decideCreate(state: ReplicatedState, command: Create): Decision {
   const { name, project } = command;
   if (state.networks.has(name)) return refuse("ALREADY_EXISTS", "network-exists", name);
   if (name === "user") return refuse("INVALID_ARGUMENT", "network-name-reserved");
@@ -46,7 +46,7 @@ function decideCreate(state: MachineState, command: Create): Decision {
 
 const scalar = { table: "mark", key: "network" } as const;
 
-function decideDelete(state: MachineState, name: string): Decision {
+function decideDelete(state: ReplicatedState, name: string): Decision {
   const network = state.networks.get(name);
   if (network === undefined) return refuse("NOT_FOUND", "network-missing", name);
   const vms = [...(state.networkVms.get(name) ?? [])].sort();
@@ -106,7 +106,7 @@ function poolProblem({ range, pool, gateway }: NetworkSettings): Refused | null 
 }
 
 /** A worker that comes later and cannot encrypt gets no VMs of the network (`overlayProblem`). */
-function encryptionProblem(state: MachineState, { name, encrypted }: NetworkRecord): Refused | null {
+function encryptionProblem(state: ReplicatedState, { name, encrypted }: NetworkRecord): Refused | null {
   if (encrypted !== true) return null;
   for (const node of state.workers.keys()) {
     const { name: worker = node, overlay } = state.workers.get(node) ?? {};

@@ -3,13 +3,13 @@
 import { affinityKeyInProject, affinityKeysOf } from "../../model/placement/labels.ts";
 import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { webSettingsOf } from "../../state/logins.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { noUsage } from "../../state/views.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
 /** Returns whether the worker accepts new VMs, regardless of its capacity. */
-export function acceptsVms(state: MachineState, worker: WorkerRecord): boolean {
+export function acceptsVms(state: ReplicatedState, worker: WorkerRecord): boolean {
   return worker.admin === "active" && state.leases.get(worker.node)?.held !== false;
 }
 
@@ -19,14 +19,14 @@ export function acceptsVms(state: MachineState, worker: WorkerRecord): boolean {
  * that a team cannot keep the VMs of others away from a worker.
  */
 export class Affinity {
-  readonly #state: MachineState;
+  readonly #state: ReplicatedState;
   readonly #spec: VmSpec;
   readonly #self: VmRecord | undefined;
   /** Labels of `near` that a VM has on some worker that accepts new VMs. */
   readonly #hosted: ReadonlySet<string>;
   #teams: ReadonlySet<string> | undefined;
 
-  constructor(state: MachineState, spec: VmSpec) {
+  constructor(state: ReplicatedState, spec: VmSpec) {
     this.#state = state;
     this.#spec = spec;
     this.#self = state.vms.get(spec.name);
@@ -94,7 +94,7 @@ export class Affinity {
 }
 
 /** The projects to which a user, an API token or a group is limited (row Y8). There are none below level 7. */
-function teamProjects(state: MachineState): ReadonlySet<string> {
+function teamProjects(state: ReplicatedState): ReadonlySet<string> {
   const users = [...state.credentials.keys()].flatMap((subject) => state.credentials.get(subject)?.user ?? []);
   const tokens = users.flatMap(({ apiTokens = [] }) => apiTokens);
   const groups = webSettingsOf(state).oidc?.projectRoles ?? [];

@@ -7,7 +7,7 @@ import type { NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
 import { neededSize } from "../../model/vms/vm-size.ts";
 import { Forecast } from "../../state/forecast.ts";
 import { listVms } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { Affinity, acceptsVms } from "./affinity.ts";
 import type { Planning, WorkloadPlan } from "../migrations/drain-plan.ts";
 import { failoverRisk, needOf } from "./placement.ts";
@@ -31,7 +31,7 @@ const tolerance = 0.1;
 
 const shareOf = ({ worker, usedMib }: MemoryUse): number => usedMib / worker.memoryMib;
 
-export function* planBalance(real: MachineState, mostMoves: number): Planning<BalancePlan> {
+export function* planBalance(real: ReplicatedState, mostMoves: number): Planning<BalancePlan> {
   const forecast = new Forecast(real);
   const { state } = forecast;
   const before = memoryUse(state);
@@ -52,7 +52,7 @@ export function* planBalance(real: MachineState, mostMoves: number): Planning<Ba
   return { moves, before, after, isEven: Math.max(0, ...shares) - Math.min(1, ...shares) <= tolerance };
 }
 
-function memoryUse(state: MachineState): readonly MemoryUse[] {
+function memoryUse(state: ReplicatedState): readonly MemoryUse[] {
   const workers = state.workers.keys().flatMap((node) => state.workers.get(node) ?? []);
   return workers
     .filter((worker) => acceptsVms(state, worker) && !state.former.has(worker.node))
@@ -61,12 +61,12 @@ function memoryUse(state: MachineState): readonly MemoryUse[] {
 }
 
 /** Plans a migration to the VM's own worker, which runs all checks that do not depend on the target. */
-function canMoveNow(state: MachineState, vm: VmRecord): boolean {
+function canMoveNow(state: ReplicatedState, vm: VmRecord): boolean {
   return planLive(state, vm, vm.owner, {}).command !== undefined;
 }
 
 function* bestMove(
-  state: MachineState,
+  state: ReplicatedState,
   movable: ReadonlySet<VmRecord>,
   wishing: readonly string[],
 ): Planning<WorkloadPlan | undefined> {
@@ -103,25 +103,25 @@ function gainOf(vm: VmRecord, source: MemoryUse, target: MemoryUse): number {
   return cost(source) + cost(target) - cost({ ...source, usedMib: source.usedMib - memoryMib }) - cost(filled);
 }
 
-function diskToSend(state: MachineState, { vm, to }: { readonly vm: VmRecord; readonly to: WorkerRecord }): number {
+function diskToSend(state: ReplicatedState, { vm, to }: { readonly vm: VmRecord; readonly to: WorkerRecord }): number {
   return vm.disk === "shared" || state.replicaHolders.get(vm.uuid) === to.node ? 0 : vm.spec.diskMib;
 }
 
 /** Returns whether the VM's preferences and strategy rank `to` no worse than `from`, ignoring free capacity. */
-function keepsWishes(state: MachineState, { spec }: VmRecord, from: WorkerRecord, to: WorkerRecord): boolean {
+function keepsWishes(state: ReplicatedState, { spec }: VmRecord, from: WorkerRecord, to: WorkerRecord): boolean {
   const ranking = new Ranking(state, spec, new Affinity(state, spec));
   const rankOf = (worker: WorkerRecord) => ranking.rank(worker, { score: 0, vms: 0 }).rank.slice(0, 2);
   const present = rankOf(from);
   return ranking.problem(to) === null && rankOf(to).every((value, at) => value <= (present[at] ?? 0));
 }
 
-function endangersFailover(state: MachineState, vm: VmRecord, to: NodeId): boolean {
+function endangersFailover(state: ReplicatedState, vm: VmRecord, to: NodeId): boolean {
   const risk = failoverRisk(state, needOf(vm));
   return risk !== null && risk.ofVm(to) > risk.ofVm(vm.owner);
 }
 
 /** Returns whether a VM would lose the neighbour that it wants, or get one that it prefers to avoid. */
-function disturbsOthers(state: MachineState, vm: VmRecord, to: NodeId, wishing: readonly string[]): boolean {
+function disturbsOthers(state: ReplicatedState, vm: VmRecord, to: NodeId, wishing: readonly string[]): boolean {
   const { labels = [], name } = vm.spec;
   if (labels.length === 0) return false;
   return wishing.some((wisher) => {

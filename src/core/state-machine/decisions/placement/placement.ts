@@ -22,7 +22,7 @@ import { portsKept, portsTaken } from "../../state/ports.ts";
 import { listCopies, copyInSync } from "../../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { isStartBlocked } from "../../state/former-disks.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { firmwareMissing, machineMissing, replicaSupportMissing } from "../vms/processor.ts";
 import { compareAble, labelMissing, Ranking, roundRobinCursorAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../../model/networks/vm-network.ts";
@@ -66,7 +66,7 @@ export type Objection = (worker: WorkerRecord) => Phrase | null;
 
 /** Evaluates all workers. Worker `not`, the present owner, is rejected. */
 export function evaluateWorkers(
-  state: MachineState,
+  state: ReplicatedState,
   spec: VmSpec,
   not?: NodeId,
   objection?: Objection,
@@ -78,13 +78,13 @@ export function evaluateWorkers(
 }
 
 /** Returns null if placement ignores failovers: below level 7, and for a VM that takes no processors and memory. */
-export function failoverRisk(state: MachineState, spec: VmSpec): FailoverRisk | null {
+export function failoverRisk(state: ReplicatedState, spec: VmSpec): FailoverRisk | null {
   if (levelOf(state) < failoverRiskLevel || spec.memoryMib === 0) return null;
   return new FailoverRisk(state, spec, (worker) => freeOn(state, worker, spec.name));
 }
 
 function rankWorkers(
-  state: MachineState,
+  state: ReplicatedState,
   spec: VmSpec,
   not: NodeId | undefined,
   objection: Objection | undefined,
@@ -120,7 +120,7 @@ function rankWorkers(
 }
 
 /** Places a VM on the best worker according to its strategy. */
-function placeBest(state: MachineState, spec: VmSpec, not?: NodeId, objection?: Objection): Placed {
+function placeBest(state: ReplicatedState, spec: VmSpec, not?: NodeId, objection?: Objection): Placed {
   const { able, unfit: rejected } = evaluateWorkers(state, spec, not, objection);
   const best = able[0];
   if (best === undefined) return noCapacity(state, spec, rejected);
@@ -143,7 +143,7 @@ function placeBest(state: MachineState, spec: VmSpec, not?: NodeId, objection?: 
 }
 
 /** Places a VM on the worker that the user named. Required affinity to other VMs applies there as well. */
-function placeManually(state: MachineState, spec: VmSpec, node: NodeId): Placed {
+function placeManually(state: ReplicatedState, spec: VmSpec, node: NodeId): Placed {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
   const usage = state.usage.get(node) ?? noUsage;
@@ -153,12 +153,12 @@ function placeManually(state: MachineState, spec: VmSpec, node: NodeId): Placed 
 }
 
 /** Places a new VM on the named worker, or on the best one. */
-export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Placed {
+export function placeNew(state: ReplicatedState, spec: VmSpec, node?: NodeId): Placed {
   return node === undefined ? placeBest(state, spec) : placeManually(state, spec, node);
 }
 
 /** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
-export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
+export function placeElsewhere(state: ReplicatedState, vm: VmRecord, to?: NodeId): Placed {
   // A VM that leaves the recovered node for the disk of a rejoined worker needs no further disk space there.
   const brought = isStartBlocked(state, vm) ? state.copies.get(copyKey(vm.uuid, vm.source ?? "")) : undefined;
   const copy = brought ?? copyInSync(state, vm);
@@ -170,12 +170,12 @@ export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): 
 }
 
 /** Places a VM on the best other worker to which there is no objection. */
-export function placeUnopposed(state: MachineState, vm: VmRecord, objection: Objection): Placed {
+export function placeUnopposed(state: ReplicatedState, vm: VmRecord, objection: Objection): Placed {
   return placeBest(state, needOf(vm), vm.owner, objection);
 }
 
 /** Places a VM that has lost its worker. That worker has no lease, so it is not chosen. */
-export function placeAgain(state: MachineState, vm: VmRecord): Placed {
+export function placeAgain(state: ReplicatedState, vm: VmRecord): Placed {
   return placeBest(state, needOf(vm));
 }
 
@@ -183,7 +183,7 @@ export function placeAgain(state: MachineState, vm: VmRecord): Placed {
  * Places a VM that has no volume on a worker with an older copy. Returns null if there is none. The order is only a
  * guess, so from level 7 on `chooseSource` decides for a volume that was given up.
  */
-export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
+export function placeAtCopy(state: ReplicatedState, vm: VmRecord): Placed | null {
   const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
   // The replica counts as the newest copy, regardless of when it was excluded.
   const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
@@ -195,13 +195,13 @@ export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
 }
 
 /** Places a VM on the worker that has this copy of its volume. */
-export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Placed {
+export function placeBeside(state: ReplicatedState, vm: VmRecord, { node, diskMib }: CopyRecord): Placed {
   const need = needOf(vm);
   return placeManually(state, { ...need, diskMib: need.diskMib - diskMib }, node);
 }
 
 /** Returns why `placeBeside` refuses, or null. The text follows the name of the worker. */
-export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Phrase | null {
+export function lackBeside(state: ReplicatedState, vm: VmRecord, { node, diskMib }: CopyRecord): Phrase | null {
   const worker = state.workers.get(node);
   const need = needOf(vm);
   if (worker === undefined) return phrase("not-registered");
@@ -214,7 +214,7 @@ export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }:
  * one with disk space for the copy. Among these it prefers one that could also start the other VMs of the owner whose
  * copies it has, and then another zone. It overwrites no copy that may have data of its own.
  */
-export function placeReplica(state: MachineState, vm: VmRecord): NodeId | Refused {
+export function placeReplica(state: ReplicatedState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
     if (node === vm.owner) return phrase("has-volume");
     if ((vm.spec.validation?.replica ?? node) !== node) return phrase("not-under-test");
@@ -237,7 +237,7 @@ export function placeReplica(state: MachineState, vm: VmRecord): NodeId | Refuse
 }
 
 /** Returns whether `evaluateWorkers` would accept this worker, without evaluating the others. */
-export function isAble(state: MachineState, worker: WorkerRecord, spec: VmSpec): boolean {
+export function isAble(state: ReplicatedState, worker: WorkerRecord, spec: VmSpec): boolean {
   const problem = unfitReason(state, worker, spec) ?? labelMissing(spec.place, worker);
   return (problem ?? new Affinity(state, spec).problem(worker.node)) === null;
 }
@@ -254,7 +254,7 @@ export function needOf(vm: VmRecord): VmSpec {
 }
 
 /** Returns why a VM cannot be started on its worker, or null. A stopped VM has no reservation. */
-export function startProblem(state: MachineState, vm: VmRecord): Refused | null {
+export function startProblem(state: ReplicatedState, vm: VmRecord): Refused | null {
   const worker = state.workers.get(vm.owner);
   if (state.reservations.has(vm.spec.name) || worker === undefined) return null;
   const lacks = lacking(freeOn(state, worker, vm.spec.name), { ...vm.spec, diskMib: 0 });
@@ -264,7 +264,7 @@ export function startProblem(state: MachineState, vm: VmRecord): Refused | null 
 
 /** Returns the workers that could take the VM if they had enough processors and memory, or only the named one. */
 export function weighForPreemption(
-  state: MachineState,
+  state: ReplicatedState,
   spec: VmSpec,
   only?: NodeId,
 ): { readonly open: readonly WorkerRecord[]; readonly rejected: readonly Rejection[] } {
@@ -280,7 +280,7 @@ export function weighForPreemption(
  * end, the resources that it needs are not free, so no other VM can take them. The disk is that of `pool`.
  */
 export function freeOn(
-  state: MachineState,
+  state: ReplicatedState,
   worker: WorkerRecord,
   name: string,
   pool = storageOf(state.vms.get(name)?.spec ?? {}),
@@ -303,7 +303,7 @@ export function freeOn(
  * Returns why a worker cannot take a VM, or null. The text follows the name of the worker. No resource is assigned
  * twice, not even processors.
  */
-function unfitReason(state: MachineState, worker: WorkerRecord, wanted: VmSpec): Phrase | null {
+function unfitReason(state: ReplicatedState, worker: WorkerRecord, wanted: VmSpec): Phrase | null {
   const spec = withNeededPool(state, wanted);
   if (worker.admin !== "active" && !admitsTestGuest(state, worker, spec)) return phrase("not-active", worker.admin);
   if (spec.validation === undefined && awaitsPowerCut(state, worker.node)) return phrase("awaits-power-cut");
@@ -321,13 +321,13 @@ function unfitReason(state: MachineState, worker: WorkerRecord, wanted: VmSpec):
 }
 
 /** A test guest may enter a worker that an operator has emptied, and has named for the validation. */
-function admitsTestGuest(state: MachineState, worker: WorkerRecord, { validation }: VmSpec): boolean {
+function admitsTestGuest(state: ReplicatedState, worker: WorkerRecord, { validation }: VmSpec): boolean {
   if (validation === undefined || runningValidation(state)?.worker !== worker.node) return false;
   return worker.admin === "drained" && isEmptied(worker);
 }
 
 /** Other VMs only prefer to leave capacity for a failover. A test guest must leave it. */
-function keptForFailover(state: MachineState, { node }: WorkerRecord, spec: VmSpec): Phrase | null {
+function keptForFailover(state: ReplicatedState, { node }: WorkerRecord, spec: VmSpec): Phrase | null {
   if (spec.validation === undefined) return null;
   return (failoverRisk(state, spec)?.ofVm(node) ?? 0) > 0 ? phrase("kept-for-failover") : null;
 }
@@ -336,7 +336,7 @@ function keptForFailover(state: MachineState, { node }: WorkerRecord, spec: VmSp
  * A volume moves into or out of Ceph only on its owner, so another worker needs the pool that has it now. A volume in
  * Ceph needs no additional space when its VM gets another worker.
  */
-function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
+function withNeededPool(state: ReplicatedState, spec: VmSpec): VmSpec {
   const vm = state.cephPools.size === 0 ? undefined : state.vms.get(spec.name);
   if (vm === undefined || (vm.disk !== "shared" && !wantsCephPool(state, spec))) return spec;
   const storage = presentPoolOf(vm);
@@ -347,17 +347,17 @@ function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
  * Whether `node` has the replica of this VM. If two VMs with replicas there publish the same port, the first one that
  * fails over gets it.
  */
-function hasCopyOn(state: MachineState, { name }: VmSpec, node: NodeId): boolean {
+function hasCopyOn(state: ReplicatedState, { name }: VmSpec, node: NodeId): boolean {
   return state.replicaHolders.get(state.vms.get(name)?.uuid ?? "") === node;
 }
 
 /** Whether `node` has the primary copy or the replica. The VM may start there even if `node` cannot write a replica. */
-function hasDisksOn(state: MachineState, spec: VmSpec, node: NodeId): boolean {
+function hasDisksOn(state: ReplicatedState, spec: VmSpec, node: NodeId): boolean {
   return state.vms.get(spec.name)?.owner === node || hasCopyOn(state, spec, node);
 }
 
 /** Returns which driver, machine type, pool, network, filter or port of the VM the worker cannot provide, or null. */
-export function equipmentMissing(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+export function equipmentMissing(state: ReplicatedState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
   if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
   return (
     machineMissing(state, worker, spec) ??
@@ -395,13 +395,13 @@ function scoreOf(worker: WorkerRecord, usage: Usage, spec: VmSpec): number {
   return worker.memoryMib - usage.memoryMib - spec.memoryMib;
 }
 
-function noCapacity(state: MachineState, spec: VmSpec, rejected: readonly Rejection[]): Refused {
+function noCapacity(state: ReplicatedState, spec: VmSpec, rejected: readonly Rejection[]): Refused {
   if (rejected.length === 0) return refuse("NO_CAPACITY", "no-worker", spec.name);
   const reasons = reasonsOf(state, rejected);
   return refuse("NO_CAPACITY", "no-room", spec.name, rejected.length - reasons.length, ...reasons);
 }
 
-function reasonsOf(state: MachineState, rejected: readonly Rejection[]): readonly Phrase[] {
+function reasonsOf(state: ReplicatedState, rejected: readonly Rejection[]): readonly Phrase[] {
   return rejected
     .slice(0, explainedLimit)
     .map(({ node, reason }) => phrase("worker-unfit", state.workers.get(node)?.name ?? node, node, reason));

@@ -7,7 +7,7 @@ import { clusterPortTaken, connectionTaken } from "../vms/vm-addresses.ts";
 import { placeByPreemption } from "./preemption.ts";
 import type { NodeId, Victim, VmSpec } from "../../model/records.ts";
 import { placeNew, evaluateWorkers } from "./placement.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { levelOf } from "../../model/level.ts";
 import { phrase, standardText, textOf } from "../../texts/wording.ts";
 import { withAddresses } from "../networks/network-addresses.ts";
@@ -43,7 +43,7 @@ export interface Plan {
  * Returns the plan for the specification `asked`, on `node` if it is given. It uses the same functions as
  * `decideCreate`.
  */
-export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan {
+export function planVm(state: ReplicatedState, asked: VmSpec, node?: NodeId): Plan {
   const level = levelOf(state);
   const withImage = pinImage(state, asked);
   const pinned = isRefusal(withImage) ? withImage : withPcSettings(state, withImage);

@@ -3,7 +3,7 @@
 import { addedPools, defaultPool, poolOn, presentPoolOf, storageOf, usageKey } from "../../model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
 import { listCopies, listVms } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { unsettledVolumes } from "../../state/ceph-volumes.ts";
@@ -13,7 +13,7 @@ export function poolMissing(worker: WorkerRecord, name: Name): Phrase | null {
 }
 
 /** Returns why the worker lacks the pool, or null. A stale report of the wrong kind (local or Ceph) does not count. */
-export function poolLack(state: MachineState, worker: WorkerRecord, name: Name): Phrase | null {
+export function poolLack(state: ReplicatedState, worker: WorkerRecord, name: Name): Phrase | null {
   const isOtherKind = (poolOn(worker, name)?.kind === "ceph") !== state.cephPools.has(name);
   return isOtherKind ? phrase("without-pool", name) : poolMissing(worker, name);
 }
@@ -32,14 +32,14 @@ export function snapshotMibIn(worker: WorkerRecord, name: Name): number {
 }
 
 /** Returns the space that no volume, copy or snapshot uses. It can be negative if the pool has shrunk. */
-export function unassignedMib(state: MachineState, worker: WorkerRecord, name: Name): number {
+export function unassignedMib(state: ReplicatedState, worker: WorkerRecord, name: Name): number {
   if (state.cephPools.has(name)) return unassignedCephMib(state, name);
   const sizeMib = name === defaultPool ? worker.diskMib : (poolOn(worker, name)?.sizeMib ?? 0);
   return sizeMib - (state.usage.get(usageKey(worker.node, name))?.diskMib ?? 0) - snapshotMibIn(worker, name);
 }
 
 /** Does the same for a pool in Ceph. A draft counts until its VM exists. */
-export function unassignedCephMib(state: MachineState, name: Name): number {
+export function unassignedCephMib(state: ReplicatedState, name: Name): number {
   const draftsMib = unsettledVolumes(state)
     .filter((volume) => volume.pool === name && volume.state === "draft" && !state.vmUuids.has(volume.uuid))
     .reduce((sum, { diskMib }) => sum + diskMib, 0);
@@ -47,7 +47,7 @@ export function unassignedCephMib(state: MachineState, name: Name): number {
 }
 
 /** Returns the VMs that have a disk or a copy in a pool of this worker, or whose disks belong there. */
-export function poolUsers(state: MachineState, node: NodeId, name: Name): readonly Name[] {
+export function poolUsers(state: ReplicatedState, node: NodeId, name: Name): readonly Name[] {
   const isConcerned = ({ owner, migration, uuid }: VmRecord): boolean =>
     [owner, migration?.disk?.to, migration?.to, state.replicaHolders.get(uuid)].includes(node);
   const vms = listVms(state).filter(

@@ -10,7 +10,7 @@ import { accept, refuse, type Decision } from "../../model/decision.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import type { NodeId, Placement, Victim, VmRecord, VmSpec } from "../../model/records.ts";
 import { freeOn, weighForPreemption } from "./placement.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import { phrase } from "../../texts/wording.ts";
@@ -31,7 +31,7 @@ export function priorityOf(spec: VmSpec): number {
  * Returns the placement of a VM that preempts others, or null if no worker is suitable. Chooses the worker where the
  * highest priority among the preempted VMs is lowest, then where they are fewest, then where they use least memory.
  */
-export function placeByPreemption(state: MachineState, spec: VmSpec, node?: NodeId): Placement | null {
+export function placeByPreemption(state: ReplicatedState, spec: VmSpec, node?: NodeId): Placement | null {
   if (spec.preempt !== true) return null;
   let best: { readonly cost: readonly number[]; readonly placement: Placement } | null = null;
   const { open, rejected } = weighForPreemption(state, spec, node);
@@ -60,7 +60,7 @@ export function placeByPreemption(state: MachineState, spec: VmSpec, node?: Node
  * Returns the VMs that must be preempted on `node`, or null if that would not be enough. Uses the lowest priorities
  * that are sufficient, and among these as few VMs as it can find.
  */
-function victimsOn(state: MachineState, spec: VmSpec, node: NodeId): readonly Candidate[] | null {
+function victimsOn(state: ReplicatedState, spec: VmSpec, node: NodeId): readonly Candidate[] | null {
   const worker = state.workers.get(node);
   if (worker === undefined) return null;
   const free = freeOn(state, worker, spec.name);
@@ -80,7 +80,7 @@ function victimsOn(state: MachineState, spec: VmSpec, node: NodeId): readonly Ca
  * Returns the VMs on `node` that can be preempted: those with a reservation that should run. A paused VM would lose its
  * memory and a task its work. A VM that is being stopped will free its capacity anyway.
  */
-function candidatesOn(state: MachineState, node: NodeId): readonly Candidate[] {
+function candidatesOn(state: ReplicatedState, node: NodeId): readonly Candidate[] {
   const candidates: Candidate[] = [];
   for (const name of state.reservations.keys()) {
     const reservation = state.reservations.get(name);
@@ -140,7 +140,7 @@ function isLess(one: readonly number[], other: readonly number[]): boolean {
 }
 
 /** Returns the VMs that were chosen to be preempted for `vm` and still use capacity on its worker. */
-export function victimsLeft(state: MachineState, vm: VmRecord): readonly VmRecord[] {
+export function victimsLeft(state: ReplicatedState, vm: VmRecord): readonly VmRecord[] {
   const left: VmRecord[] = [];
   for (const victim of vm.placement.preempts ?? []) {
     const record = state.vms.get(victim.vm);
@@ -164,7 +164,7 @@ function mustMakeWay(victim: VmRecord, vm: VmRecord): boolean {
  * priority can preempt it.
  */
 export function decidePreempt(
-  state: MachineState,
+  state: ReplicatedState,
   command: Extract<VmCommand, { kind: "vm-preempt" }>,
   index: number,
 ): Decision {

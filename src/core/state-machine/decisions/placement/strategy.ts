@@ -7,7 +7,7 @@ import { unreachable } from "../../../../base/assert.ts";
 import type { Affinity } from "./affinity.ts";
 import { labelValue } from "../../model/placement/labels.ts";
 import type { Name, NodeId, PlacementPolicy, VmSpec, WorkerRecord } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
@@ -37,7 +37,7 @@ export class Ranking {
   readonly #roundRobinRanks: ReadonlyMap<NodeId, number>;
   readonly #similarByValue: ReadonlyMap<string, number>;
 
-  constructor(state: MachineState, spec: VmSpec, affinity: Affinity) {
+  constructor(state: ReplicatedState, spec: VmSpec, affinity: Affinity) {
     this.#policy = spec.place ?? { strategy: "most-available" };
     this.#affinity = affinity;
     this.#roundRobinRanks = this.#policy.strategy === "round-robin" ? roundRobinRanks(state) : new Map();
@@ -105,7 +105,7 @@ export function compareAble(one: Able, other: Able): number {
 }
 
 /** Returns each worker's rank in round-robin order. The scalar `turn` is the position, by name, of the next worker. */
-function roundRobinRanks(state: MachineState): ReadonlyMap<NodeId, number> {
+function roundRobinRanks(state: ReplicatedState): ReadonlyMap<NodeId, number> {
   const workers = state.workers.keys().map((node) => state.workers.get(node) as WorkerRecord);
   workers.sort((one, other) => (one.name < other.name ? -1 : 1));
   const next = (state.scalars.get("turn") ?? 0) % Math.max(1, workers.length);
@@ -113,7 +113,7 @@ function roundRobinRanks(state: MachineState): ReadonlyMap<NodeId, number> {
 }
 
 /** Returns the number of similar VMs for each value of the label, on all workers that hold their lease. */
-function similarByValue(state: MachineState, affinity: Affinity, key: string): ReadonlyMap<string, number> {
+function similarByValue(state: ReplicatedState, affinity: Affinity, key: string): ReadonlyMap<string, number> {
   const similar = new Map<string, number>();
   for (const node of state.workers.keys()) {
     const worker = state.workers.get(node) as WorkerRecord;
@@ -128,7 +128,7 @@ function similarByValue(state: MachineState, affinity: Affinity, key: string): R
  * Returns the new value of the scalar `turn` after round-robin has chosen the worker `name`: the position, by name, of
  * the next worker.
  */
-export function roundRobinCursorAfter(state: MachineState, name: Name): number {
+export function roundRobinCursorAfter(state: ReplicatedState, name: Name): number {
   const names = state.workers
     .keys()
     .map((node) => (state.workers.get(node) as WorkerRecord).name)

@@ -11,7 +11,7 @@ import { hasRun, mayHaveData } from "../disks/local-volume.ts";
 import { priorityOf, victimsLeft } from "./preemption.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { placeNew, type Placed } from "./placement.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
@@ -20,7 +20,7 @@ type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
  * Places a waiting VM on the worker where it waits, or on any other if that is impossible. If the user named the worker
  * and VMs are preempted there, or if the VM is pinned to it, only this worker is considered.
  */
-function placeWaiting(state: MachineState, vm: VmRecord): Placed {
+function placeWaiting(state: ReplicatedState, vm: VmRecord): Placed {
   const { spec, owner, placement } = vm;
   const there = placeNew(state, spec, owner);
   if (placement.strategy === "manual" && placement.preempts !== undefined) return there;
@@ -30,7 +30,11 @@ function placeWaiting(state: MachineState, vm: VmRecord): Placed {
 }
 
 /** Decides that a waiting VM gets its reservation. The capacity is checked as for any other VM. */
-export function decideAdmit(state: MachineState, { name, uuid, generation }: Of<"vm-admit">, index: number): Decision {
+export function decideAdmit(
+  state: ReplicatedState,
+  { name, uuid, generation }: Of<"vm-admit">,
+  index: number,
+): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.uuid !== uuid || vm.generation !== generation)
@@ -55,7 +59,7 @@ export function decideAdmit(state: MachineState, { name, uuid, generation }: Of<
 }
 
 /** Returns the commands that the leader must propose for waiting VMs. Each may be repeated. */
-export function pendingAdmissions(state: MachineState): readonly (Of<"vm-preempt"> | Of<"vm-admit">)[] {
+export function pendingAdmissions(state: ReplicatedState): readonly (Of<"vm-preempt"> | Of<"vm-admit">)[] {
   if (state.queued.size === 0) return [];
   const steps: (Of<"vm-preempt"> | Of<"vm-admit">)[] = [];
   for (const vm of inQueueOrder(state)) {
@@ -68,7 +72,7 @@ export function pendingAdmissions(state: MachineState): readonly (Of<"vm-preempt
   return steps;
 }
 
-function inQueueOrder(state: MachineState): readonly VmRecord[] {
+function inQueueOrder(state: ReplicatedState): readonly VmRecord[] {
   const waiting = [...state.queued].sort().map((name) => state.vms.get(name) as VmRecord);
   const since = (vm: VmRecord): number => vm.waiting?.sinceIndex ?? 0;
   return waiting.sort((one, other) => priorityOf(other.spec) - priorityOf(one.spec) || since(one) - since(other));

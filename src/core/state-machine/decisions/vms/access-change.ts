@@ -11,7 +11,7 @@ import { type AccessReport, accessSettings } from "../../model/vms/not-in-force.
 import { differingSettings, type SettingName } from "../../model/vms/vm-settings.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 
@@ -70,7 +70,7 @@ export function withUnconfirmed(before: VmRecord, after: VmRecord, index: number
   return { ...after, unconfirmed: { index, settings: accessSettings.filter((name) => all.includes(name)) } };
 }
 
-export function decideAccessReport(state: MachineState, report: AccessReport): Decision {
+export function decideAccessReport(state: ReplicatedState, report: AccessReport): Decision {
   const vm = state.vms.get(report.name);
   if (vm === undefined) return noSuchVm(report.name);
   const { name } = vm.spec;

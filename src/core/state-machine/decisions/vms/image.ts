@@ -12,7 +12,7 @@ import {
 import type { VmSpec } from "../../model/records.ts";
 import { usesWorker } from "../../model/vms/worker-resources.ts";
 import { listVms } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { reservedSpecs } from "../../model/vms/vm-size.ts";
 
 type Command<K extends ImageCommand["kind"]> = Extract<ImageCommand, { kind: K }>;
@@ -22,7 +22,7 @@ const bytesPerMib = 1024 * 1024;
 export const diskBootDeadlineMs = 300_000;
 
 /** Decides a command about an image. */
-export function decideImage(state: MachineState, command: ImageCommand, index: number): Decision {
+export function decideImage(state: ReplicatedState, command: ImageCommand, index: number): Decision {
   switch (command.kind) {
     case "image-add":
       return decideAdd(state, command, index);
@@ -38,7 +38,7 @@ export function decideImage(state: MachineState, command: ImageCommand, index: n
  * Then the former content gets a name of its own, and VMs that were made from it still find it.
  */
 function decideAdd(
-  state: MachineState,
+  state: ReplicatedState,
   { name, digest, manifest, node, isNewVersion, origin }: Command<"image-add">,
   index: number,
 ): Decision {
@@ -68,17 +68,17 @@ function decideAdd(
 }
 
 /** Returns the image with this name and content, also if the name has a newer version. */
-export function findImage(state: MachineState, name: string, digest: string | undefined): ImageRecord | undefined {
+export function findImage(state: ReplicatedState, name: string, digest: string | undefined): ImageRecord | undefined {
   const image = state.images.get(name);
   return digest === undefined || image?.digest === digest ? image : findFormer(state, name, digest);
 }
 
-function findFormer(state: MachineState, name: string, digest: string): ImageRecord | undefined {
+function findFormer(state: ReplicatedState, name: string, digest: string): ImageRecord | undefined {
   const former = state.images.get(versionName(name, digest));
   return former?.digest === digest ? former : undefined;
 }
 
-function decideHold(state: MachineState, { name, digest, node, held }: Command<"image-hold">): Decision {
+function decideHold(state: ReplicatedState, { name, digest, node, held }: Command<"image-hold">): Decision {
   const image = state.images.get(name);
   if (image === undefined) return noSuchImage(name);
   if (image.digest === digest) return withImagePresence(image, node, held);
@@ -95,7 +95,7 @@ function withImagePresence(image: ImageRecord, node: string, held: boolean): Dec
  * Decides the removal of an image. By default an image in use is kept, because its VMs could not start on another
  * worker without it.
  */
-function decideRemoval(state: MachineState, { name, force }: Command<"image-remove">): Decision {
+function decideRemoval(state: ReplicatedState, { name, force }: Command<"image-remove">): Decision {
   if (name === builtInImage) return refuse("WRONG_STATE", "image-built-in", name);
   const image = state.images.get(name);
   if (image === undefined) return noSuchImage(name);
@@ -106,7 +106,7 @@ function decideRemoval(state: MachineState, { name, force }: Command<"image-remo
 }
 
 /** Returns the names of the VMs that need each image of the catalogue, by the name of the image. */
-export function usersOfImages(state: MachineState): ReadonlyMap<string, readonly string[]> {
+export function usersOfImages(state: ReplicatedState): ReadonlyMap<string, readonly string[]> {
   const users = new Map<string, string[]>();
   const add = (image: string | undefined, vm: string): void => {
     if (image === undefined) return;
@@ -125,7 +125,7 @@ export function usersOfImages(state: MachineState): ReadonlyMap<string, readonly
  * Adds the digest of the image to the specification, and the size of its disk. A specification without an image from
  * the catalogue stays unchanged.
  */
-export function pinImage(state: MachineState, spec: VmSpec): VmSpec | Refused {
+export function pinImage(state: ReplicatedState, spec: VmSpec): VmSpec | Refused {
   if (spec.driver !== "qemu" || spec.image === builtInImage) {
     if (spec.imageDigest !== undefined) return refuse("INVALID_ARGUMENT", "image-without-content", spec.image);
     if (spec.boot === undefined && usesWorker(spec)) return refuse("INVALID_ARGUMENT", "resources-need-pc", spec.image);

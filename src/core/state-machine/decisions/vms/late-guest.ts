@@ -5,12 +5,12 @@
  */
 
 import type { VmSpec } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { diskBootDeadlineMs } from "./image.ts";
 import { bootOf } from "./pc.ts";
 
 /** The state stores the default like a chosen deadline, so exactly this time counts as not set. */
-export function outlivesBootDeadline(state: MachineState, spec: VmSpec): boolean {
+export function outlivesBootDeadline(state: ReplicatedState, spec: VmSpec): boolean {
   const { diskMib, bootDeadlineMs = diskBootDeadlineMs } = spec;
   return diskMib > 0 && bootDeadlineMs === diskBootDeadlineMs && bootOf(state, spec) !== undefined;
 }

@@ -5,26 +5,26 @@ import { hasUefiVariables, needsNvram, pcFields } from "../../model/vms/pc-setti
 import type { VmSpec, WorkerRecord } from "../../model/records.ts";
 import { plainSettings } from "../../model/vms/vm-settings.ts";
 import { withNvramFirst } from "../../model/disks/volume-layout.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { findImage } from "./image.ts";
 import { copyOfSpec } from "./vm-spec.ts";
 
 /** Returns how the VM boots like a PC; undefined if QEMU starts its kernel, or if it has another driver. */
-export function bootOf(state: MachineState, spec: VmSpec): VmSpec["boot"] {
+export function bootOf(state: ReplicatedState, spec: VmSpec): VmSpec["boot"] {
   if (spec.driver !== "qemu") return undefined;
   return spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot;
 }
 
 /** Returns the machine type of a VM that boots like a PC. Its setting overrides the type of its image. */
-export function machineTypeOf(state: MachineState, spec: VmSpec): string | undefined {
+export function machineTypeOf(state: ReplicatedState, spec: VmSpec): string | undefined {
   const boot = bootOf(state, spec);
   return boot && (spec.machineType ?? boot.machine);
 }
 
 /** Returns why the VM cannot have its settings, or null. Only a change from `before` causes a check. */
-export function pcProblem(state: MachineState, spec: VmSpec, before?: VmSpec): Refused | null {
+export function pcProblem(state: ReplicatedState, spec: VmSpec, before?: VmSpec): Refused | null {
   const { name, cdrom } = spec;
   const field = pcFields.find((one) => spec[one] !== undefined && spec[one] !== before?.[one]);
   if (field === undefined) return null;
@@ -40,7 +40,7 @@ export function pcProblem(state: MachineState, spec: VmSpec, before?: VmSpec): R
 }
 
 /** Returns the specification of a new VM with the NVRAM that it needs, or a refusal. */
-export function withPcSettings(state: MachineState, spec: VmSpec): VmSpec | Refused {
+export function withPcSettings(state: ReplicatedState, spec: VmSpec): VmSpec | Refused {
   const lacksNvram = needsNvram(spec) && spec.nvram === undefined;
   return pcProblem(state, spec) ?? (lacksNvram ? copyOfSpec(withNvramFirst(spec)) : spec);
 }

@@ -8,13 +8,13 @@ import { wantsReplica } from "../../model/disks/volume-record.ts";
 import { suitsProcessor } from "../../model/vms/processor-maker.ts";
 import { hostModel, type GuestMachine, machineTypeLevel, type WorkerQemu } from "../../model/vms/qemu-record.ts";
 import type { NodeId, VmSpec, WorkerRecord } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { bootOf, machineTypeOf, packageMissing } from "./pc.ts";
 
 /** Returns whether a VM that starts now gets the model `host`. Before level 5, every worker starts that one. */
-export function getsHostModel(state: MachineState, spec: VmSpec): boolean {
+export function getsHostModel(state: ReplicatedState, spec: VmSpec): boolean {
   return spec.cpu === hostModel || levelOf(state) < processorLevel;
 }
 
@@ -34,7 +34,7 @@ const mitigations: ReadonlyMap<string, readonly string[]> = new Map([
  * `own` is what it has now; its record may be older. Workers with another accelerator, or
  * with KVM and a processor of another maker, do not count, because no guest can migrate there live.
  */
-export function commonModel(state: MachineState, self: NodeId, own: WorkerQemu): string {
+export function commonModel(state: ReplicatedState, self: NodeId, own: WorkerQemu): string {
   const isKvm = own.accelerator === "kvm";
   const others = state.workers.keys().flatMap((node) => {
     const qemu = node === self ? undefined : state.workers.get(node)?.qemu;
@@ -49,7 +49,7 @@ export function commonModel(state: MachineState, self: NodeId, own: WorkerQemu):
 }
 
 /** Returns why the QEMU of a worker cannot boot a VM, or null. The text follows the name of the worker. */
-export function machineMissing(state: MachineState, { qemu }: WorkerRecord, spec: VmSpec): Phrase | null {
+export function machineMissing(state: ReplicatedState, { qemu }: WorkerRecord, spec: VmSpec): Phrase | null {
   if (qemu === undefined || spec.driver !== "qemu") return null;
   const type = machineTypeOf(state, spec) ?? (levelOf(state) < machineTypeLevel ? undefined : "microvm");
   return type === undefined ? null : lacksMachine(qemu, type);
@@ -62,7 +62,7 @@ export function replicaSupportMissing({ qemu }: WorkerRecord, spec: VmSpec): Phr
 }
 
 /** Returns why a worker cannot boot a VM that needs UEFI or a TPM, or null. The text follows the name of the worker. */
-export function firmwareMissing(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+export function firmwareMissing(state: ReplicatedState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
   const isMissing = worker.qemu?.uefiBytes === 0 && (spec.firmware ?? bootOf(state, spec)?.firmware) === "uefi";
   return isMissing ? phrase("other-uefi", 0, 0) : packageMissing(worker, spec);
 }

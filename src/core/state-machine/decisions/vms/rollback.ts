@@ -8,7 +8,7 @@ import type { VmCommand } from "../../model/commands.ts";
 import { accept, refuse, type Decision } from "../../model/decision.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import type { VmRecord } from "../../model/records.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { phrase } from "../../texts/wording.ts";
 
@@ -20,7 +20,7 @@ export const rollbackLimit = 3;
  * meantime is not affected.
  */
 export function decideRollback(
-  state: MachineState,
+  state: ReplicatedState,
   command: Extract<VmCommand, { kind: "vm-rollback" }>,
   index: number,
 ): Decision {

@@ -7,13 +7,13 @@ import type { VmRecord } from "../../model/records.ts";
 import type { StopReport } from "../../model/vms/stop-timeout.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 
 /** Returns the report about an orderly stop, or null if there is nothing to record. */
 export function stopReportOf(
-  state: MachineState,
+  state: ReplicatedState,
   { uuid, owner }: Pick<VmRecord, "uuid" | "owner">,
   killedAfterMs: number | null,
 ): StopReport | null {
@@ -25,7 +25,7 @@ export function stopReportOf(
 }
 
 /** `changedIndex` stays, because it tells whether the last report on the state of the VM is older than a lease. */
-export function decideStopReport(state: MachineState, report: StopReport, index: number): Decision {
+export function decideStopReport(state: ReplicatedState, report: StopReport, index: number): Decision {
   const { name, uuid, node, killedAfterMs: afterMs } = report;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);

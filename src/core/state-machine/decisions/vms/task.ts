@@ -9,7 +9,7 @@ import { accept, isRefusal, refuse, type Decision, type Refused } from "../../mo
 import type { NodeId, Placement, VmRecord, VmSpec } from "../../model/records.ts";
 import { attemptsLeft, restartDelayMs } from "../../model/vms/restart-policy.ts";
 import { type Placed, placeAgain, placeElsewhere, placeNew } from "../placement/placement.ts";
-import { clusterKey, type MachineState } from "../../state/state.ts";
+import { clusterKey, type ReplicatedState } from "../../state/state.ts";
 import { isOver, isTask } from "../../model/vms/task-state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { phrase } from "../../texts/wording.ts";
@@ -25,7 +25,7 @@ const lookedAt = 16;
  * Places a new task on the named worker, or on the best one. If no worker has capacity, returns a placement without a
  * worker, and the reason.
  */
-export function placeTask(state: MachineState, spec: VmSpec, node?: NodeId): Placed {
+export function placeTask(state: ReplicatedState, spec: VmSpec, node?: NodeId): Placed {
   const placed = placeNew(state, spec, node);
   if (!isRefusal(placed) || node !== undefined || placed.code !== "NO_CAPACITY") return placed;
   return { placement: noPlacement(spec), writes: [], waits: placed.message };
@@ -39,7 +39,11 @@ function noPlacement({ place }: VmSpec): Placement {
  * Decides the next attempt of a task, or the first one after the task waited for a worker. The previous attempt has
  * ended.
  */
-export function decideRetry(state: MachineState, { name, uuid, generation }: Of<"vm-retry">, index: number): Decision {
+export function decideRetry(
+  state: ReplicatedState,
+  { name, uuid, generation }: Of<"vm-retry">,
+  index: number,
+): Decision {
   const task = state.vms.get(name);
   if (task === undefined) return noSuchVm(name);
   if (task.uuid !== uuid || task.generation !== generation)
@@ -57,7 +61,7 @@ export function decideRetry(state: MachineState, { name, uuid, generation }: Of<
  * Places the next attempt on another worker if possible, otherwise on the same one if it accepts work. Otherwise the
  * task waits.
  */
-function placeNext(state: MachineState, task: VmRecord): Placed {
+function placeNext(state: ReplicatedState, task: VmRecord): Placed {
   const elsewhere = placeElsewhere(state, task);
   if (!isRefusal(elsewhere)) return elsewhere;
   const worker = state.workers.get(task.owner);
@@ -88,7 +92,7 @@ function begin(
 /**
  * Decides what happens to a task whose worker has lost its lease. The attempt there has ended, whatever its progress.
  */
-export function reassignTask(state: MachineState, task: VmRecord, index: number): Decision {
+export function reassignTask(state: ReplicatedState, task: VmRecord, index: number): Decision {
   const { name } = task.spec;
   if (isOver(task)) return refuse("WRONG_STATE", "task-keeps-owner", name);
   const next = task.generation + 1;
@@ -119,7 +123,7 @@ export function reassignTask(state: MachineState, task: VmRecord, index: number)
  * Returns the commands that the leader must propose for tasks: placements for the oldest tasks that wait, and the
  * deletion of the oldest results.
  */
-export function pendingTaskSteps(state: MachineState): readonly Of<"vm-retry" | "vm-delete">[] {
+export function pendingTaskSteps(state: ReplicatedState): readonly Of<"vm-retry" | "vm-delete">[] {
   if ((state.waiting.size === 0 && state.finished.size <= finishedLimit) || !state.cluster.has(clusterKey)) return [];
   const oldest = byAge(state, state.waiting).slice(0, lookedAt);
   const placeable = oldest.filter((task) => !isRefusal(placeNew(state, task.spec)));
@@ -132,7 +136,7 @@ export function pendingTaskSteps(state: MachineState): readonly Of<"vm-retry" | 
   ];
 }
 
-function byAge(state: MachineState, names: ReadonlySet<string>): readonly VmRecord[] {
+function byAge(state: ReplicatedState, names: ReadonlySet<string>): readonly VmRecord[] {
   const tasks = [...names].map((name) => state.vms.get(name)).filter((task) => task !== undefined);
   return tasks.sort((one, other) => one.createdIndex - other.createdIndex);
 }
@@ -163,6 +167,6 @@ export function cancelOf(task: VmRecord, index: number): Decision | undefined {
  * Returns whether a task can be deleted at once: it has no worker, or it has ended on a node that is not a worker any
  * more.
  */
-export function isForgettable(state: MachineState, task: VmRecord): boolean {
+export function isForgettable(state: ReplicatedState, task: VmRecord): boolean {
   return isTask(task) && (task.owner === "" || (isOver(task) && !state.workers.has(task.owner)));
 }

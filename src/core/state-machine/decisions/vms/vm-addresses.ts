@@ -7,14 +7,14 @@ import { runsAsDesired } from "../../model/vms/health.ts";
 import { levelOf, networkLevel } from "../../model/level.ts";
 import type { VmRecord, VmSpec } from "../../model/records.ts";
 import { connectionsFor } from "../../model/networks/vm-network.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { strayReport } from "./vm-report.ts";
 import { portNic } from "../../model/networks/nic.ts";
 import { everyNode, portText, takenPort } from "../../state/ports.ts";
 
 /** Decides a report of addresses. Only those of a running VM are accepted. */
-export function decideAddresses(state: MachineState, report: AddressReport, index: number): Decision {
+export function decideAddresses(state: ReplicatedState, report: AddressReport, index: number): Decision {
   const vm = state.vms.get(report.name);
   if (vm === undefined) return noSuchVm(report.name);
   const stray = strayReport(vm, report);
@@ -28,7 +28,7 @@ export function decideAddresses(state: MachineState, report: AddressReport, inde
 }
 
 /** Refuses a VM whose address or MAC address another VM on the same link has, whether that one runs or not. */
-export function connectionTaken(state: MachineState, spec: VmSpec, uuid: string): Refused | null {
+export function connectionTaken(state: ReplicatedState, spec: VmSpec, uuid: string): Refused | null {
   if (levelOf(state) < networkLevel) return null;
   for (const { key, nic, address } of connectionsFor(spec, uuid)) {
     const [other] = [...(state.connected.get(key) ?? [])].filter((name) => name !== spec.name).sort();
@@ -42,7 +42,7 @@ export function connectionTaken(state: MachineState, spec: VmSpec, uuid: string)
 }
 
 /** Refuses a VM in a private network if another VM has one of its ports on any node. */
-export function clusterPortTaken(state: MachineState, spec: VmSpec): Refused | null {
+export function clusterPortTaken(state: ReplicatedState, spec: VmSpec): Refused | null {
   if (portNic(spec) === undefined || spec.publish === undefined) return null;
   const taken = takenPort(state, [everyNode, ...state.workers.keys()], spec);
   return taken && refuse("ALREADY_EXISTS", "port-in-cluster-taken", spec.name, portText(taken.port), taken.vm);

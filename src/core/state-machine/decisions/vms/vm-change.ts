@@ -10,7 +10,7 @@ import { accept, isRefusal, refuse, type Decision, type Refused, type Write } fr
 import type { VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { neededSize, pendingSettings, type VmSize, withNextSettings } from "../../model/vms/vm-size.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { failoverRefusal } from "../failover/failover-guard.ts";
@@ -37,7 +37,7 @@ import { requestOutcomeLevel } from "../../model/access/request-outcome.ts";
 type Of<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
 /** Decides new settings of a VM: all of them, or none. */
-export function decideSet(state: MachineState, command: Of<"vm-set">, index: number): Decision {
+export function decideSet(state: ReplicatedState, command: Of<"vm-set">, index: number): Decision {
   const { name } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
@@ -66,7 +66,11 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
 }
 
 /** Returns the VM with the requested settings, for its present process or for the next one. */
-function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, settings }: Of<"vm-set">): VmRecord | Refused {
+function withPatch(
+  state: ReplicatedState,
+  vm: VmRecord,
+  { cpus, memoryMib, settings }: Of<"vm-set">,
+): VmRecord | Refused {
   const was = withNextSettings(vm).spec;
   const resized = { ...was, cpus: cpus ?? was.cpus, memoryMib: memoryMib ?? was.memoryMib };
   const wanted = settings === undefined ? resized : checkedSpec(state, vm, resized, settings);
@@ -77,7 +81,7 @@ function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, setting
   return unchecked;
 }
 
-function withWantedDisks(state: MachineState, vm: VmRecord, command: Of<"vm-set">): VmRecord | Refused {
+function withWantedDisks(state: ReplicatedState, vm: VmRecord, command: Of<"vm-set">): VmRecord | Refused {
   const { diskMib, disk, volumes = [] } = command;
   if (diskMib === undefined) return withDisks(state, vm, volumes);
   if (!hasVolume(vm.spec) && (disk ?? rootDisk) === rootDisk && levelOf(state) >= patchLevel)
@@ -87,7 +91,7 @@ function withWantedDisks(state: MachineState, vm: VmRecord, command: Of<"vm-set"
 }
 
 /** Returns the VM with the NVRAM that its settings need, or why it cannot have them on its worker. */
-function withPcParts(state: MachineState, before: VmRecord, vm: VmRecord): VmRecord | Refused {
+function withPcParts(state: ReplicatedState, before: VmRecord, vm: VmRecord): VmRecord | Refused {
   const was = withNextSettings(before).spec;
   const wanted = withNextSettings(vm).spec;
   const problem = pcProblem(state, wanted, was);
@@ -100,7 +104,7 @@ function withPcParts(state: MachineState, before: VmRecord, vm: VmRecord): VmRec
 }
 
 /** Returns what the worker lacks for the wanted settings. What it has lacked before prevents no other change. */
-function newLack(state: MachineState, worker: WorkerRecord, was: VmSpec, wanted: VmSpec): Phrase | null {
+function newLack(state: ReplicatedState, worker: WorkerRecord, was: VmSpec, wanted: VmSpec): Phrase | null {
   const ifNew = (missing: typeof packageMissing) => (missing(worker, was) === null ? missing(worker, wanted) : null);
   const hasNewType = wanted.machineType !== was.machineType;
   return (
@@ -115,7 +119,7 @@ function isSameSize(one: VmSize, other: VmSize): boolean {
 }
 
 /** Returns the VM without its ISO image. The drive is a part of the machine, so its process must have ended. */
-function withoutIso(state: MachineState, vm: VmRecord): VmRecord | Refused {
+function withoutIso(state: ReplicatedState, vm: VmRecord): VmRecord | Refused {
   const { imageDigest, boot: own, ...spec } = vm.spec;
   if (own !== undefined) return vm;
   const { iso, boot } = findImage(state, spec.image, imageDigest)?.manifest ?? {};
@@ -125,7 +129,7 @@ function withoutIso(state: MachineState, vm: VmRecord): VmRecord | Refused {
   return { ...vm, spec: { ...spec, image: builtInImage as VmSpec["image"], boot } };
 }
 
-function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
+function imageProblem(state: ReplicatedState, vm: VmRecord): Refused | null {
   const { spec } = withNextSettings(vm);
   // A VM keeps its version of the image. Below `patchLevel`, the newest version is checked instead.
   const image =
@@ -136,7 +140,7 @@ function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
 }
 
 /** Returns why the worker lacks capacity for the VM's larger size, or null. A stopped VM has no reservation. */
-function capacityProblem(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
+function capacityProblem(state: ReplicatedState, before: VmRecord, after: VmRecord): Refused | null {
   const worker = state.workers.get(before.owner);
   if (worker === undefined) return null;
   const was = neededSize(before);
@@ -159,7 +163,7 @@ function capacityProblem(state: MachineState, before: VmRecord, after: VmRecord)
 }
 
 /** The workers of the VM and of its replica must be able to enforce new rules, now and from the next start on. */
-function filterProblem(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
+function filterProblem(state: ReplicatedState, before: VmRecord, after: VmRecord): Refused | null {
   const wanted = withNextSettings(after).spec;
   const changed = differingSettings(withNextSettings(before).spec, wanted);
   const specs = changed.includes("allow") ? [after.spec, wanted] : changed.includes("network") ? [wanted] : [];
@@ -196,7 +200,7 @@ function withChoiceOfPin(spec: VmSpec, { settings: { isPinChosen } = {} }: Of<"v
 const sorted = (labels: readonly string[]): readonly string[] => [...labels].sort();
 
 /** Returns an event for each kind of change; none if nothing changes. */
-function eventsFor(state: MachineState, before: VmRecord, after: VmRecord, command: Of<"vm-set">): readonly Write[] {
+function eventsFor(state: ReplicatedState, before: VmRecord, after: VmRecord, command: Of<"vm-set">): readonly Write[] {
   const events: Write[] = [];
   const add = (text: ReturnType<typeof phrase>): void =>
     void events.push(recordVmEvent(state, before, "changed", text));
@@ -234,7 +238,7 @@ function withRules(change: Phrase, { allow: former = [allowAll] }: VmSpec, { all
 const withOwnEvent: ReadonlySet<SettingName> = new Set(["cpus", "memory", "label"]);
 
 /** Decides a new name. A process is known by the name of its VM, so only a VM without one can be renamed. */
-export function decideRename(state: MachineState, { name, newName }: Of<"vm-rename">, index: number): Decision {
+export function decideRename(state: ReplicatedState, { name, newName }: Of<"vm-rename">, index: number): Decision {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (name === newName) return accept(answerFor(vm, false));

@@ -5,14 +5,14 @@ import { accept, type Decision, refuse } from "../../model/decision.ts";
 import { healthOf, runsAsDesired } from "../../model/vms/health.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { steadyAfterMs } from "../../model/vms/restart-policy.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { strayReport } from "./vm-report.ts";
 
 /**
  * Decides a health report. It changes neither the requested nor the observed state. A repeated result changes nothing.
  */
-export function decideHealth(state: MachineState, report: HealthReport, index: number): Decision {
+export function decideHealth(state: ReplicatedState, report: HealthReport, index: number): Decision {
   const vm = state.vms.get(report.name);
   if (vm === undefined) return noSuchVm(report.name);
   const stray = strayReport(vm, report);
@@ -27,7 +27,7 @@ export function decideHealth(state: MachineState, report: HealthReport, index: n
 }
 
 /** Resets the counter of restarts. Only the owner knows how long the VM has run, so its report is trusted. */
-export function decideSteady(state: MachineState, report: SteadyReport, index: number): Decision {
+export function decideSteady(state: ReplicatedState, report: SteadyReport, index: number): Decision {
   const vm = state.vms.get(report.name);
   if (vm === undefined) return noSuchVm(report.name);
   const stray = strayReport(vm, report);

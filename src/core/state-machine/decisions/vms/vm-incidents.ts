@@ -6,7 +6,7 @@ import { type Problem, shortDetail } from "../../model/cluster/incident-record.t
 import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { steadyAfterMs } from "../../model/vms/restart-policy.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { textOf } from "../../texts/wording.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";
 
@@ -15,7 +15,7 @@ export function shouldBeUp({ spec, desired }: VmRecord): boolean {
 }
 
 /** Returns the problem of a VM that has crashed, could not start, or was stopped for its health; otherwise null. */
-export function failureOf(state: MachineState, vm: VmRecord): Problem | null {
+export function failureOf(state: ReplicatedState, vm: VmRecord): Problem | null {
   if (!shouldBeUp(vm) || vm.observed !== "failed" || vm.observedGeneration !== vm.generation) return null;
   const detail = shortDetail(textOf(vm.failure ?? "", levelOf(state)));
   return { kind: "vm-failed", about: vm.uuid, subject: shortName(vm.spec.name), detail };

@@ -11,7 +11,7 @@ import type { SpecPatch, VmRecord, VmSpec } from "../../model/records.ts";
 import { bridgeMissing } from "../../model/networks/vm-network.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { portsKept, portsTaken } from "../../state/ports.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { accessLevel, accessSettings } from "../../model/vms/not-in-force.ts";
 import { portsAtOnce, removedInterfaces } from "./access-change.ts";
 import { findImage, pinImage } from "./image.ts";
@@ -30,7 +30,7 @@ export function hasNoProcess({ observed, observedGeneration, generation, waiting
 }
 
 /** Returns `before` with the patch, or why the VM cannot have this specification. */
-export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, patch: SpecPatch): VmSpec | Refused {
+export function checkedSpec(state: ReplicatedState, vm: VmRecord, before: VmSpec, patch: SpecPatch): VmSpec | Refused {
   const { name } = before;
   // The digest belongs to the image, and a VM with an image has no boot settings of its own.
   const asked = copyOfSpec(
@@ -78,7 +78,7 @@ function concernsImage({ image, imageDigest, bootDeadlineMs, folders, devices }:
 }
 
 /** Returns the specification with what follows from its image. The disk stays as it is. */
-function withImage(state: MachineState, before: VmSpec, asked: VmSpec): VmSpec | Refused {
+function withImage(state: ReplicatedState, before: VmSpec, asked: VmSpec): VmSpec | Refused {
   const was = manifestOf(state, before);
   const wanted = manifestOf(state, asked);
   const isSame = before.image === asked.image && before.imageDigest === wanted.digest;
@@ -93,7 +93,7 @@ function withImage(state: MachineState, before: VmSpec, asked: VmSpec): VmSpec |
 
 /** The built-in image and the directories of runners are not in the catalogue. */
 function manifestOf(
-  state: MachineState,
+  state: ReplicatedState,
   { driver, image, imageDigest }: VmSpec,
 ): Pick<ImageManifest, "disk" | "boot"> & { readonly digest?: string } {
   const found = driver === "qemu" ? findImage(state, image, imageDigest) : undefined;
@@ -105,7 +105,7 @@ function manifestOf(
  * stops, the state does not say which settings its process has, so those that a start uses cannot change. The end of
  * a pin can wait even then: the VM stays pinned until that process has ended, whether or not it has a deadline.
  */
-export function withWanted(state: MachineState, vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
+export function withWanted(state: ReplicatedState, vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
   const { next, ...kept } = vm;
   const changed = differingSettings(withNextSettings(vm).spec, wanted);
   if (changed.length === 0) return vm;

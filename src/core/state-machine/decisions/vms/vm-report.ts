@@ -17,7 +17,7 @@ import { accept, refuse, type Decision, type Refused } from "../../model/decisio
 import type { VmDesired, VmExit, VmRecord } from "../../model/records.ts";
 import { pinningLevel, levelOf } from "../../model/level.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 
@@ -72,7 +72,7 @@ const mayFollow: Readonly<Record<VmDesired, Readonly<Record<"fresh" | VmRecord["
  * Decides a report. A report about a former VM of the same name, from another node or about an older generation is
  * refused.
  */
-export function decideReport(state: MachineState, report: VmReport, index: number): Decision {
+export function decideReport(state: ReplicatedState, report: VmReport, index: number): Decision {
   const vm = state.vms.get(report.name);
   if (vm === undefined) return noSuchVm(report.name);
   const refused = strayReport(vm, report) ?? wrongStep(vm, report);
@@ -106,7 +106,7 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
  * Decides the next start of a VM that was interrupted. The restart policy is not asked, and does not count this start.
  * The VM keeps its reservation, but no live migration, because its memory is lost.
  */
-function decideInterruption(state: MachineState, vm: VmRecord, report: VmReport, index: number): Decision {
+function decideInterruption(state: ReplicatedState, vm: VmRecord, report: VmReport, index: number): Decision {
   const { name, generation, exit, failure } = report;
   const hasEnded = vm.observedGeneration === generation && vm.observed === "failed";
   if (vm.desired !== "running" || vm.waiting !== undefined || hasEnded)

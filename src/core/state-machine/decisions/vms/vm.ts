@@ -17,7 +17,7 @@ import { placeByPreemption } from "../placement/preemption.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../model/records.ts";
 import { placeNew, startProblem, type Placed } from "../placement/placement.ts";
 import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
-import type { MachineState } from "../../state/state.ts";
+import type { ReplicatedState } from "../../state/state.ts";
 import { cancelOf, isForgettable, placeTask } from "./task.ts";
 import { isTask } from "../../model/vms/task-state.ts";
 import { phrase } from "../../texts/wording.ts";
@@ -33,7 +33,7 @@ type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
  * Decides the creation of a VM. The name of a VM in deletion is not available until the driver has reported the
  * deletion.
  */
-export function decideCreate(state: MachineState, command: Command<"vm-create">, index: number): Decision {
+export function decideCreate(state: ReplicatedState, command: Command<"vm-create">, index: number): Decision {
   const { uuid, start, node } = command;
   const pinned = pinImage(state, copyOfSpec(command.spec));
   const withDisks = isRefusal(pinned) ? pinned : withNewDisks(pinned, command.volumes ?? []);
@@ -77,7 +77,7 @@ export function decideCreate(state: MachineState, command: Command<"vm-create">,
 
 /** Places the VM on a worker with capacity, or on one where it waits until VMs of lower priority are preempted. */
 function placeOrPreempt(
-  state: MachineState,
+  state: ReplicatedState,
   spec: VmSpec,
   start: boolean,
   node: NodeId | undefined,
@@ -92,7 +92,7 @@ function placeOrPreempt(
 }
 
 /** Decides a start. A VM that ended by itself is started again, and a paused VM continues. */
-export function decideStart(state: MachineState, command: Command<"vm-start">, index: number): Decision {
+export function decideStart(state: ReplicatedState, command: Command<"vm-start">, index: number): Decision {
   const vm = livingVm(state, command.name, "started");
   if (isRefusal(vm)) return vm;
   const { again } = command;
@@ -109,7 +109,7 @@ export function decideStart(state: MachineState, command: Command<"vm-start">, i
 }
 
 /** Decides a stop. Force or a shorter time can be added to a stop that is in progress, without a new generation. */
-export function decideStop(state: MachineState, command: Command<"vm-stop">, index: number): Decision {
+export function decideStop(state: ReplicatedState, command: Command<"vm-stop">, index: number): Decision {
   const vm = livingVm(state, command.name, "stopped");
   if (isRefusal(vm)) return vm;
   const cancelled = isTask(vm) ? cancelOf(vm, index) : undefined;
@@ -142,7 +142,7 @@ function shortens(vm: VmRecord, { graceMs = Infinity }: Command<"vm-stop">): boo
 }
 
 /** Decides a pause: the guest is suspended and keeps its memory. Only a running VM can be paused. */
-export function decidePause(state: MachineState, command: Command<"vm-pause">, index: number): Decision {
+export function decidePause(state: ReplicatedState, command: Command<"vm-pause">, index: number): Decision {
   const vm = livingVm(state, command.name, "paused");
   if (isRefusal(vm)) return vm;
   if (vm.waiting !== undefined) return waits(vm, "paused");
@@ -153,7 +153,7 @@ export function decidePause(state: MachineState, command: Command<"vm-pause">, i
 }
 
 /** Decides a resume. A VM that ended while it was paused is not started, because the user does not expect that. */
-export function decideResume(state: MachineState, command: Command<"vm-resume">, index: number): Decision {
+export function decideResume(state: ReplicatedState, command: Command<"vm-resume">, index: number): Decision {
   const vm = livingVm(state, command.name, "resumed");
   if (isRefusal(vm)) return vm;
   if (vm.waiting !== undefined) return waits(vm, "resumed");
@@ -165,7 +165,7 @@ export function decideResume(state: MachineState, command: Command<"vm-resume">,
  * Decides a restart: the running process is stopped as by `vm-stop`, then a new one is started. A VM that does not run
  * is started.
  */
-export function decideRestart(state: MachineState, command: Command<"vm-restart">, index: number): Decision {
+export function decideRestart(state: ReplicatedState, command: Command<"vm-restart">, index: number): Decision {
   const vm = livingVm(state, command.name, "restarted");
   if (isRefusal(vm)) return vm;
   const problem = vm.waiting === undefined ? startProblem(state, vm) : waits(vm, "restarted");
@@ -174,7 +174,7 @@ export function decideRestart(state: MachineState, command: Command<"vm-restart"
 }
 
 /** Decides a deletion. The record stays until the driver has reported the deletion (row P7). */
-export function decideDelete(state: MachineState, command: Command<"vm-delete">, index: number): Decision {
+export function decideDelete(state: ReplicatedState, command: Command<"vm-delete">, index: number): Decision {
   const vm = state.vms.get(command.name);
   if (vm === undefined || (command.uuid ?? vm.uuid) !== vm.uuid) return noSuchVm(command.name);
   if (vm.spec.protect === true) return refuse("WRONG_STATE", "vm-protected", command.name);
@@ -194,7 +194,7 @@ function waits({ spec, waiting }: VmRecord, participle: string): Refused {
   );
 }
 
-function livingVm(state: MachineState, name: string, participle: string): VmRecord | Refused {
+function livingVm(state: ReplicatedState, name: string, participle: string): VmRecord | Refused {
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.desired === "deleted") return refuse("WRONG_STATE", "vm-in-deletion", name, participle);

@@ -1,6 +1,6 @@
 /** Runs the tasks of `core/loops/ceph` on the simulated Ceph, one request at a time, so that a test can stop them. */
 
-import type { MachineState } from "../../../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../../../src/core/state-machine/state/state.ts";
 import type { ImagePort, ImageSite } from "../../../../../src/core/loops/ceph/ceph-port.ts";
 import type { Pending } from "../../../../../src/core/loops/ports.ts";
 import { run, type Task } from "../../../../../src/core/loops/task.ts";
@@ -9,14 +9,14 @@ import { Ceph, type Client, type Image } from "../../../../../src/sim/world/ceph
 import { Chance } from "../../../../../src/sim/world/chance.ts";
 import { big, CephCluster } from "../../state-machine/decisions/ceph-cluster.ts";
 
-export function siteAt(ceph: ImagePort, state: MachineState, image: string): ImageSite {
+export function siteAt(ceph: ImagePort, state: ReplicatedState, image: string): ImageSite {
   return {
     ceph,
     image,
     pool: big,
     self: "n1",
     epoch: 1,
-    machine: () => state,
+    state: () => state,
     catchUp: () => Promise.resolve(),
     clock: () => performance.now(),
     wallClock: () => Date.now(),

@@ -13,7 +13,7 @@ import { surveyImage } from "../../../../../src/core/loops/ceph/image-survey.ts"
 import { Chance } from "../../../../../src/sim/world/chance.ts";
 import { mebibyte, sized, withDisk, withLarger, withoutDisk } from "../../../../conformance/vm/volume-steps.ts";
 import { big, createDb, db, CephCluster } from "../../state-machine/decisions/ceph-cluster.ts";
-import { MachineLog } from "../../state-machine/machine-log.ts";
+import { StateLog } from "../../state-machine/machine-log.ts";
 import { atEachStep, CephBench } from "./ceph-bench.ts";
 
 /** The log has `first`. */
@@ -115,7 +115,7 @@ describe("an image of 0.4.0", () => {
 });
 
 test("the log takes the disks of the image only from the owner, and only for the VM that it has compared", () => {
-  const cluster = new CephCluster(MachineLog.started(8));
+  const cluster = new CephCluster(StateLog.started(8));
   const { log } = cluster;
   log.accept(createDb({ start: false }));
   cluster.use(cluster.draft());

@@ -5,7 +5,7 @@ import { encodeEnvelope } from "../../../../../src/core/state-machine/envelope.t
 import { promiseOf } from "../../../../../src/daemon/host/task-promise.ts";
 import type { Group } from "../../../../../src/core/loops/shards/local-groups.ts";
 import { answerTree } from "../../../../../src/core/loops/shards/tree-questions.ts";
-import { MachineLog } from "../../state-machine/machine-log.ts";
+import { StateLog } from "../../state-machine/machine-log.ts";
 
 /** Returns the answer of a member that has the entries 71 and 72. */
 function ask(after: number, mayOmit: boolean): Promise<unknown> {
@@ -17,7 +17,7 @@ function ask(after: number, mayOmit: boolean): Promise<unknown> {
   const log = { startIndex: 70, slice: (first: number) => entries.filter(({ index }) => index >= first) };
   const groupMember = {
     appliedIndex: 72,
-    machine: MachineLog.started().state,
+    state: StateLog.started().state,
     raft: { log, self: "n1", group: "shard-1-9" },
   };
   const group = { groupMember, clock: () => 0 } as unknown as Group;

@@ -12,7 +12,7 @@ import type { Group } from "../../../../../src/core/loops/shards/local-groups.ts
 import type { ShardCalls } from "../../../../../src/core/loops/shards/shard-calls.ts";
 import { answerTree, type TreeQuestion } from "../../../../../src/core/loops/shards/tree-questions.ts";
 import { wait } from "../../../../../src/core/loops/task.ts";
-import type { MachineLog } from "../../state-machine/machine-log.ts";
+import type { StateLog } from "../../state-machine/machine-log.ts";
 import { keyIn, put, ShardedLogs } from "../../state-machine/sharded-logs.ts";
 
 const a = keyIn(1, 1, 1);
@@ -20,7 +20,7 @@ const b = keyIn(1, 2);
 const remove = (key: string): KvOperation => ({ kind: "kv-delete", key });
 
 /** Returns a group with one member, which has applied all of this log. */
-function groupOf(log: MachineLog, id: string, linearized: string[]): Group {
+function groupOf(log: StateLog, id: string, linearized: string[]): Group {
   const watchCache = new WatchCache(defaultWatchCacheLimits, log.index);
   const append = log.append.bind(log);
   log.append = (payload) => {
@@ -29,7 +29,7 @@ function groupOf(log: MachineLog, id: string, linearized: string[]): Group {
     return applied;
   };
   const groupMember = {
-    machine: log.state,
+    state: log.state,
     watchCache,
     raft: { self: "n1", group: id },
     get appliedIndex() {

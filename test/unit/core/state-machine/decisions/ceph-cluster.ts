@@ -12,7 +12,7 @@ import { applyRecovery } from "../../../../../src/core/state-machine/state/group
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { cephVolumeOf } from "../../../../../src/core/state-machine/state/ceph-volumes.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 export const db = name("db");
 export const uuid = uuidFor("db");
@@ -42,10 +42,10 @@ export function createDb(more: Parameters<typeof create>[1] = {}): Command {
 }
 
 export class CephCluster {
-  readonly log: MachineLog;
+  readonly log: StateLog;
 
   /** n1, n2 and n3 reach the pool, and n4 does not. Their data directories have 100 MiB. */
-  constructor(log = MachineLog.started(7)) {
+  constructor(log = StateLog.started(7)) {
     this.log = log;
     log.accept(addPool);
     for (const node of ["n1", "n2", "n3", "n4"]) {
@@ -142,7 +142,7 @@ export class CephCluster {
   /** A node that restarts, or gets a snapshot, must have the same rows and views. */
   expectSameAfterRestart(): void {
     const { state } = this.log;
-    for (const other of [MachineLog.restarted(this.log).state, stateFromRows(rowsOf(state))]) {
+    for (const other of [StateLog.restarted(this.log).state, stateFromRows(rowsOf(state))]) {
       expect(digest(other)).toBe(digest(state));
       for (const view of ["unsettledImages", "writtenImages", "poolUsage", "failoverLoads", "usage"] as const)
         expect(other[view]).toEqual(state[view]);

@@ -2,17 +2,17 @@
 
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { getVm, listCopies, replicaOf } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 export const db = name("db");
 export const uuid = uuidFor("db");
 
 /** `db` runs on n1, and its replica is in sync on n2. */
 export class CopyStory {
-  readonly log: MachineLog;
+  readonly log: StateLog;
 
   constructor(level: number, nodes = ["n1", "n2", "n3", "n4"]) {
-    this.log = MachineLog.started(level);
+    this.log = StateLog.started(level);
     for (const node of nodes) this.offer(node);
     this.log.accept(create("db", { node: "n1", diskMib: 100, cpus: 2, driver: "qemu", replicas: 2 }));
     this.log.accept({ kind: "volume-made", ...this.#owner, made: true });

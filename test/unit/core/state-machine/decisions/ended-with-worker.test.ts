@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import { endedWithWorker } from "../../../../../src/core/state-machine/decisions/failover/lease.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import type { VmExit } from "../../../../../src/core/state-machine/model/records.ts";
-import { create, MachineLog, report, worker } from "../machine-log.ts";
+import { create, StateLog, report, worker } from "../machine-log.ts";
 
 test("a VM that was lost with its worker is distinguished from one that ended by itself", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const lease = (epoch: number): void =>
     void log.accept({ kind: "lease-acquire", node: "n1", epoch, leaseMs: 1_000, killBudgetMs: 100 });
   const isLost = (how: VmExit["how"] | null, wasSeen = false): boolean => {

@@ -8,7 +8,7 @@ import { planVm } from "../../../../../src/core/state-machine/decisions/placemen
 import { takeoverProblem } from "../../../../../src/core/state-machine/decisions/failover/takeover.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { digest, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog, name, spec, uuidFor } from "../machine-log.ts";
+import { StateLog, name, spec, uuidFor } from "../machine-log.ts";
 import { seed } from "../../../../seeds.ts";
 import { FailoverCluster, finish, type Options, replicated } from "./failover-cluster.ts";
 
@@ -223,7 +223,7 @@ describe("random clusters (BLIXARD_SEED)", () => {
       cluster.lose("n1");
       expect(planned.map(([vm]) => [vm, getVm(log.state, vm)?.owner])).toEqual(planned);
       for (const [vm] of planned.slice(0, 2)) log.run({ kind: "vm-stop", name: vm, force: false });
-      for (const restarted of [MachineLog.restarted(log).state, stateFromRows(log.rows.values())])
+      for (const restarted of [StateLog.restarted(log).state, stateFromRows(log.rows.values())])
         expect(restarted.failoverLoads).toEqual(log.state.failoverLoads);
     });
     await fc.assert(agrees, { seed, numRuns: 30 });

@@ -8,7 +8,7 @@ import {
 import { planFailover, type Work } from "../../../../../src/core/state-machine/decisions/failover/failover-plan.ts";
 import { surveyFailovers } from "../../../../../src/core/state-machine/decisions/failover/failover-survey.ts";
 import { getVm, listVms, replicaOf } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 export type Options = NonNullable<Parameters<typeof create>[1]>;
 
@@ -23,11 +23,11 @@ export function finish<Result>(work: Work<Result>): { readonly result: Result; r
 }
 
 export class FailoverCluster {
-  readonly log: MachineLog;
+  readonly log: StateLog;
 
   /** The workers n1, n2 and so on have this memory. */
   constructor(memoriesMib: readonly number[], level = 7, cpus = 64) {
-    this.log = MachineLog.started(level);
+    this.log = StateLog.started(level);
     memoriesMib.forEach((memoryMib, at) => this.offer(`n${at + 1}`, memoryMib, cpus));
   }
 

@@ -5,13 +5,13 @@ import { pendingMigrations } from "../../../../../src/core/state-machine/decisio
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { newestLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const web = { name: name("web"), uuid: uuidFor("web"), generation: 1 };
 
 beforeEach(() => {
-  log = MachineLog.started(newestLevel);
+  log = StateLog.started(newestLevel);
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu"] }));
 });
 

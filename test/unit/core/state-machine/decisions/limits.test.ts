@@ -4,9 +4,9 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { newestLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { diskLimit } from "../../../../../src/core/state-machine/model/disks/volume-layout.ts";
-import { create, MachineLog, name, report, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const db = name("db");
 const add = (disk: string, diskMib: number): Command => ({
   kind: "volume-add",
@@ -15,7 +15,7 @@ const add = (disk: string, diskMib: number): Command => ({
 });
 
 beforeEach(() => {
-  log = MachineLog.started(newestLevel);
+  log = StateLog.started(newestLevel);
   log.accept(worker("n1", { drivers: ["qemu"], cpus: 4, memoryMib: 1_000, diskMib: 100 }));
   log.accept(create("other", { driver: "qemu", cpus: 1, memoryMib: 100, diskMib: 10 }));
   log.accept(create("db", { driver: "qemu", cpus: 1, memoryMib: 100, diskMib: 10 }));

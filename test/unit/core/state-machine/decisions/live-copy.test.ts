@@ -4,13 +4,13 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { getVm, listCopies } from "../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
 const vm = { name: name("db"), uuid: uuidFor("db") };
 
 /** The VM runs on n1, and n2 has its copy. */
 function cluster(isInSync = true, level = 6) {
-  const log = new MachineLog(emptyState());
+  const log = new StateLog(emptyState());
   log.accept({ kind: "cluster-init", clusterId: "c", level });
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node, { drivers: ["process", "qemu"] }));
   log.accept(create("db", { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 }));

@@ -9,7 +9,7 @@ import { validateCommand } from "../../../../../src/core/state-machine/apply.ts"
 import { getVm, listWorkers } from "../../../../../src/core/state-machine/state/query.ts";
 import type { PlacementPolicy, PublishedPort, VmRecord } from "../../../../../src/core/state-machine/model/records.ts";
 import { stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, worker } from "../machine-log.ts";
+import { create, StateLog, name, worker } from "../machine-log.ts";
 import { seed } from "../../../../seeds.ts";
 
 const workers = 100;
@@ -23,8 +23,8 @@ const policies: readonly (PlacementPolicy | undefined)[] = [
 ];
 
 /** Makes 100 workers with 100 VMs each. */
-function crowded(): MachineLog {
-  const log = MachineLog.started();
+function crowded(): StateLog {
+  const log = StateLog.started();
   for (let at = 0; at < workers; at += 1)
     log.accept({
       ...worker(`n${at}`, { cpus: 4_000, memoryMib: 1_000_000, drivers: ["process", "qemu"] }),
@@ -44,7 +44,7 @@ function crowded(): MachineLog {
       value: JSON.stringify({ ...first, spec, uuid: `uuid-${spec.name}`, owner: `n${at % workers}` }),
     });
   }
-  const full = new MachineLog(stateFromRows(rows));
+  const full = new StateLog(stateFromRows(rows));
   full.index = log.index;
   return full;
 }
@@ -110,7 +110,7 @@ test("100 creates at once against room for k give exactly k, whatever the worker
     maxLength: 100,
   });
   const exactly = fc.property(room, ways, (sizes, strategies) => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     sizes.forEach((size, at) => log.accept(worker(`n${at}`, size)));
     const fits = sizes.reduce((sum, { cpus, memoryMib }) => sum + Math.min(cpus, Math.floor(memoryMib / 100)), 0);
     const asked = strategies.map((strategy, at) => {

@@ -2,9 +2,9 @@
 
 import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
-import { create, MachineLog, name, worker } from "../machine-log.ts";
+import { create, StateLog, name, worker } from "../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const shop = name("shop");
 const db = name("db");
 const fast = name("fast");
@@ -13,7 +13,7 @@ const vm = (vmName: string, more: object = {}) =>
   create(vmName, { driver: "qemu", project: shop, diskMib: 8, start: false, ...more });
 
 function start(level: number): void {
-  log = MachineLog.started(level);
+  log = StateLog.started(level);
   log.accept(worker("n1", { drivers: ["qemu"] }));
   const sizes = { sizeMib: 100, snapshotMib: 0, totalMib: 100, freeMib: 100 };
   log.accept({ kind: "worker-report", node: "n1", pools: [{ name: fast, kind: "directory", path: "/f", ...sizes }] });

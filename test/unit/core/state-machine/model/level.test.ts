@@ -17,12 +17,12 @@ import { lastLevel, levelOf, levels, newestLevel } from "../../../../../src/core
 import { emptyState, stateFromRows, rowsOf, digest } from "../../../../../src/core/state-machine/state/state.ts";
 import { Table } from "../../../../../src/core/state-machine/tables/table.ts";
 import { isVmCommand } from "../../../../../src/core/member/traced.ts";
-import { MachineLog } from "../machine-log.ts";
+import { StateLog } from "../machine-log.ts";
 
 const raise = (level: number): Command => ({ kind: "cluster-level", level });
 
 test("a cluster is raised one level at a time, up to the level of the program, and the command may be repeated", () => {
-  const log = new MachineLog(emptyState(), 2);
+  const log = new StateLog(emptyState(), 2);
   expect(log.refuse(raise(2))).toContain("NOT_INITIALIZED");
   log.accept({ kind: "cluster-init", clusterId: "c" });
   expect(levelOf(log.state)).toBe(1);
@@ -44,7 +44,7 @@ test("a cluster is raised one level at a time, up to the level of the program, a
 test("a node whose program does not support the level of an entry stops there, and says what to install", () => {
   const message =
     /^the log raises the cluster to level 2; this program supports levels up to 1; install the version of blixard that the other members run/;
-  const log = new MachineLog(emptyState(), 1);
+  const log = new StateLog(emptyState(), 1);
   expect(() => log.run({ kind: "cluster-init", clusterId: "c", level: 2 })).toThrow(message);
   log.accept({ kind: "cluster-init", clusterId: "c", level: 1 });
   const before = digest(log.state);
@@ -55,13 +55,13 @@ test("a node whose program does not support the level of an entry stops there, a
 });
 
 test("a cluster may begin at a later level", () => {
-  const log = new MachineLog(emptyState(), 2);
+  const log = new StateLog(emptyState(), 2);
   log.accept({ kind: "cluster-init", clusterId: "c", level: 2 });
   expect(levelOf(log.state)).toBe(2);
 });
 
 test("without a given level the program supports the newest complete one", () => {
-  const log = new MachineLog();
+  const log = new StateLog();
   log.accept({ kind: "cluster-init", clusterId: "c", level: newestLevel });
   const payload = encodeEnvelope({ client: "c", sequence: 1, acknowledged: 1, command: raise(newestLevel + 1) });
   expect(() => apply(log.state, { index: 9, term: 1, timeMs: 0, payload })).toThrow(
@@ -123,7 +123,7 @@ test("rows of a level that the program does not know are refused", () => {
 
 test("a trace shows the raise as a command without effect on VMs, which the specification accepts", () => {
   expect(isVmCommand(raise(2))).toBe(false);
-  const log = new MachineLog(emptyState(), 2);
+  const log = new StateLog(emptyState(), 2);
   log.accept({ kind: "cluster-init", clusterId: "c" });
   const { vmChanges, leaseChanges, reservationChanges, offerChanges } = log.send({
     client: "c",

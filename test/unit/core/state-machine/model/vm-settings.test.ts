@@ -51,7 +51,7 @@ import {
   settingNames,
   vmSettings,
 } from "../../../../../src/core/state-machine/model/vms/vm-settings.ts";
-import { MachineLog, name, report, worker } from "../machine-log.ts";
+import { StateLog, name, report, worker } from "../machine-log.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-settings-"));
 afterAll(() => rmSync(scratch, { recursive: true }));
@@ -119,10 +119,10 @@ const inRecordAtOnce: readonly string[] = ["publish", "failover", "storage"];
 
 /** A cluster with the running VM `web`, which boots from an ISO image, and so can have every setting. */
 class Stage {
-  readonly log = MachineLog.started(newestLevel);
+  readonly log = StateLog.started(newestLevel);
   /** Plans and requests need nothing of a daemon but its state. */
   readonly #parts = {
-    groupMember: { machine: this.log.state },
+    groupMember: { state: this.log.state },
     clusterId: () => "c",
     askOwner: async () => ({ hasData: true }),
   } as unknown as Parameters<typeof planOf>[0];

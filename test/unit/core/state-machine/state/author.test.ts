@@ -8,14 +8,14 @@ import {
 import { auditLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog, create, name, worker } from "../machine-log.ts";
+import { StateLog, create, name, worker } from "../machine-log.ts";
 
 const anna = name("anna");
 const add: Command = { kind: "user-add", name: anna, role: "admin", sha256: "1".repeat(64), ttlMs: 60_000 };
 
 /** Returns a log in which entry 2 has added a user, and a function that sends a request with this client id. */
 function started(level = auditLevel) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   if (level === auditLevel) log.accept(add);
   let sequence = 0;
   const ask = (client: string, command: Command) =>

@@ -5,7 +5,7 @@ import type { Command } from "../../../../../src/core/state-machine/model/comman
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { applyLeader } from "../../../../../src/core/state-machine/state/group-events.ts";
 import { digest } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog, name } from "../machine-log.ts";
+import { StateLog, name } from "../machine-log.ts";
 
 const minute = 60_000;
 const day = 86_400_000;
@@ -24,11 +24,11 @@ const useToken = (tokenId: string): Command => ({
   node: `node-${tokenId}`,
   name: name("two"),
 });
-const lastDate = (log: MachineLog): number | undefined => eventsAfter(log.state, 0, Infinity).events.at(-1)?.timeMs;
+const lastDate = (log: StateLog): number | undefined => eventsAfter(log.state, 0, Infinity).events.at(-1)?.timeMs;
 
 /** Returns a log whose leader's clock was 10 days ahead for a moment, in which the token `early` was created. */
-function afterWrongClock(level: number): MachineLog {
-  const log = MachineLog.started(level);
+function afterWrongClock(level: number): StateLog {
+  const log = StateLog.started(level);
   log.accept(createToken("before"));
   log.timeMs += 10 * day;
   log.accept(createToken("early"));
@@ -50,7 +50,7 @@ test("at level 3 a token is valid for the right time, whenever it was created", 
   const log = afterWrongClock(3);
   log.accept(createToken("after"));
   log.timeMs += 10 * minute - 1;
-  const restarted = MachineLog.restarted(log);
+  const restarted = StateLog.restarted(log);
   for (const each of [log, restarted]) {
     // The token expired while the clock was ahead, and stays expired.
     expect(each.refuse(useToken("before"))).toMatch(/has expired|there is no join token/);
@@ -71,7 +71,7 @@ test("at level 3 a clock that was wrong before the raise is corrected by the nex
 });
 
 test("at level 3 dates are right again after a clock was behind, or jumped several times", () => {
-  const log = MachineLog.started(3);
+  const log = StateLog.started(3);
   const jumps = [-3 * day, 5 * day, 0, -2 * minute, 400 * day, 0, -minute, 0];
   const startMs = (log.timeMs = 100 * day);
   for (const [at, jump] of jumps.entries()) {
@@ -82,7 +82,7 @@ test("at level 3 dates are right again after a clock was behind, or jumped sever
 });
 
 test("small differences between the clocks of leaders do not turn time back", () => {
-  const log = MachineLog.started(3);
+  const log = StateLog.started(3);
   log.accept(createToken("one"));
   const first = lastDate(log);
   const startMs = log.timeMs;

@@ -16,17 +16,17 @@ import {
   emptyState,
   rowsOf,
   stateFromRows,
-  type MachineState,
+  type ReplicatedState,
 } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog, create, name, report, uuidFor, worker } from "../machine-log.ts";
+import { StateLog, create, name, report, uuidFor, worker } from "../machine-log.ts";
 
-const eventTexts = (state: MachineState, since = 0): readonly string[] =>
+const eventTexts = (state: ReplicatedState, since = 0): readonly string[] =>
   eventsAfter(state, since, 1_000).events.map(({ index, kind, what, subject, node, text }) =>
     [index, kind, what, subject, node, text].join(" ").trim(),
   );
 
 test("the events of a VM show its whole life", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(create("web"));
   log.accept(report("web", "starting", 1));
@@ -49,7 +49,7 @@ test("the events of a VM show its whole life", () => {
 });
 
 test("refused and repeated commands and operations on keys create no event", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(worker("n1"));
   log.refuse(create("big", { memoryMib: 1_000_000 }));
@@ -58,7 +58,7 @@ test("refused and repeated commands and operations on keys create no event", () 
 });
 
 test("changes of members and leaders are events, too", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const [n1, n2] = ["n1", "n2"].map((id): PlacedMember => ({ id, name: id, address: `${id}:1`, role: "voter" })) as [
     PlacedMember,
     PlacedMember,
@@ -86,7 +86,7 @@ test("changes of members and leaders are events, too", () => {
 });
 
 test("a page contains all events of an entry, and the next page continues after it", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(worker("n2"));
   applyMembers(
@@ -109,7 +109,7 @@ test("a page contains all events of an entry, and the next page continues after 
 });
 
 test("the oldest events are deleted, their last index stays known, and a restart does not change this", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const many = eventLimit + 5;
   for (let index = 2; index <= many; index += 1) applyLeader(log.state, { index, timeMs: index }, index, "n1");
   expect([eventFloor(log.state), log.state.events.size]).toEqual([5, eventLimit]);
@@ -130,7 +130,7 @@ test("the oldest events are deleted, their last index stays known, and a restart
 
 test("from level 2 on events name the worker that a workload left, show bridges, and name the preempted service", () => {
   const eventsAt = (level: number): readonly string[] => {
-    const log = new MachineLog(emptyState(), 2);
+    const log = new StateLog(emptyState(), 2);
     log.accept({ kind: "cluster-init", clusterId: "c", level });
     const n1 = worker("n1", { name: "east", memoryMib: 512 });
     log.accept(n1);
@@ -163,7 +163,7 @@ test("a decision may add details to an event, and long texts are shortened", () 
     key: "web",
     record: { kind: "vm", what: "fenced", subject: "web", node: "n1", text: "x" },
   });
-  const log = MachineLog.started();
+  const log = StateLog.started();
   applyMembers(
     log.state,
     { index: 2, timeMs: 0 },

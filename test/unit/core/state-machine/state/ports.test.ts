@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import type { PublishedPort } from "../../../../../src/core/state-machine/model/records.ts";
-import { create, MachineLog, name, report, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../machine-log.ts";
 
 function port(text: string): PublishedPort {
   const [address = "", number = ""] = text.split(":");
@@ -13,7 +13,7 @@ const publishing = (vm: string, ...ports: readonly string[]) =>
 
 describe("published ports", () => {
   test("are reserved until the VM is deleted, also while it is stopped, on each worker separately", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { drivers: ["qemu"] }));
     log.accept(publishing("one", "127.0.0.1:80"));
     expect(log.refuse(publishing("two", "127.0.0.1:80"))).toMatch(/NO_CAPACITY.*127\.0\.0\.1:80 for VM one/s);
@@ -37,7 +37,7 @@ describe("published ports", () => {
     ["a policy without a wait", { restart: { when: "always" as const, limit: 0, backoffMs: 0 } }],
     ["a boot deadline of nothing", { bootDeadlineMs: 0 }],
   ])("%s is refused", (_, options) => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { drivers: ["qemu", "process"] }));
     expect(log.refuse(create("web", { driver: "qemu", ...options }))).toContain("INVALID_ARGUMENT");
     expect(getVm(log.state, "web")).toBeUndefined();

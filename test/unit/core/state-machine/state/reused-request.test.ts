@@ -9,7 +9,7 @@ import type { Command, Envelope } from "../../../../../src/core/state-machine/mo
 import { encodeEnvelope } from "../../../../../src/core/state-machine/envelope.ts";
 import { kvGet } from "../../../../../src/core/state-machine/state/query.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "../machine-log.ts";
+import { StateLog } from "../machine-log.ts";
 import { countSessions } from "./session-count.ts";
 
 const put = (value: string, key = "/a"): Command => ({ kind: "kv-put", key, value });
@@ -37,10 +37,10 @@ const operations: readonly Command[] = [
 describe("at level 3 a request id that was used", () => {
   test("answers a repetition of the same operation, and refuses any other", () => {
     for (const first of operations) {
-      const log = MachineLog.started(3);
+      const log = StateLog.started(3);
       const { reply } = log.send(request("c", 1, first));
       const before = digest(log.state);
-      for (const each of [log, MachineLog.restarted(log)]) {
+      for (const each of [log, StateLog.restarted(log)]) {
         for (const again of operations) {
           const applied = each.send(request("c", 1, again, { opened: 1 }));
           if (again === first) expect(applied.reply).toEqual(reply);
@@ -53,7 +53,7 @@ describe("at level 3 a request id that was used", () => {
   });
 
   test("has a refusal that says what to do", () => {
-    const log = MachineLog.started(3);
+    const log = StateLog.started(3);
     log.send(request("counter", 7, put("one")));
     expect(log.send(request("counter", 7, put("two"))).reply).toMatchObject({
       message:
@@ -62,7 +62,7 @@ describe("at level 3 a request id that was used", () => {
   });
 
   test("answers a command in which a daemon fills in new fields, by the hash of the client's request", () => {
-    const log = MachineLog.started(3);
+    const log = StateLog.started(3);
     const token = (tokenId: string): Command => ({
       kind: "token-create",
       tokenId,
@@ -79,11 +79,11 @@ describe("at level 3 a request id that was used", () => {
   });
 
   test("answers any operation if it was used before level 3", () => {
-    const log = MachineLog.started(2);
+    const log = StateLog.started(2);
     const { reply } = log.send(request("c", 1, put("one")));
     log.accept({ kind: "cluster-level", level: 3 });
     log.send(request("c", 2, put("two")));
-    for (const each of [log, MachineLog.restarted(log)]) {
+    for (const each of [log, StateLog.restarted(log)]) {
       expect(each.send(request("c", 1, put("other"))).reply).toEqual(reply);
       expect(each.send(request("c", 2, put("other"))).reply).toMatchObject({ code: "REQUEST_ID_REUSED" });
     }
@@ -91,13 +91,13 @@ describe("at level 3 a request id that was used", () => {
 
   test("is remembered for a key with many versions", () => {
     for (const version of [2 ** 25 - 2, 2 ** 25 - 1, 2 ** 40]) {
-      const rows = [...rowsOf(MachineLog.started(3).state), { table: "kv", key: "/a", value: `[${version},1,1,"v"]` }];
-      const log = new MachineLog(stateFromRows(rows));
+      const rows = [...rowsOf(StateLog.started(3).state), { table: "kv", key: "/a", value: `[${version},1,1,"v"]` }];
+      const log = new StateLog(stateFromRows(rows));
       for (const row of rows) log.rows.set(`${row.table} ${row.key}`, row);
       log.index = 1;
       const { reply } = log.send(request("c", 1, put("one")));
       expect(reply).toMatchObject({ value: { version: version + 1 } });
-      const restarted = MachineLog.restarted(log);
+      const restarted = StateLog.restarted(log);
       expect(digest(restarted.state)).toBe(digest(log.state));
       for (const each of [log, restarted]) {
         expect(each.send(request("c", 1, put("one"))).reply).toEqual(reply);
@@ -110,8 +110,8 @@ describe("at level 3 a request id that was used", () => {
 test("the hash of an operation does not depend on its place in memory", async () => {
   await fc.assert(
     fc.property(fc.constantFrom(...operations), fc.nat(7), fc.boolean(), (command, shift, isLong) => {
-      const alone = MachineLog.started(3);
-      const among = MachineLog.started(3);
+      const alone = StateLog.started(3);
+      const among = StateLog.started(3);
       const payload = Buffer.from(encodeEnvelope(request("c", 1, command)));
       const run = Buffer.concat([Buffer.alloc((isLong ? 8_000 : 0) + shift), payload, Buffer.alloc(3)]);
       const start = run.length - payload.length - 3;
@@ -123,8 +123,8 @@ test("the hash of an operation does not depend on its place in memory", async ()
 });
 
 describe("at level 3, when 20,000 clients have written once each,", () => {
-  function crowded(uses: number): MachineLog {
-    const log = MachineLog.started(3);
+  function crowded(uses: number): StateLog {
+    const log = StateLog.started(3);
     for (let sequence = 1; sequence <= uses; sequence += 1) log.send(request("seldom", sequence, put("v")));
     for (let at = 0; at < 20_000; at += 1) log.send(request(`once-${at}`, 1, put("v")));
     return log;
@@ -133,7 +133,7 @@ describe("at level 3, when 20,000 clients have written once each,", () => {
   test("the session of a program that has written twice still exists", () => {
     const log = crowded(2);
     expect(countSessions(log.state)).toBe(10_000);
-    for (const each of [log, MachineLog.restarted(log)]) {
+    for (const each of [log, StateLog.restarted(log)]) {
       expect(each.send(request("seldom", 2, put("v"))).changes).toEqual([]);
       expect(each.send(request("seldom", 3, put("v"), { acknowledged: 3, opened: 2 })).reply.ok).toBe(true);
       expect(kvGet(each.state, "/a")?.version).toBe(20_003);
@@ -148,7 +148,7 @@ describe("at level 3, when 20,000 clients have written once each,", () => {
 
   test("a restarted node displaces the same sessions", () => {
     const log = crowded(2);
-    const restarted = MachineLog.restarted(log);
+    const restarted = StateLog.restarted(log);
     for (let at = 0; at < 20; at += 1) {
       for (const each of [log, restarted]) each.send(request(`more-${at}`, 1 + (at % 3), put("v")));
       expect(digest(restarted.state)).toBe(digest(log.state));
@@ -157,7 +157,7 @@ describe("at level 3, when 20,000 clients have written once each,", () => {
 });
 
 test("at level 3 programs that write often displace each other when they are more than half of all", () => {
-  const log = MachineLog.started(3);
+  const log = StateLog.started(3);
   for (let at = 0; at < 10_100; at += 1)
     for (const sequence of [1, 2]) log.send(request(`often-${at}`, sequence, put("v")));
   expect(countSessions(log.state)).toBe(10_000);

@@ -1,7 +1,7 @@
 /** Counts the sessions of both kinds. */
 
-import type { MachineState } from "../../../../../src/core/state-machine/state/state.ts";
+import type { ReplicatedState } from "../../../../../src/core/state-machine/state/state.ts";
 
-export function countSessions(state: MachineState): number {
+export function countSessions(state: ReplicatedState): number {
   return state.sessions.size + state.singleUse.size;
 }

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { Envelope } from "../../../../../src/core/state-machine/model/commands.ts";
 import { kvGet } from "../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "../machine-log.ts";
+import { StateLog } from "../machine-log.ts";
 import { countSessions } from "./session-count.ts";
 
 function request(client: string, sequence: number, more: Partial<Envelope> = {}): Envelope {
@@ -18,7 +18,7 @@ function request(client: string, sequence: number, more: Partial<Envelope> = {})
 
 describe("a repeated request (rows P6, R6)", () => {
   test("gets the stored reply and changes nothing, also if its content differs", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const first = log.send(request("c", 1));
     log.send(request("d", 1));
     const before = digest(log.state);
@@ -38,17 +38,17 @@ describe("a repeated request (rows P6, R6)", () => {
   });
 
   test("gets a stored refusal, too, with the items of a batch", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const command = { kind: "kv-batch", operations: [{ kind: "kv-delete", key: "/b" }] } as const;
     const first = log.send(request("c", 1, { command })).reply;
     log.accept({ kind: "kv-put", key: "/b", value: "" });
-    const restarted = MachineLog.restarted(log);
+    const restarted = StateLog.restarted(log);
     expect(log.send(request("c", 1, { command })).reply).toEqual(first);
     expect(restarted.send(request("c", 1, { command })).reply).toEqual(first);
   });
 
   test("is refused when its reply was acknowledged", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     for (let sequence = 1; sequence <= 40; sequence += 1) log.send(request("c", sequence));
     log.send(request("c", 41, { acknowledged: 40 }));
     expect(log.send(request("c", 39)).reply).toMatchObject({ ok: false, code: "SESSION_EXPIRED" });
@@ -57,31 +57,31 @@ describe("a repeated request (rows P6, R6)", () => {
   });
 
   test("stays forgotten if a later entry acknowledges less", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     for (const sequence of [1, 2, 3]) log.send(request("c", sequence));
     log.send(request("c", 5, { acknowledged: 4 }));
     log.send(request("c", 4, { acknowledged: 1 }));
-    for (const each of [log, MachineLog.restarted(log)]) {
+    for (const each of [log, StateLog.restarted(log)]) {
       expect(each.send(request("c", 3)).reply).toMatchObject({ ok: false, code: "SESSION_EXPIRED" });
     }
   });
 
   test("requests may come in any order", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     for (const sequence of [3, 1, 2]) expect(log.send(request("c", sequence)).reply.ok).toBe(true);
     expect(kvGet(log.state, "/a")?.version).toBe(3);
     expect(log.send(request("c", 1)).reply).toMatchObject({ index: 3 });
   });
 
   test("cannot acknowledge itself", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.send(request("c", 1, { acknowledged: 2 })).reply).toMatchObject({ ok: false, code: "INVALID_ARGUMENT" });
     expect(log.send(request("c", 1, { acknowledged: 0 })).reply.ok).toBe(true);
   });
 });
 
 test("a session keeps the replies to its latest 1,024 sequences", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   for (let sequence = 1; sequence <= 1_100; sequence += 1) log.send(request("c", sequence));
   expect(log.send(request("c", 76)).reply).toMatchObject({ ok: false, code: "SESSION_EXPIRED" });
   expect(log.send(request("c", 77)).reply.ok).toBe(true);
@@ -89,8 +89,8 @@ test("a session keeps the replies to its latest 1,024 sequences", () => {
 });
 
 describe("at most 10,000 sessions", () => {
-  function crowded(): MachineLog {
-    const log = MachineLog.started();
+  function crowded(): StateLog {
+    const log = StateLog.started();
     for (let at = 0; at < 9_999; at += 1) log.send(request(`c${at}`, 1));
     log.send(request("c0", 2));
     log.send(request("new-1", 1)); // displaces the session of cluster-init
@@ -101,7 +101,7 @@ describe("at most 10,000 sessions", () => {
   test("the session that was unused for longest is deleted with its rows, also after a restart", () => {
     const log = crowded();
     expect(countSessions(log.state)).toBe(10_000);
-    const restarted = MachineLog.restarted(log);
+    const restarted = StateLog.restarted(log);
     for (const each of [log, restarted]) {
       const applied = each.send(request("new-3", 1));
       expect(applied.changes.map(({ table, key, value }) => ({ table, key, value }))).toContainEqual({
@@ -132,11 +132,11 @@ test("each request has exactly one effect with duplicates, retries and any order
   });
   await fc.assert(
     fc.property(fc.array(attempt, { maxLength: 200 }), (attempts) => {
-      let log = MachineLog.started();
+      let log = StateLog.started();
       const effects = new Map<string, number>();
       const replies = new Map<string, unknown>();
       for (const { client, sequence, restart } of attempts) {
-        if (restart === 0) log = MachineLog.restarted(log);
+        if (restart === 0) log = StateLog.restarted(log);
         const id = `${client} ${sequence}`;
         const before = kvGet(log.state, "/count")?.version ?? 0;
         const { reply } = log.send(

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { WatchCache, type EntryChanges } from "../../../../../src/core/state-machine/state/watch-cache.ts";
-import { MachineLog } from "../machine-log.ts";
+import { StateLog } from "../machine-log.ts";
 
 const roomy = { entries: 1_000, bytes: 1_000_000 };
 const everything = (watchCache: WatchCache, since: number, prefix = "") =>
@@ -12,7 +12,7 @@ function record(key: string, value: string, version: number, createdIndex: numbe
 }
 
 /** Returns the history of the changes that `log` applies. */
-function watchCacheOf(log: MachineLog, limits = roomy): WatchCache {
+function watchCacheOf(log: StateLog, limits = roomy): WatchCache {
   const watchCache = new WatchCache(limits, log.index);
   const send = log.send.bind(log);
   log.send = (envelope) => {
@@ -24,7 +24,7 @@ function watchCacheOf(log: MachineLog, limits = roomy): WatchCache {
 }
 
 test("each change is listed once, in order, with index and version, and a batch counts as one entry", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const watchCache = watchCacheOf(log);
   log.accept({ kind: "kv-put", key: "/a", value: "1" });
   log.accept({ kind: "kv-put", key: "/b", value: "2" });

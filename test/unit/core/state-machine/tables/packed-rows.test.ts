@@ -9,15 +9,15 @@ import { digest, rowsOf, StateLoader } from "../../../../../src/core/state-machi
 import { receivedPage } from "../../../../../src/log-store/rows/row-page.ts";
 import type { Row } from "../../../../../src/log-store/storage.ts";
 import { packedPage } from "../../../log-store/packed-page.ts";
-import { MachineLog } from "../machine-log.ts";
+import { StateLog } from "../machine-log.ts";
 
 /** Restarts the log with `perPage` packed rows per page. */
-function repacked(log: MachineLog, perPage: number): MachineLog {
+function repacked(log: StateLog, perPage: number): StateLog {
   const rows = [...rowsOf(log.state)] as Row[];
   const loader = new StateLoader();
   for (let at = 0; at < rows.length; at += perPage)
     loader.addPacked(receivedPage("g", packedPage("g", rows.slice(at, at + perPage))));
-  const again = new MachineLog(loader.finish());
+  const again = new StateLog(loader.finish());
   for (const [key, row] of log.rows) again.rows.set(key, row);
   again.index = log.index;
   again.timeMs = log.timeMs;
@@ -39,7 +39,7 @@ test("packed rows are read, changed, deleted and listed like others", async () =
       fc.array(change, { maxLength: 60 }),
       fc.nat({ max: 700 }),
       (perPage, changes, present) => {
-        const log = MachineLog.started();
+        const log = StateLog.started();
         for (let number = 0; number < present; number += 1)
           log.run({ kind: "kv-put", key: `/${number % 9}/${number}`, value: number % 7 === 0 ? '{"json":1}' : "v" });
         const packed = repacked(log, perPage);
@@ -63,7 +63,7 @@ test("rows that are packed during writes are read, changed, deleted and listed l
   const step = fc.oneof({ weight: 9, arbitrary: change }, { weight: 1, arbitrary: fc.constant("tick" as const) });
   await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), fc.nat({ max: 700 }), fc.boolean(), (steps, present, isLoaded) => {
-      const log = MachineLog.started();
+      const log = StateLog.started();
       for (let number = 0; number < present; number += 1)
         log.run({ kind: "kv-put", key: `/${number % 9}/${number}`, value: "v" });
       const packed = repacked(log, isLoaded ? 100 : Infinity);
@@ -83,11 +83,11 @@ test("rows that are packed during writes are read, changed, deleted and listed l
 });
 
 /** The number of rows of the tree that are stored as objects. */
-const unpackedIn = (log: MachineLog): number =>
+const unpackedIn = (log: StateLog): number =>
   (log.state.kv as unknown as { readonly unpackedSize: number }).unpackedSize;
 
 test("unused rows are packed, except if they are not on disk, long, or not ASCII", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const put = (name: string, text: string): void => void log.run({ kind: "kv-put", key: `/${name}`, value: text });
   for (let number = 0; number < 1000; number += 1) put(`old/${number}`, "v");
   const { lastIndex } = log.state;
@@ -107,7 +107,7 @@ test("unused rows are packed, except if they are not on disk, long, or not ASCII
 });
 
 test("no more rows are packed while packed rows are read often", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   for (let number = 0; number < 1000; number += 1) log.run({ kind: "kv-put", key: `/${number}`, value: "v" });
   const packing = new Packing(0);
   for (let tick = 0; tick < 20; tick += 1) packing.tick(log.state, log.state.lastIndex);

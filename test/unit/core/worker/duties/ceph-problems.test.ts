@@ -6,12 +6,12 @@ import type { WorkerPool } from "../../../../../src/core/state-machine/model/dis
 import { listIncidents } from "../../../../../src/core/state-machine/state/incidents.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
-import { MachineLog, name, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, name, worker } from "../../state-machine/machine-log.ts";
 
 const down = { problem: "gets no answer" };
 
 function cluster() {
-  const log = MachineLog.started(storageLevel);
+  const log = StateLog.started(storageLevel);
   const big = { name: name("big"), sizeMib: 1_000 };
   const config = { mon_host: "127.0.0.1" };
   log.accept({ kind: "pool-set", ...big, fsid: "f", cephPool: "vms", user: "u", secretKey: "A".repeat(40), config });

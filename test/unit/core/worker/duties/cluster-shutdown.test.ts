@@ -42,7 +42,7 @@ beforeEach(() => {
 function lead(seconds = 2): readonly string[] {
   const given: string[] = [];
   const raft = { role: "Leader", leader: "n1", currentTerm: 1, termStartIndex: 0 } as const;
-  const groupMember = { raft, appliedIndex: 1, machine: cluster.state };
+  const groupMember = { raft, appliedIndex: 1, state: cluster.state };
   for (const endMs = nowMs + seconds * 1_000; nowMs < endMs; nowMs += 500) {
     for (const node of alive) {
       const renewal = { request: 1, node, epoch: cluster.state.leases.get(node)!.epoch, term: 1, receivedMs: nowMs };

@@ -9,13 +9,13 @@ import { getVm, replicaOf } from "../../../../../src/core/state-machine/state/qu
 import { missingCopies } from "../../../../../src/daemon/services/disks/replica-view.ts";
 import { messageOf } from "../../../../../src/monitoring/notify/message.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
 import { observationOf, troublesIn } from "./trouble-survey.ts";
 
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
 
 function cluster(level = newestLevel) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu", "process"] }));
   log.accept({ kind: "notify-set", name: name("ops"), settings: { webhook: "http://127.0.0.1/", everyMs: 1_000 } });
   const watch = new IncidentWatch();

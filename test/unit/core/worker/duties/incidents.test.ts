@@ -9,13 +9,13 @@ import { mailText, messageOf } from "../../../../../src/monitoring/notify/messag
 import { IncidentWatch, type Observation } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
 import { MessagePace } from "../../../../../src/core/worker/duties/message-pace.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
 
 const settings = { webhook: "http://127.0.0.1/", everyMs: 1_000 };
 const dayMs = 86_400_000;
 
 function cluster(targets = ["ops"]) {
-  const log = MachineLog.started(notifyLevel);
+  const log = StateLog.started(notifyLevel);
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu", "process"] }));
   for (const target of targets) log.accept({ kind: "notify-set", name: name(target), settings });
   let watch = new IncidentWatch();
@@ -49,7 +49,7 @@ test("each target gets one notification of a failure that ends between two check
   log.accept({ ...report("web", "running", getVm(log.state, "web")!.generation), node: "n2" } as Command);
   look();
   expect([send(), send()]).toEqual([["-failover web"], []]);
-  expect(changesAfter(MachineLog.restarted(log).state, 0)).toHaveLength(4);
+  expect(changesAfter(StateLog.restarted(log).state, 0)).toHaveLength(4);
   expect(send("chat")).toHaveLength(4);
   expect(log.state.incidents.size).toBe(0);
 });

@@ -11,7 +11,7 @@ import type {
   PendingRenewal,
   Submission,
 } from "../../../../../src/core/worker/duties/duty-event.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
 import { effectText } from "../shown.ts";
 
 const policy = {
@@ -22,14 +22,14 @@ const policy = {
   movesPerMinute: 3,
 };
 const workers = ["a", "b", "c"];
-let log: MachineLog;
+let log: StateLog;
 let duties: LeaderDuties;
 let raft: { role: "Leader" | "Follower"; leader: string | null; currentTerm: number; termStartIndex: number };
 let submissions: Submission[];
 let renewal: PendingRenewal;
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   duties = new LeaderDuties({ policy, noCapacityPauseMs: 2_000 });
   raft = { role: "Leader", leader: "a", currentTerm: 1, termStartIndex: 1 };
   submissions = [];
@@ -40,7 +40,7 @@ beforeEach(() => {
 });
 
 function step(nowMs: number, event: DutyEvent): readonly DutyEffect[] {
-  const effects = duties.step(event, { raft, appliedIndex: log.index, machine: log.state }, nowMs);
+  const effects = duties.step(event, { raft, appliedIndex: log.index, state: log.state }, nowMs);
   for (const effect of effects) {
     if (effect.kind === "submit") submissions.push(effect.submission);
     if (effect.kind === "confirm-leadership") renewal = effect.renewal;
@@ -229,7 +229,7 @@ test("a VM without room is placed after growing pauses, but soon after there is 
 });
 
 test("a drain repeats a refused move after growing pauses", () => {
-  log = MachineLog.started(5);
+  log = StateLog.started(5);
   for (const node of ["a", "b"]) log.accept(worker(node));
   log.accept(create("db", { node: "b", diskMib: 100, start: false }));
   log.accept({ kind: "volume-made", name: name("db"), uuid: uuidFor("db"), node: "b", made: true });
@@ -239,7 +239,7 @@ test("a drain repeats a refused move after growing pauses", () => {
 });
 
 test("after a recovery, a drain says how a VM can leave without its disk, and then ends", () => {
-  log = MachineLog.started(5);
+  log = StateLog.started(5);
   for (const node of ["a", "b"]) log.accept(worker(node, { drivers: ["qemu"] }));
   log.accept({ kind: "lease-acquire", node: "b", epoch: 0, leaseMs: 1, killBudgetMs: 1 });
   log.accept(create("db", { node: "b", driver: "qemu", diskMib: 100, replicas: 2 }));

@@ -4,7 +4,7 @@ import { termsLevel } from "../../../../../src/core/state-machine/model/level.ts
 import { applyMembers } from "../../../../../src/core/state-machine/state/group-events.ts";
 import { LeaseBook, leastFailoverMs, type FailoverPolicy } from "../../../../../src/core/worker/duties/lease-book.ts";
 import { LeaseKeeper } from "../../../../../src/core/worker/lease/lease-keeper.ts";
-import { create, MachineLog, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, worker } from "../../state-machine/machine-log.ts";
 
 const policy: FailoverPolicy = {
   failoverAfterMs: 30_000,
@@ -14,7 +14,7 @@ const policy: FailoverPolicy = {
   movesPerMinute: 3,
 };
 const never = (): boolean => false;
-let log: MachineLog;
+let log: StateLog;
 let book: LeaseBook;
 
 function lease(node: string, leaseMs = 10_000, killBudgetMs = 5_000): number {
@@ -28,7 +28,7 @@ function pass(fromMs: number, toMs: number, term = 1): void {
 }
 
 beforeEach(() => {
-  log = MachineLog.started(termsLevel);
+  log = StateLog.started(termsLevel);
   book = new LeaseBook(policy);
   for (const node of ["a", "b", "c", "d"]) {
     log.accept(worker(node));

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import type { PendingRenewal } from "../../../../../src/core/worker/duties/duty-event.ts";
 import { RenewalBatch } from "../../../../../src/core/worker/duties/renewal-batch.ts";
-import { MachineLog, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, worker } from "../../state-machine/machine-log.ts";
 
 const first = { request: 0, epoch: 1, term: 1, receivedMs: 0 };
 
 /** Makes the batch of a leader that has confirmed a renewal of each worker at time 0. */
 function batchOf(workers: number, leaseMs = 20_000) {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const batch = new RenewalBatch();
   for (let at = 1; at <= workers; at++) {
     const node = `w${at}`;

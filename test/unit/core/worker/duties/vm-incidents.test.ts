@@ -6,13 +6,13 @@ import type { VmSpec } from "../../../../../src/core/state-machine/model/records
 import { changesAfter } from "../../../../../src/core/state-machine/state/incidents.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
 
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
 const crash = { exit: { how: "crash", code: null, signal: null }, failure: "it ended by itself (crash)" } as const;
 
 function cluster(spec: Partial<VmSpec> = {}) {
-  const log = MachineLog.started(newestLevel);
+  const log = StateLog.started(newestLevel);
   for (const node of ["n1", "n2"]) log.accept(worker(node));
   log.accept({ kind: "notify-set", name: name("ops"), settings: { webhook: "http://127.0.0.1/", everyMs: 1_000 } });
   log.accept(create("db", { node: "n1", ...spec }));

@@ -4,7 +4,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { LeaseKeeper } from "../../../../../src/core/worker/lease/lease-keeper.ts";
 import { WorkerLease } from "../../../../../src/core/worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseQuestion } from "../../../../../src/core/worker/lease/worker-lease.ts";
-import { MachineLog, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, worker } from "../../state-machine/machine-log.ts";
 import { effectText } from "../shown.ts";
 
 const terms = { leaseMs: 10_000, killBudgetMs: 5_000 };
@@ -15,7 +15,7 @@ const times = {
   renewTimeoutMs: 5_000,
   acquireTimeoutMs: 8_000,
 };
-let log: MachineLog;
+let log: StateLog;
 let lease: WorkerLease;
 let running: number;
 let isAdopted: boolean;
@@ -23,7 +23,7 @@ let isAdopted: boolean;
 let question: LeaseQuestion;
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   log.accept(worker("a"));
   lease = new WorkerLease({ self: "a", terms, times }, 0);
   running = 0;
@@ -76,7 +76,7 @@ test("a worker may run VMs after it has read the state, acquired a lease and ren
 });
 
 test("a node that is not a worker requests a lease only for its registration", () => {
-  log = MachineLog.started();
+  log = StateLog.started();
   expect(at(0)).toEqual([]);
   expect(at(1, { kind: "wanted" })).toEqual([]);
   expect(at(2)).toEqual(["read, for epoch 0"]);

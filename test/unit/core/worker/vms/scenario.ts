@@ -18,7 +18,7 @@ import type {
 import { step } from "../../../../../src/core/worker/vms/step.ts";
 import { newWorker, type Worker } from "../../../../../src/core/worker/vms/worker.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, uuidFor, worker } from "../../state-machine/machine-log.ts";
 import type { ErrorCode } from "../../../../../src/base/errors.ts";
 
 type Kind = Request["kind"];
@@ -37,7 +37,7 @@ const quiet: readonly Kind[] = [
 ];
 
 export class Scenario {
-  readonly log: MachineLog;
+  readonly log: StateLog;
   readonly self: string;
   nowMs = 1_000;
   mayRun = true;
@@ -57,7 +57,7 @@ export class Scenario {
 
   constructor(self = "n1", level = workingLevel) {
     this.self = self;
-    this.log = new MachineLog(emptyState());
+    this.log = new StateLog(emptyState());
     this.log.accept({ kind: "cluster-init", clusterId: "cluster-1", level });
     for (const node of ["n1", "n2"]) this.log.accept(worker(node, { drivers: ["process", "qemu"] }));
     this.#worker = this.#newWorker();
@@ -74,8 +74,8 @@ export class Scenario {
     return this.#worker;
   }
 
-  #context(): Pick<Worker, "machine" | "nowMs" | "mayRun"> {
-    return { machine: this.log.state, nowMs: this.nowMs, mayRun: this.mayRun };
+  #context(): Pick<Worker, "state" | "nowMs" | "mayRun"> {
+    return { state: this.log.state, nowMs: this.nowMs, mayRun: this.mayRun };
   }
 
   /** Restarts the daemon, which finds this state of some VMs, or no run directory. */

@@ -57,7 +57,7 @@ class TwoNodes {
       ...own,
       requests,
       clusterId: () => "cluster",
-      groupMember: { machine: { vms: this.vms } },
+      groupMember: { state: { vms: this.vms } },
     } as unknown as VmServiceParts;
   }
 

@@ -28,7 +28,7 @@ test("if the node that sends an image fails, the next one continues", async () =
     self: "n1",
     dialNode,
     images: { store: { has: async () => false } },
-    groupMember: { machine: { images: { keys: () => ["web"], get: () => image } } },
+    groupMember: { state: { images: { keys: () => ["web"], get: () => image } } },
   } as unknown as ImageServiceParts;
   const pieces: Buffer[] = [];
   const request = { sha256, offset: 0, anywhere: true };

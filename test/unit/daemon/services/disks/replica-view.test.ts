@@ -8,9 +8,9 @@ import { vmView } from "../../../../../src/daemon/services/views.ts";
 import { readVmResponse, writeVmResponse } from "../../../../../src/transport/messages.generated.ts";
 import { decode, encode } from "../../../../../src/transport/wire.ts";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const withCopy = { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 } as const;
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
 const copy = () => replicaOf(log.state, db.uuid)!;
@@ -22,7 +22,7 @@ function statusOf(it: string, doing = ""): string {
 }
 
 beforeEach(() => {
-  log = MachineLog.started(5);
+  log = StateLog.started(5);
   register("n1", 1_000);
   register("n2", 250);
   log.accept(create("db", withCopy));

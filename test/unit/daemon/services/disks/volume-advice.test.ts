@@ -7,12 +7,12 @@ import { applyMembers } from "../../../../../src/core/state-machine/state/group-
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
 import { volumeAdvice } from "../../../../../src/daemon/services/disks/volume-advice.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 import { textOf } from "../../../../../src/core/state-machine/texts/wording.ts";
 
 const db = name("db");
 const uuid = uuidFor("db");
-let log: MachineLog;
+let log: StateLog;
 const vm = () => getVm(log.state, "db")!;
 const advice = () => textOf(volumeAdvice(log.state, vm()));
 const epochOf = (node: string): number => log.state.leases.get(node)?.epoch ?? 0;
@@ -26,7 +26,7 @@ const submitPendingMigrations = (): void => pendingMigrations(log.state).forEach
 const elsewhere = "`blixard vm start db --accept-data-loss`";
 
 beforeEach(() => {
-  log = new MachineLog(emptyState(), volumeLevel);
+  log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node));
   log.accept(create("db", { node: "n1", diskMib: 100 }));

@@ -10,16 +10,16 @@ import type { Connection } from "../../../../../src/transport/client.ts";
 import { type KvListRequest, kvMethods } from "../../../../../src/transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../../../src/transport/service.ts";
 import type { Init } from "../../../../../src/transport/wire.ts";
-import { MachineLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/machine-log.ts";
 import { withoutShards } from "../without-shards.ts";
 
 const keyOf = (at: number): string => `/list/${String(at).padStart(5, "0")}`;
 
 /** Makes a daemon with `count` keys with this value. */
 function daemonWith(count: number, value: string): ServiceHandlers["kv"] {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   for (let at = 0; at < count; at++) log.accept({ kind: "kv-put", key: keyOf(at), value } satisfies KvOperation);
-  const groupMember = { appliedIndex: count, machine: log.state, raft: { self: "node-1" }, lagMs: () => 0 };
+  const groupMember = { appliedIndex: count, state: log.state, raft: { self: "node-1" }, lagMs: () => 0 };
   return kvService(withoutShards({ clusterId: () => "cluster", groupMember }));
 }
 

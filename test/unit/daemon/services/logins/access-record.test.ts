@@ -6,7 +6,7 @@ import type { VmRecord } from "../../../../../src/core/state-machine/model/recor
 import { ConsoleRecords, recorded, recordedStream } from "../../../../../src/daemon/services/logins/access-record.ts";
 import type { ServiceParts } from "../../../../../src/daemon/services/service-parts.ts";
 import { type Caller, local } from "../../../../../src/transport/access/caller.ts";
-import { MachineLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/machine-log.ts";
 import { requestOutcomeLevel } from "../../../../../src/core/state-machine/model/access/request-outcome.ts";
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 
@@ -18,7 +18,7 @@ function nodeWith({ level = auditLevel, refuses = false, leader = "a" as string 
   const sent: string[] = [];
   const parts = {
     clusterId: () => "cluster",
-    groupMember: { machine: MachineLog.started(level).state, raft: { leader, role: "Follower", self: "a" } },
+    groupMember: { state: StateLog.started(level).state, raft: { leader, role: "Follower", self: "a" } },
     requests: {
       execute: ({ client, command }: Envelope, timeoutMs: number) => {
         sent.push(`${/^u\d+/.exec(client)?.[0] ?? "local"} ${JSON.stringify(command)} ${timeoutMs}`);
@@ -72,11 +72,11 @@ test("input to a console is recorded once, and again after a pause", async () =>
 
 /** Returns a node at the level of outcomes, and the texts of the events that its log has. */
 function recordingNode() {
-  const log = MachineLog.started(requestOutcomeLevel);
+  const log = StateLog.started(requestOutcomeLevel);
   const since = log.index;
   const parts = {
     clusterId: () => "cluster",
-    groupMember: { machine: log.state, raft: { leader: "a", role: "Leader", self: "a" } },
+    groupMember: { state: log.state, raft: { leader: "a", role: "Leader", self: "a" } },
     requests: { execute: (envelope: Envelope) => Promise.resolve(log.send(envelope).reply) },
   } as unknown as ServiceParts;
   const context = { caller: local, deadlineMs: 60_000, signal: new AbortController().signal };

@@ -12,10 +12,10 @@ const full = async () => ({ isDone: false, isCopying: false });
 
 /** Node `a` removes itself, and the others give these answers. */
 function remove(answers: Record<string, () => Promise<object>>) {
-  const machine = { scalars: new Map([["eventFloor", 10]]) };
+  const state = { scalars: new Map([["eventFloor", 10]]) };
   const parts = {
     groupMember: {
-      machine,
+      state,
       raft: { self: "a", configurations: [{ index: 1, configuration: { voters, learners: [] } }] },
     },
     requests: { clock: () => 0 },

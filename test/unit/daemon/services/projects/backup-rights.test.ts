@@ -4,9 +4,9 @@ import { beforeEach, expect, test } from "vitest";
 import { mayListFile, requireRestore } from "../../../../../src/daemon/services/projects/backup-rights.ts";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
 import { firstVisiblePage } from "../../../../../src/daemon/services/projects/rule.ts";
-import { create, MachineLog, name, spec, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, spec, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 let scope: ProjectScope;
 const saved = {
   uuid: uuidFor("db"),
@@ -21,11 +21,11 @@ const restore =
     requireRestore(scope, "ours", { ...saved, ...head }, { ...order, ...more });
 
 beforeEach(() => {
-  log = MachineLog.started(7);
+  log = StateLog.started(7);
   log.accept(worker("n1"));
   for (const project of ["shop", "blog"]) log.accept({ kind: "project-create", name: name(project), limits: {} });
   scope = ProjectScope.of(
-    { machine: log.state },
+    { state: log.state },
     { kind: "user", name: "anna", role: "operator", number: 9, projects: ["shop"] },
   )!;
 });

@@ -3,10 +3,10 @@
 import { expect, test } from "vitest";
 import { ownRisks } from "../../../../../src/daemon/services/projects/cluster-rules.ts";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
-import { create, MachineLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 
 test("a team learns of its own VMs, also behind the first ten of the cluster", async () => {
-  const log = MachineLog.started(8);
+  const log = StateLog.started(8);
   for (const node of ["n1", "n2"]) log.accept(worker(node, { cpus: 64, memoryMib: 65_536, drivers: ["qemu"] }));
   for (const project of ["shop", "bank"]) log.accept({ kind: "project-create", name: name(project), limits: {} });
   for (const vm of [...Array.from({ length: 11 }, (_, at) => `bank-${at}`), "shop-0"]) {
@@ -18,7 +18,7 @@ test("a team learns of its own VMs, also behind the first ten of the cluster", a
     { worker: "n1", count: 2, vms: ["bank-0", "shop-0"] },
     { worker: "n2", count: 1, vms: ["bank-1"] },
   ];
-  expect(await ownRisks(ProjectScope.of({ machine: log.state }, anna)!, { first: blocked })).toMatchObject({
+  expect(await ownRisks(ProjectScope.of({ state: log.state }, anna)!, { first: blocked })).toMatchObject({
     missingCopies: { count: 1, first: [{ vm: "shop-0" }] },
     blockedFailovers: { first: [{ worker: "n1", count: 1, vms: ["shop-0"] }] },
   });

@@ -6,18 +6,18 @@ import { eventLimit, eventsAfter } from "../../../../../src/core/state-machine/s
 import { projectIdOf } from "../../../../../src/core/state-machine/state/project-ids.ts";
 import { mayListFile, requireRestore } from "../../../../../src/daemon/services/projects/backup-rights.ts";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
-import { create, MachineLog, name, report, spec, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../../core/state-machine/machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const staging = name("staging");
 const anna = { kind: "user", name: "anna", role: "operator", number: 9, projects: [staging] } as const;
-const scope = () => ProjectScope.of({ machine: log.state }, anna)!;
+const scope = () => ProjectScope.of({ state: log.state }, anna)!;
 const raise = () => log.accept({ kind: "cluster-level", level: 8 });
 const seenEvents = () => eventsAfter(log.state, 0, eventLimit).events.filter((event) => scope().hasEvent(event));
 const seenVms = () => [...new Set(seenEvents().map(({ subject }) => subject))];
 
 function start(level: number): void {
-  log = MachineLog.started(level);
+  log = StateLog.started(level);
   log.accept(worker("n1", { drivers: ["process", "qemu"] }));
   log.accept({ kind: "project-create", name: staging, limits: {} });
 }

@@ -11,7 +11,7 @@ import { replicasOf } from "../../../../../src/daemon/services/cluster/node-stat
 import { missingCopies } from "../../../../../src/daemon/services/disks/replica-view.ts";
 import { ForeignNames } from "../../../../../src/daemon/services/projects/foreign-names.ts";
 import { vmView } from "../../../../../src/daemon/services/views.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 
 vi.mock(import("../../../../../src/core/state-machine/texts/placement-wording.ts"), async (original) => ({
   placementWordings: {
@@ -29,7 +29,7 @@ const withCopy = { ...withPort, node: "n1", diskMib: 100, replicas: 2 } as const
 const foreign = create("hush", { ...withPort, node: "n2" });
 
 function clusterAfter(level: number, ...commands: readonly Command[]) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu"], diskMib: 1_000 }));
   for (const command of commands) log.accept(command);
   return { log, state: log.state, vm: () => getVm(log.state, "mine")! };

@@ -3,12 +3,12 @@
 import { expect, test } from "vitest";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
 import { vmRules } from "../../../../../src/daemon/services/projects/vm-rules.ts";
-import { MachineLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/machine-log.ts";
 
 /** Returns the session that the handler gets. */
 function sessionOf(call: "exec" | "vnc" | "ssh" | "feed", number: number, session: string): string {
   const user = { kind: "user", name: "anna", role: "operator", number, projects: ["shop"] } as const;
-  const scope = ProjectScope.of({ machine: MachineLog.started(7).state }, user);
+  const scope = ProjectScope.of({ state: StateLog.started(7).state }, user);
   const pass = (request: { readonly session: string }): string => request.session;
   return vmRules[call]?.({ session } as never, { scope, pass } as never) as unknown as string;
 }

@@ -11,13 +11,13 @@ import { LogRefusals } from "../../../../../src/daemon/services/refusals/log-ref
 import { entryBudget } from "../../../../../src/daemon/services/refusals/refusal-counts.ts";
 import { RefusalLog } from "../../../../../src/daemon/services/refusals/refusal-log.ts";
 import type { ServiceParts } from "../../../../../src/daemon/services/service-parts.ts";
-import { create, MachineLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 
 const origin = { credential: "key:1", source: "192.0.2.7" };
 const foreignStop = { kind: "vm-stop", name: name("ledger"), force: false } as const;
 
 function cluster() {
-  const log = MachineLog.started(workingLevel);
+  const log = StateLog.started(workingLevel);
   log.accept(worker("n1"));
   log.accept(create("ledger"));
   log.accept({ kind: "project-create", name: name("shop"), limits: {} });
@@ -26,7 +26,7 @@ function cluster() {
   const since = log.index;
   const world = { nowMs: 0 };
   const clock = (): number => world.nowMs;
-  const groupMember = { machine: log.state, raft: { self: "n1" } };
+  const groupMember = { state: log.state, raft: { self: "n1" } };
   const submit = (envelope: Envelope) => limit.submit(envelope, async (sent) => log.send(sent).reply);
   const parts = { groupMember, requests: { submit } } as unknown as ServiceParts;
   const refusals = new RefusalLog({ ...parts, clock, log: { warn: (text) => expect.unreachable(text) } });

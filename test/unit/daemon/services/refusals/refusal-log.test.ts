@@ -14,12 +14,12 @@ import type { ServiceParts } from "../../../../../src/daemon/services/service-pa
 import { local, stranger } from "../../../../../src/transport/access/caller.ts";
 import type { FailedCall } from "../../../../../src/transport/serving/failed-call.ts";
 import { serviceMethods, vmMethods } from "../../../../../src/transport/messages.generated.ts";
-import { create, MachineLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
 
 const forbidden = new UserError("FORBIDDEN", "it needs operator");
 
 function cluster(level = workingLevel) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   log.accept(worker("n1"));
   log.accept(create("ledger"));
   log.accept({ kind: "user-add", name: name("anna"), role: "viewer", sha256: "0".repeat(64), ttlMs: 1 });
@@ -32,7 +32,7 @@ function cluster(level = workingLevel) {
     return reply;
   };
   const parts = {
-    groupMember: { machine: log.state, raft: { self: "n1" } },
+    groupMember: { state: log.state, raft: { self: "n1" } },
     requests: { submit },
   } as unknown as ServiceParts;
   const refusals = new RefusalLog({

@@ -11,11 +11,11 @@ import {
   refuseNodeInPool,
 } from "../../../../../src/daemon/services/vms/node-claims.ts";
 import { networkPlans, withoutDaemonPorts } from "../../../../../src/core/worker/networks.ts";
-import { create, MachineLog, name, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, worker } from "../../../core/state-machine/machine-log.ts";
 
 /** Returns a cluster with a private network, and a pool that contains its worker and its name server. */
-function clusterAt(level: number): MachineLog {
-  const log = MachineLog.started(level);
+function clusterAt(level: number): StateLog {
+  const log = StateLog.started(level);
   log.accept({ ...worker("n1", { drivers: ["qemu"] }), bridges: ["br0"], overlay: { address: "10.0.0.5" } } as Command);
   const pool = { range: "10.0.0.0/24", pool: { first: "10.0.0.5", last: "10.0.0.9" }, dns: ["10.0.0.6"] };
   log.accept({ kind: "network-create", name: name("office"), bridge: "br0", ...pool });
@@ -24,7 +24,7 @@ function clusterAt(level: number): MachineLog {
 }
 
 const nodes: KnownNodes = {
-  machine: clusterAt(poolLevel).state,
+  state: clusterAt(poolLevel).state,
   members: [
     { name: "n1", address: "one.example:7001" },
     { name: "n2", address: "10.1.0.2:7002" },
@@ -103,7 +103,7 @@ test("no VM gets an address that a worker has on its bridge, until the worker gi
   expect(getVm(log.state, "web")?.spec.nics?.[0]?.addresses).toEqual(["10.0.0.8/24"]);
 
   const giveOn = (bridge: string) => () =>
-    refuseNodeClaims({ ...nodes, machine: log.state }, "db", { nics: [{ bridge, addresses: ["10.0.0.7/24"] }] });
+    refuseNodeClaims({ ...nodes, state: log.state }, "db", { nics: [{ bridge, addresses: ["10.0.0.7/24"] }] });
   expect(giveOn("br0")).toThrow("node n1 has it");
   expect(giveOn("br1")).not.toThrow();
   log.accept({ ...report, bridgeAddresses: [] });

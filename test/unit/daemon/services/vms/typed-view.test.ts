@@ -8,17 +8,17 @@ import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { vmView } from "../../../../../src/daemon/services/views.ts";
 import { readVmView, type VmView, writeVmView } from "../../../../../src/transport/messages.generated.ts";
 import { decode, encode, type Init } from "../../../../../src/transport/wire.ts";
-import { create, MachineLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
 
-function cluster(): MachineLog {
-  const log = MachineLog.started(newestLevel);
+function cluster(): StateLog {
+  const log = StateLog.started(newestLevel);
   for (const [node, memoryMib] of Object.entries({ n1: 4_096, n2: 2_048, n3: 16 }))
     log.accept({ ...worker(node, { memoryMib, drivers: ["process", "qemu"] }), bridges: ["br0"] } as never);
   return log;
 }
 
 const sent = (view: Init<VmView>): VmView => decode(readVmView, encode(writeVmView, view));
-const viewOf = ({ state }: MachineLog, vm: string, isTyped = true) =>
+const viewOf = ({ state }: StateLog, vm: string, isTyped = true) =>
   vmView(state, getVm(state, vm)!, "n1", { pid: 0 }, isTyped);
 
 test("the placement and the end say the same as their JSON texts", () => {

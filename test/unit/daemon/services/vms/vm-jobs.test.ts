@@ -8,7 +8,7 @@ import { jobViews, workerJobViews } from "../../../../../src/daemon/services/vms
 import { readVmView, type VmResponse, type VmView } from "../../../../../src/transport/messages.generated.ts";
 import { decode } from "../../../../../src/transport/wire.ts";
 import { Workloads } from "../../../../../src/web/views/workloads.ts";
-import { create, MachineLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
 import { startedWorker } from "../../worker/job-worker.ts";
 
 test("the status and the page follow a snapshot from its grant to its end", async () => {
@@ -45,7 +45,7 @@ test.each([
   ["u99:script", "vm-carry", "live migration by user #99"],
   ["node:drain", "vm-migrate", "cold migration"],
 ] as const)("a migration that %s has asked for by %s is shown as: %s", (client, kind, summary) => {
-  const log = MachineLog.started(newestLevel);
+  const log = StateLog.started(newestLevel);
   const db = name("db");
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu"] }));
   log.accept(create("db", { node: "n1", driver: "qemu" }));

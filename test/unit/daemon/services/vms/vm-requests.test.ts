@@ -9,7 +9,7 @@ import { vmService } from "../../../../../src/daemon/services/vms/vm-service.ts"
 import type { VmServiceParts } from "../../../../../src/daemon/services/vms/vm-service-parts.ts";
 import type { CallContext } from "../../../../../src/transport/service.ts";
 import type { VmCreateRequest } from "../../../../../src/transport/messages.generated.ts";
-import { create, MachineLog, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, worker } from "../../../core/state-machine/machine-log.ts";
 
 const context = { deadlineMs: 1_000 } as CallContext;
 
@@ -17,7 +17,7 @@ test("a VM of the built-in image needs enough memory to boot", async () => {
   const parts = {
     resolveNode: (node: string) => node,
     clusterId: () => "cluster",
-    groupMember: { machine: MachineLog.started().state },
+    groupMember: { state: StateLog.started().state },
   } as unknown as VmServiceParts;
   const request = {
     request: null,
@@ -51,7 +51,7 @@ test("a VM of the built-in image needs enough memory to boot", async () => {
 });
 
 test("the refusal to remove a worker with VMs says how to move them, also if the machine is dead", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(create("web", { node: "n1" }));
   const next = expect.stringMatching(/`blixard worker drain n1`.*`blixard worker drain n1 --dead --assert/);

@@ -21,19 +21,19 @@ import {
 import { joined } from "../../../../../src/transport/server.ts";
 import type { CallContext, InParts, ServiceHandlers } from "../../../../../src/transport/service.ts";
 import type { Init } from "../../../../../src/transport/wire.ts";
-import { create, MachineLog, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, report, worker } from "../../../core/state-machine/machine-log.ts";
 
 const reports = { guests: async () => () => ({}) };
 const nameOf = (at: number): string => `t-${String(at).padStart(4, "0")}`;
 
 /** Makes a daemon with `count` tasks, each with an environment of 40,000 characters. */
 function daemonWith(count: number): ServiceHandlers["task"] {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 1_000, killBudgetMs: 0 });
   log.accept(worker("n1", { memoryMib: 2 ** 30 }));
   const run = { argv: ["true"], env: Array.from({ length: 10 }, (_, at) => `V${at}=${"v".repeat(4_000)}`) };
   for (let at = 0; at < count; at++) log.accept(create(`task/${nameOf(at)}`, { run, cpus: 0, timeoutMs: 1_000 }));
-  const groupMember = { appliedIndex: count, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
+  const groupMember = { appliedIndex: count, state: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   return taskService({
     clusterId: () => "cluster",
     groupMember,
@@ -102,13 +102,13 @@ test("a daemon without support for pages gets one request", async () => {
 });
 
 test("a list of the troubled VMs has only these, also if only the leader knows their trouble", async () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   for (const vm of ["fine", "frozen"])
     for (const command of [create(vm), report(vm, "running", 1)]) log.accept(command);
   const frozen = log.state.vms.get("frozen")!.uuid;
   const guests = async () => (_worker: string, uuid: string) => (uuid === frozen ? { blocked: "full" } : {});
-  const groupMember = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
+  const groupMember = { appliedIndex: 1, state: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   const parts = {
     clusterId: () => "c",
     groupMember,
@@ -124,7 +124,7 @@ test("a list of the troubled VMs has only these, also if only the leader knows t
 
 /** Returns how many rows of the state are read for a list of `count` VMs with two disks each, which have all moved. */
 async function rowsReadFor(count: number): Promise<number> {
-  const log = new MachineLog(emptyState(), volumeLevel);
+  const log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const node of ["n1", "n2"])
     log.accept(worker(node, { drivers: ["qemu"], cpus: 255, memoryMib: 2 ** 30, diskMib: 2 ** 30 }));
@@ -139,7 +139,7 @@ async function rowsReadFor(count: number): Promise<number> {
     });
   }
   const reads = [log.state.vms, log.state.copies, log.state.workers].map((table) => vi.spyOn(table, "get"));
-  const groupMember = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
+  const groupMember = { appliedIndex: 1, state: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   const parts = { clusterId: () => "cluster", groupMember, localPid: () => 0, reports } as unknown as VmServiceParts;
   const { vms } = await whole(
     listKind(parts, "vm", { read: null, after: "", typed: true, onlyTroubled: false }, {

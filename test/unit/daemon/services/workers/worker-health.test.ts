@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { vmView } from "../../../../../src/daemon/services/views.ts";
 import { type HealthParts, silences } from "../../../../../src/daemon/services/workers/worker-health.ts";
-import { create, MachineLog, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, report, worker } from "../../../core/state-machine/machine-log.ts";
 
 test.each([
   ["healthy", 1_000, 2_000, "running"],
@@ -14,13 +14,13 @@ test.each([
 ])(
   "a worker is %s and silent for %i ms of a lease of %i ms: its VM is %s",
   async (health, silentMs, leaseMs, shown) => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1"));
     log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs, killBudgetMs: 400 });
     log.accept(create("web"));
     log.accept(report("web", "running", 1));
     log.accept(create("off", { start: false }));
-    const groupMember = { machine: log.state, raft: { self: "n2", role: "Leader" } };
+    const groupMember = { state: log.state, raft: { self: "n2", role: "Leader" } };
     const silenceOf = await silences(
       { groupMember, health: () => ({ health, silentMs }) } as unknown as HealthParts,
       1_000,
@@ -36,12 +36,12 @@ test.each([
   [19_000, "running"],
   [21_000, "unknown"],
 ])("a node without a leader for %i ms shows the VM of another worker as %s", async (lagMs, shown) => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 20_000, killBudgetMs: 400 });
   log.accept(create("web"));
   log.accept(report("web", "running", 1));
-  const groupMember = { machine: log.state, raft: { self: "n2", role: "Follower", leader: null }, lagMs: () => lagMs };
+  const groupMember = { state: log.state, raft: { self: "n2", role: "Follower", leader: null }, lagMs: () => lagMs };
   const silenceOf = await silences({ groupMember } as unknown as HealthParts, 1_000);
   expect(vmView(log.state, log.state.vms.get("web")!, "n1", { pid: 0, ...silenceOf("n1") }).observed).toBe(shown);
 });

@@ -21,7 +21,7 @@ function stopped(overtake: (story: CopyStory) => void = () => {}) {
     return reply;
   };
   const trace = { append: (_group: string, line: object) => lines.push(line), flush() {} };
-  const options = { self: "n1", group: "meta", machine: () => story.log.state, requests: { execute }, trace };
+  const options = { self: "n1", group: "meta", state: () => story.log.state, requests: { execute }, trace };
   return { story, lines, begin: () => beginReplacement(options as never, story.vm, "a snapshot is restored") };
 }
 

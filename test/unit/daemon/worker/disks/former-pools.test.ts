@@ -17,7 +17,7 @@ import { LeftDisks } from "../../../../../src/daemon/worker/disks/left-disks.ts"
 import { writeDescription } from "../../../../../src/drivers/pools/disk-description.ts";
 import { makePoolDirectory } from "../../../../../src/drivers/pools/pool-directory.ts";
 import { writeStampNote } from "../../../../../src/drivers/replicas/stamp-file.ts";
-import { create, MachineLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
 import { TestPools } from "../../../drivers/pools/test-pools.ts";
 
 const mebibyte = 2 ** 20;
@@ -27,7 +27,7 @@ const members = ["n1", "owner", "holder"].map((id) => ({ id, name: id, address: 
 
 /** `db` runs on `owner`, and has its replica on `holder`. n1 is the new worker, which has mounted their pools. */
 class Site {
-  readonly log = MachineLog.started(newestLevel);
+  readonly log = StateLog.started(newestLevel);
   readonly machine: TestPools;
   /** A command of this kind fails, as in a crash. */
   failing = "";
@@ -73,7 +73,7 @@ class Site {
     };
     const runs = openRunDirectories({ dataDir }, { pools, poolOf: () => name("fast") });
     const requests = { execute, linearize: async () => undefined };
-    return { self: "n1", pools, runs, machine: () => this.log.state, requests } as never;
+    return { self: "n1", pools, runs, state: () => this.log.state, requests } as never;
   }
 
   get left(): LeftDisks {

@@ -4,12 +4,12 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { storageLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { PoolDuty } from "../../../../../src/daemon/worker/disks/pool-duty.ts";
-import { MachineLog, worker } from "../../../core/state-machine/machine-log.ts";
+import { StateLog, worker } from "../../../core/state-machine/machine-log.ts";
 import { TestPools } from "../../../drivers/pools/test-pools.ts";
 
 test("the last report about a pool stands until a new daemon has checked it", async () => {
   const machine = await TestPools.with(["fast"]);
-  const log = MachineLog.started(storageLevel);
+  const log = StateLog.started(storageLevel);
   log.accept(worker("n1"));
 
   /** Returns the problem of each pool in the state, before and after the first check. */
@@ -19,7 +19,7 @@ test("the last report about a pool stands until a new daemon has checked it", as
       self: "n1",
       pools: machine.pools,
       runs: { list: async () => [] },
-      machine: () => log.state,
+      state: () => log.state,
       requests: { execute: async ({ command }: { command: Command }) => log.accept(command) },
     };
     const mover = { maintainCeph: () => undefined };

@@ -4,7 +4,7 @@ import { apiTokenLevel } from "../../../../../../src/core/state-machine/model/le
 import { holderOfApiToken } from "../../../../../../src/core/state-machine/state/api-tokens.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getUser } from "../../../../../../src/core/state-machine/state/query.ts";
-import { MachineLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../machine-log.ts";
 
 const hash = (number: number): string => String(number).padStart(2, "0").repeat(32);
 const ci = name("ci");
@@ -21,11 +21,11 @@ const revoke = (number: number): ApiTokenCommand => ({
   name: ci,
   id: name(hash(number).slice(0, 12)),
 });
-const roleOf = (log: MachineLog, number: number, user = "ci") =>
+const roleOf = (log: StateLog, number: number, user = "ci") =>
   holderOfApiToken(log.state, user, hash(number), log.timeMs)?.role;
 
-function started(level = apiTokenLevel): MachineLog {
-  const log = MachineLog.started(level);
+function started(level = apiTokenLevel): StateLog {
+  const log = StateLog.started(level);
   log.accept(addUser);
   return log;
 }
@@ -35,11 +35,7 @@ test("a token has its own role, and never more than its user", () => {
   log.accept(create(1));
   log.accept(create(2, { role: "viewer" }));
   expect(log.refuse(create(3, { role: "admin" }))).toBe("INVALID_ARGUMENT ci is operator, so a token cannot be admin");
-  expect([1, 2, 3].map((number) => roleOf(MachineLog.restarted(log), number))).toEqual([
-    "operator",
-    "viewer",
-    undefined,
-  ]);
+  expect([1, 2, 3].map((number) => roleOf(StateLog.restarted(log), number))).toEqual(["operator", "viewer", undefined]);
   log.accept({ kind: "user-role", name: ci, role: "viewer" });
   expect(roleOf(log, 1)).toBe("viewer");
   log.accept({ kind: "user-role", name: ci, role: "admin" });

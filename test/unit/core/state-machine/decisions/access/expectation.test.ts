@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { type Expectation, expectationLevel } from "../../../../../../src/core/state-machine/model/expectation.ts";
 import { type ObjectKind, versionOf } from "../../../../../../src/core/state-machine/state/versions.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const x = name("x");
 const target = (everyMs: number): Command => ({
@@ -22,14 +22,14 @@ const user: Command = { kind: "user-add", name: x, role: "viewer", sha256: "a".r
 const project: Command = { kind: "project-create", name: x, limits: {} };
 const network: Command = { kind: "network-create", name: x };
 
-function started(level = expectationLevel): MachineLog {
-  const log = MachineLog.started(level);
+function started(level = expectationLevel): StateLog {
+  const log = StateLog.started(level);
   log.accept(worker("n1"));
   return log;
 }
 
 /** Returns the code of the refusal, or `ok`. */
-function send(log: MachineLog, command: Command, expected: Expectation, client = `c${log.index}`): string {
+function send(log: StateLog, command: Command, expected: Expectation, client = `c${log.index}`): string {
   const { reply } = log.send({ client, sequence: 1, acknowledged: 1, command, expected });
   return reply.ok ? "ok" : reply.code;
 }
@@ -64,7 +64,7 @@ test.each<[ObjectKind, Command, readonly Command[], Command]>([
   const log = started();
   log.accept(creation);
   const version = versionOf(log.state, kind, x)!;
-  expect(versionOf(MachineLog.restarted(log).state, kind, x)).toBe(version);
+  expect(versionOf(StateLog.restarted(log).state, kind, x)).toBe(version);
   for (const other of meanwhile) log.accept(other);
   const present = versionOf(log.state, kind, x);
   expect(send(log, command, { version })).toBe("OBJECT_CHANGED");

@@ -7,9 +7,9 @@ import { defaultWebSettings } from "../../../../../../src/core/state-machine/mod
 import { holderOfApiToken } from "../../../../../../src/core/state-machine/state/api-tokens.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getUser } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const anna = name("anna");
 const sha256 = "a".repeat(64);
 const add = (more: object): Command => ({ kind: "user-add", name: anna, role: "operator", sha256, ttlMs: 1, ...more });
@@ -30,8 +30,8 @@ function asUser(command: Command, projects = ["shop"]): string {
   return reply.ok ? "accepted" : `${reply.code} ${reply.message}`;
 }
 
-function started(level: number): MachineLog {
-  const made = MachineLog.started(level);
+function started(level: number): StateLog {
+  const made = StateLog.started(level);
   made.accept({ ...worker("n1", { drivers: ["process", "qemu"] }), bridges: ["br0"] } as Command);
   for (const project of ["shop", "blog"]) made.accept({ kind: "project-create", name: name(project), limits: {} });
   return made;
@@ -157,7 +157,7 @@ test("a VM keeps the bridge that an operator has given to it, but not in another
 
 test("events name the project of their VM, also after a restart", () => {
   log.accept(vm("cart"));
-  const { events } = eventsAfter(MachineLog.restarted(log).state, 0, 100);
+  const { events } = eventsAfter(StateLog.restarted(log).state, 0, 100);
   expect(events.at(-1)).toMatchObject({ what: "created", project: "shop" });
 });
 

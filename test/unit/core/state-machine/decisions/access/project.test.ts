@@ -3,9 +3,9 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, worker } from "../../machine-log.ts";
+import { create, StateLog, name, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const web = name("web");
 const a = name("a");
 const inWeb = (vm: string, more: object = {}) => create(vm, { project: "web", cpus: 1, memoryMib: 64, ...more });
@@ -15,7 +15,7 @@ const replyTo = (command: Command) => log.run(command);
 const full = (text: string) => ({ ok: false, code: "NO_CAPACITY", message: expect.stringContaining(text) });
 
 beforeEach(() => {
-  log = new MachineLog(emptyState());
+  log = new StateLog(emptyState());
   log.accept({ kind: "cluster-init", clusterId: "c", level: 5 });
   for (const node of ["n1", "n2"]) log.accept(worker(node, { cpus: 64, drivers: ["process", "qemu"] }));
   log.accept({ kind: "project-create", name: web, limits: {} });

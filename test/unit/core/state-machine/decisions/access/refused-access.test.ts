@@ -3,11 +3,11 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
-import { MachineLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../machine-log.ts";
 
 /** Returns the texts of the events that a request of a user causes. */
 function eventsOf(command: Command, more: { isCounted?: boolean } = {}): readonly string[] {
-  const log = MachineLog.started(8);
+  const log = StateLog.started(8);
   log.accept({ kind: "user-add", name: name("anna"), role: "operator", sha256: "a".repeat(64), ttlMs: 1 });
   const added = log.index;
   log.send({ client: `u${added}:1`, sequence: 1, acknowledged: 1, command, ...more });

@@ -3,15 +3,15 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { credentialLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getUser, listUsers } from "../../../../../../src/core/state-machine/state/query.ts";
-import { MachineLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../machine-log.ts";
 
 const [one, two, three] = ["1", "2", "3"].map((digit) => digit.repeat(64)) as [string, string, string];
 const anna = name("anna");
 const add: Command = { kind: "user-add", name: anna, role: "viewer", sha256: one, ttlMs: 60_000 };
 const login = (publicKey: string, sha256 = one): Command => ({ kind: "user-login", name: anna, sha256, publicKey });
 
-function started(): MachineLog {
-  const log = MachineLog.started(credentialLevel);
+function started(): StateLog {
+  const log = StateLog.started(credentialLevel);
   log.accept(add);
   return log;
 }
@@ -22,7 +22,7 @@ test("a token registers one key, and its owner may repeat the login", () => {
   log.accept(login(two));
   log.accept(login(two));
   expect(log.refuse(login(three))).toBe("WRONG_STATE the token for user anna was used already");
-  expect(getUser(MachineLog.restarted(log).state, "anna")).toMatchObject({ keys: [two], user: { role: "viewer" } });
+  expect(getUser(StateLog.restarted(log).state, "anna")).toMatchObject({ keys: [two], user: { role: "viewer" } });
 });
 
 test("a token expires", () => {
@@ -89,7 +89,7 @@ test("a user has at most 16 keys, and a cluster at most 1,000 users", () => {
 });
 
 test("replies tell when a token expires, and whether a role has changed", () => {
-  const log = MachineLog.started(credentialLevel);
+  const log = StateLog.started(credentialLevel);
   expect(log.accept(add)).toMatchObject({ expiresAtMs: log.timeMs + 60_000 });
   const promote = () => log.accept({ kind: "user-role", name: anna, role: "admin" });
   expect([promote(), promote()]).toEqual([{ changed: true }, { changed: false }]);

@@ -3,7 +3,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { webLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { defaultWebSettings } from "../../../../../../src/core/state-machine/model/access/web-record.ts";
 import { holderOf } from "../../../../../../src/core/state-machine/state/logins.ts";
-import { MachineLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../machine-log.ts";
 
 const hash = (number: number): string => number.toString(16).padStart(64, "0");
 const anna = name("anna");
@@ -16,16 +16,16 @@ const settings = {
 const add: Command = { kind: "user-add", name: anna, role: "viewer", sha256: hash(0), ttlMs: 60_000 };
 const setPassword: Command = { kind: "web-password", name: anna, sha256: hash(0), password: "h1", login: hash(1) };
 const login = (at: number, password = "h1"): Command => ({ kind: "web-login", name: anna, password, login: hash(at) });
-const holder = (log: MachineLog, at: number) => holderOf(log.state, hash(at), log.timeMs);
+const holder = (log: StateLog, at: number) => holderOf(log.state, hash(at), log.timeMs);
 
-function started(): MachineLog {
-  const log = MachineLog.started(webLevel);
+function started(): StateLog {
+  const log = StateLog.started(webLevel);
   for (const command of [{ kind: "web-set", settings } as const, add]) log.accept(command);
   return log;
 }
 
 test("a cluster below the level refuses the commands", () => {
-  expect(MachineLog.started(webLevel - 1).refuse({ kind: "web-set", settings })).toMatch(/^INVALID_ARGUMENT/);
+  expect(StateLog.started(webLevel - 1).refuse({ kind: "web-set", settings })).toMatch(/^INVALID_ARGUMENT/);
 });
 
 test("the token sets one password, before it expires", () => {
@@ -33,7 +33,7 @@ test("the token sets one password, before it expires", () => {
   const late = started();
   expect(log.refuse({ ...setPassword, sha256: hash(9) })).toContain("not the latest token");
   log.accept(setPassword);
-  expect(holder(MachineLog.restarted(log), 1)).toMatchObject({ name: "anna", role: "viewer" });
+  expect(holder(StateLog.restarted(log), 1)).toMatchObject({ name: "anna", role: "viewer" });
   expect(log.refuse({ ...setPassword, login: hash(2) })).toContain("was used already");
   late.timeMs += 60_000;
   expect(late.refuse(setPassword)).toContain("has expired");

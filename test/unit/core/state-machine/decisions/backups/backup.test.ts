@@ -10,7 +10,7 @@ import type {
 } from "../../../../../../src/core/state-machine/model/disks/schedule-record.ts";
 import { listIncidents } from "../../../../../../src/core/state-machine/state/incidents.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, worker } from "../../machine-log.ts";
+import { create, StateLog, name, worker } from "../../machine-log.ts";
 import { seed } from "../../../../../seeds.ts";
 
 const nodes = ["n1", "n2", "n3"];
@@ -25,10 +25,10 @@ const scheduling = (schedule: string, more: Partial<ScheduleSettings> = {}): Com
 });
 
 class Stage {
-  log: MachineLog;
+  log: StateLog;
 
   constructor(level = 5) {
-    this.log = MachineLog.started(level);
+    this.log = StateLog.started(level);
     for (const node of nodes) this.log.accept(worker(node));
     for (const node of nodes) this.toggleLease(node);
     for (const [at, vm] of vms.entries())
@@ -89,7 +89,7 @@ test(`under any faults each VM is backed up once, by its worker, two at a time (
       if (kind === "lease") stage.toggleLease(nodes[choice % 3]!);
       // A new leader may repeat what the former one has proposed.
       if (kind === "due") expect(log.refuse(dues[choice % 2]!)).toMatch(/^CONFLICT/);
-      if (kind === "restart") expect(digest((stage.log = MachineLog.restarted(log)).state)).toBe(digest(log.state));
+      if (kind === "restart") expect(digest((stage.log = StateLog.restarted(log)).state)).toBe(digest(log.state));
       const reporter = slots.at(-1 - (choice % 4));
       if (kind === "good" && reporter !== undefined) {
         const { key, turn } = reporter;
@@ -180,11 +180,11 @@ test.each([
   [{ minutes: [1_440] }, "from 0 to 1439"],
   [{ keep: { days: 0 } }, "from 1 to 1000"],
 ])("the settings %j are refused", (settings, text) => {
-  expect(MachineLog.started(5).refuse(scheduling("x", settings))).toContain(text);
+  expect(StateLog.started(5).refuse(scheduling("x", settings))).toContain(text);
 });
 
 test("a cluster at level 4 has no schedules", () => {
-  expect(MachineLog.started(4).refuse(scheduling("x"))).toMatch(/^INVALID_ARGUMENT/);
+  expect(StateLog.started(4).refuse(scheduling("x"))).toMatch(/^INVALID_ARGUMENT/);
 });
 
 const alone = (vm: string, schedule = "nightly"): Command => ({
@@ -274,7 +274,7 @@ test(`no change of a schedule drops or replaces its key (seed ${seed})`, async (
       const command = { ...scheduling("nightly", more), ...(key && { encryption: key }) } as Command;
       if (key?.keyId === "2" && key.isChosen) expect(log.refuse(command)).toMatch(/^CONFLICT.* with the key 1, not/);
       else expect(log.accept(command)).not.toHaveProperty("newKeyId");
-      expect(MachineLog.restarted(log).state.schedules.get("nightly")!.encryption).toEqual(encryption);
+      expect(StateLog.restarted(log).state.schedules.get("nightly")!.encryption).toEqual(encryption);
     }
   });
   await fc.assert(property, { seed, numRuns: 15 });
@@ -303,7 +303,7 @@ test("from level 9 on, a good backup keeps its worker and the end of its lock, a
   expect(former.log.refuse(reportIn(former))).toContain("is unknown");
   const report = reportIn(stage);
   stage.log.accept(report);
-  expect(MachineLog.restarted(stage.log).state.backups.get(report.row)?.good).toEqual(locked);
+  expect(StateLog.restarted(stage.log).state.backups.get(report.row)?.good).toEqual(locked);
   expect([stage.events("tested").length, stage.events("locked").length]).toEqual([1, 1]);
   stage.log.accept({ kind: "backup-remove", name: name("nightly") });
   expect(stage.events("lock-not-renewed")).toHaveLength(1);
@@ -312,8 +312,8 @@ test("from level 9 on, a good backup keeps its worker and the end of its lock, a
 test("a cluster at level 5 refuses keys, limits and tests", () => {
   const settings = [{ parallel: 3 }, { bandwidthMib: 3 }, { test: "weekly" }] as const;
   for (const command of [encrypting("1"), ...settings.map((more) => scheduling("nightly", more))]) {
-    expect(MachineLog.started(5).refuse(command)).toMatch(/^INVALID_ARGUMENT.*is unknown/);
-    expect(MachineLog.started(6).accept(command)).toMatchObject({ changed: true });
+    expect(StateLog.started(5).refuse(command)).toMatch(/^INVALID_ARGUMENT.*is unknown/);
+    expect(StateLog.started(6).accept(command)).toMatchObject({ changed: true });
   }
 });
 
@@ -325,10 +325,10 @@ const locking = (lockDays?: number, more: Partial<ScheduleSettings> = {}) =>
   ({ ...scheduling("nightly", { ...inBucket, ...more }), ...(lockDays !== undefined && { lockDays }) }) as Command;
 
 test("a lock needs level 9, and has at most 400 days", () => {
-  expect(MachineLog.started(8).refuse(locking(30))).toMatch(/^INVALID_ARGUMENT.*is unknown/);
-  expect(MachineLog.started(9).refuse(locking(401))).toMatch(/^INVALID_ARGUMENT/);
-  expect(MachineLog.started(9).refuse(locking(undefined, { lockDays: 30 }))).toMatch(/^INVALID_ARGUMENT/);
-  expect(MachineLog.started(9).accept(locking(400))).toMatchObject({ changed: true });
+  expect(StateLog.started(8).refuse(locking(30))).toMatch(/^INVALID_ARGUMENT.*is unknown/);
+  expect(StateLog.started(9).refuse(locking(401))).toMatch(/^INVALID_ARGUMENT/);
+  expect(StateLog.started(9).refuse(locking(undefined, { lockDays: 30 }))).toMatch(/^INVALID_ARGUMENT/);
+  expect(StateLog.started(9).accept(locking(400))).toMatchObject({ changed: true });
 });
 
 test("a shorter or removed lock is an incident, and so are another target and the removal of the schedule", () => {

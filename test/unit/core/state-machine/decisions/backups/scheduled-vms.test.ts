@@ -6,9 +6,9 @@ import type { ScheduleSettings } from "../../../../../../src/core/state-machine/
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { applyRecovery } from "../../../../../../src/core/state-machine/state/group-events.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const nightly = name("nightly");
 const plain = { all: false, cluster: false, minutes: [120], zone: "UTC", to: "/mnt/shop", local: false, keep: {} };
 const scheduling = (more: Partial<ScheduleSettings>): Command => ({
@@ -38,7 +38,7 @@ function run(): readonly string[] {
 }
 
 function start(level: number): void {
-  log = MachineLog.started(level);
+  log = StateLog.started(level);
   log.accept(worker("n1"));
   for (const project of ["shop", "bank"]) log.accept({ kind: "project-create", name: name(project), limits: {} });
   add("db", "shop", "first");
@@ -54,7 +54,7 @@ test("a rename names the schedule that loses the VM, and another project's VM wi
   expect(rows()).toMatchObject([{ state: "failed", problem: { kind: "missing", text: ["backup-name-taken", "db"] } }]);
   expect(lastEvents().map(({ subject, vmUuid }) => vmUuid ?? subject)).toEqual([nightly, nightly]);
   expect(log.refuse({ kind: "backup-run", name: nightly, vm: name("db") })).toContain("has no VM db");
-  expect(digest(MachineLog.restarted(log).state)).toEqual(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toEqual(digest(log.state));
 });
 
 test("a change of the schedule does not take that VM in, unless the name is removed and added", () => {
@@ -134,7 +134,7 @@ test("level 7 goes by the name alone; level 8 gives the name to the project of t
   run();
   expect(rename("db", "orders").lostSchedules).toBeUndefined();
   add("db", "bank", "stranger");
-  const before = MachineLog.restarted(log);
+  const before = StateLog.restarted(log);
   log.accept({ kind: "cluster-level", level: 8 });
   expect(run()).toEqual([]);
   log = before;
@@ -153,7 +153,7 @@ test("from level 10 on, a schedule follows a renamed VM, and takes in a successo
   rename("orders", "old");
   log.accept(scheduling({ vms: ["db"], minutes: [180] }));
   expect(run()).toEqual(["first", "second"]);
-  expect(digest(MachineLog.restarted(log).state)).toEqual(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toEqual(digest(log.state));
   log.accept(scheduling({ vms: ["web"] }));
   expect(run()).toEqual([]);
 });

@@ -6,17 +6,17 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { levels } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name } from "../../machine-log.ts";
+import { create, StateLog, name } from "../../machine-log.ts";
 import { addPool, big, createDb, db, pools, reportedPool, secretKey, CephCluster, uuid } from "../ceph-cluster.ts";
 
-const poolEvents = ({ state }: MachineLog): readonly string[] =>
+const poolEvents = ({ state }: StateLog): readonly string[] =>
   eventsAfter(state, 0, Infinity)
     .events.filter(({ kind, what }) => kind === "cluster" && what.startsWith("pool-"))
     .map(({ what, text }) => `${what}: ${text}`);
 
 describe("a pool in Ceph", () => {
   test("has no command below level 7", () => {
-    const log = MachineLog.started(6);
+    const log = StateLog.started(6);
     const kinds = levels[7]!.commands.filter((kind) => /^(pool|shared|writer)-/.test(kind));
     expect(kinds).toHaveLength(14);
     for (const kind of kinds) expect(log.refuse({ ...addPool, kind } as Command)).toContain("unknown kind");

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { clusterOf } from "../../../../../../src/core/state-machine/state/query.ts";
-import { MachineLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../machine-log.ts";
 
 const hash = "a".repeat(64);
 const createToken = (tokenId: string, ttlMs = 60_000): Command => ({
@@ -21,7 +21,7 @@ const useToken = (tokenId: string, more: object = {}): Command => ({
 });
 
 test("the first command names the cluster, once (row P2)", () => {
-  const log = new MachineLog();
+  const log = new StateLog();
   expect(log.refuse({ kind: "kv-put", key: "/a", value: "" })).toContain("NOT_INITIALIZED");
   expect(clusterOf(log.state)).toBeUndefined();
   expect(log.accept({ kind: "cluster-init", clusterId: "one" })).toEqual({ clusterId: "one" });
@@ -31,7 +31,7 @@ test("the first command names the cluster, once (row P2)", () => {
 
 describe("join tokens", () => {
   test("can be used once, by one node, which may repeat its request", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.accept(createToken("t"))).toEqual({ tokenId: "t", expiresAtMs: 1_060_000 });
     expect(log.refuse(createToken("t"))).toContain("ALREADY_EXISTS");
     expect(log.accept(useToken("t"))).toEqual({ clusterId: "cluster-1" });
@@ -43,7 +43,7 @@ describe("join tokens", () => {
   });
 
   test("are refused when unknown, with a wrong secret, or for another name", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(createToken("t"));
     expect(log.refuse(useToken("u"))).toContain("NOT_FOUND");
     expect(log.refuse(useToken("t", { sha256: "b".repeat(64) }))).toContain("CONFLICT the secret");
@@ -52,7 +52,7 @@ describe("join tokens", () => {
   });
 
   test("expire by the time of the leader, which never decreases", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(createToken("t", 60_000));
     log.timeMs += 59_999;
     log.accept(createToken("unused", 1));
@@ -60,13 +60,13 @@ describe("join tokens", () => {
     expect(log.refuse(useToken("t"))).toContain("WRONG_STATE join token t has expired");
     log.timeMs -= 30_000;
     expect(log.refuse(useToken("t"))).toContain("has expired");
-    expect(MachineLog.restarted(log).refuse(useToken("t"))).toContain("has expired");
+    expect(StateLog.restarted(log).refuse(useToken("t"))).toContain("has expired");
     log.timeMs = Number.NaN;
     expect(log.refuse(useToken("t"))).toContain("has expired");
   });
 
   test("are valid for an hour at most, are stored as a hash, and are limited in number", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.refuse(createToken("t", 3_600_001))).toContain("field command.ttlMs must be");
     expect(log.refuse({ ...createToken("t"), sha256: "secret" } as Command)).toContain(
       "field command.sha256 must be 64",

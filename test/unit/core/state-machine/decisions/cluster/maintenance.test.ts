@@ -3,13 +3,13 @@
 import { beforeEach, expect, test } from "vitest";
 import { failoverAfterOf } from "../../../../../../src/core/state-machine/decisions/failover/lease-terms.ts";
 import { newestLevel } from "../../../../../../src/core/state-machine/model/level.ts";
-import { MachineLog, name, worker } from "../../machine-log.ts";
+import { StateLog, name, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const admin = () => log.state.workers.get("n1")!.admin;
 
 beforeEach(() => {
-  log = MachineLog.started(newestLevel);
+  log = StateLog.started(newestLevel);
   log.accept(worker("n1"));
 });
 

@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 import { preferredRegionOf } from "../../../../../../src/core/state-machine/decisions/cluster/region.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { StateLog } from "../../machine-log.ts";
 
 test("a region is preferred until another one is, or none", () => {
-  const log = MachineLog.started(5);
+  const log = StateLog.started(5);
   const results = ["eu", "eu", "us", undefined].map((region) => {
     const { changed } = log.accept<{ changed: boolean }>({ kind: "region-prefer", ...(region && { region }) });
     return [changed, preferredRegionOf(log.state)];

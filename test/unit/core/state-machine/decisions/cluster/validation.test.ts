@@ -11,7 +11,7 @@ import { validationOf } from "../../../../../../src/core/state-machine/state/val
 import { IncidentWatch } from "../../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "../../../worker/duties/trouble-survey.ts";
 import { ValidationDuty } from "../../../../../../src/core/worker/duties/validation-duty.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
 const run = "run-1";
 const begin = { kind: "validation-begin", run, network: name("test") } as const;
@@ -19,15 +19,15 @@ const end = { kind: "validation-end", run, outcome: "failed", summary: "1 failed
 const guest = (more: Parameters<typeof create>[1] = {}): Command =>
   create("guest", { node: "n1", validation: { run }, ...more });
 
-function begun(more: { worker?: string; cutsPower?: true } = {}, nodes = ["n1", "n2"]): MachineLog {
-  const log = MachineLog.started(validationLevel);
+function begun(more: { worker?: string; cutsPower?: true } = {}, nodes = ["n1", "n2"]): StateLog {
+  const log = StateLog.started(validationLevel);
   for (const node of nodes) log.accept(worker(node, { drivers: ["process", "qemu"] }));
   log.accept({ ...begin, ...more });
   return log;
 }
 
 test("level 7 has neither runs nor test guests", () => {
-  const log = MachineLog.started(validationLevel - 1);
+  const log = StateLog.started(validationLevel - 1);
   expect(log.refuse(begin)).toContain("unknown kind");
   expect(log.refuse(guest())).toContain("is unknown");
 });
@@ -46,7 +46,7 @@ test("one run is in progress at a time, and its result is an event", () => {
 test("from level 9 on, the event says that a run was incomplete", () => {
   const incomplete = { ...end, outcome: "warning", isIncomplete: true } as const;
   expect(begun().refuse(incomplete)).toContain("is unknown");
-  const log = MachineLog.started(9);
+  const log = StateLog.started(9);
   log.accept(begin);
   log.accept(incomplete);
   expect(eventsAfter(log.state, log.index - 1, 9).events).toMatchObject([{ what: "validation-incomplete" }]);
@@ -55,7 +55,7 @@ test("from level 9 on, the event says that a run was incomplete", () => {
 test("from level 9 on, a run can have a guest frozen, and its worker reports the outcome", () => {
   const freeze = { kind: "validation-fence", run, uuid: uuidFor("guest"), freezes: true } as const;
   expect(begun().refuse(freeze)).toContain("is unknown");
-  const log = MachineLog.started(9);
+  const log = StateLog.started(9);
   for (const command of [worker("n1"), begin, guest(), freeze]) log.accept(command);
   log.accept({ kind: "validation-measure", run, uuid: freeze.uuid, measured: { freeze: "thawed" } });
   expect(log.state.vms.get("guest")?.trial).toEqual({ testsFreeze: true, freeze: "thawed" });
@@ -135,7 +135,7 @@ test("test guests and the drill open no incident, but other failures do, and so 
 });
 
 describe("the leader", () => {
-  function leaderOf(log: MachineLog): (nowMs: number, term?: number) => readonly string[] {
+  function leaderOf(log: StateLog): (nowMs: number, term?: number) => readonly string[] {
     const duty = new ValidationDuty();
     return (nowMs, term = 1) => {
       const commands = duty.step(log.state, term, nowMs);

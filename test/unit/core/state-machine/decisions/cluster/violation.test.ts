@@ -10,7 +10,7 @@ import {
 } from "../../../../../../src/core/state-machine/state/acknowledgements.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { StateLog } from "../../machine-log.ts";
 
 const violation: TraceViolation = {
   kind: "trace-violation",
@@ -21,7 +21,7 @@ const violation: TraceViolation = {
 };
 
 test("a violation becomes an event, once for each line", () => {
-  const log = new MachineLog(emptyState(), volumeLevel);
+  const log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const change of [{}, {}, { seq: 113 }, { node: "n2" }, {}]) log.accept({ ...violation, ...change });
   const events = eventsAfter(log.state, 1, 10).events;
@@ -36,7 +36,7 @@ const acknowledge = { kind: "trace-acknowledge", by: "anna", text: "a known bug"
 const line = { node: "n1", seq: 112, law: "OneLeaderPerTerm" };
 
 test("an acknowledgement covers the reported violations and those that it names, and survives a restart", () => {
-  const log = MachineLog.started(acknowledgeLevel);
+  const log = StateLog.started(acknowledgeLevel);
   expect(log.refuse(acknowledge)).toMatch(/^WRONG_STATE no check has found a violation/);
   log.accept(violation);
   const since = log.index;
@@ -50,15 +50,15 @@ test("an acknowledgement covers the reported violations and those that it names,
     ["acknowledged", "n2", "line 112 of its trace: a known bug"],
     ["acknowledged", "n1", "line 112 of its trace: a known bug"],
   ]);
-  const { state } = MachineLog.restarted(log);
+  const { state } = StateLog.restarted(log);
   expect(listAcknowledgements(state)).toMatchObject([record]);
   expect([line, { ...line, seq: 113 }].map((one) => isAcknowledged(state, one))).toEqual([true, false]);
 });
 
 test("only the latest acknowledgements are kept, and an older level has none", () => {
-  const log = MachineLog.started(acknowledgeLevel);
+  const log = StateLog.started(acknowledgeLevel);
   for (let seq = 1; seq <= keptAcknowledgements + 2; seq++) log.accept({ ...acknowledge, lines: [{ ...line, seq }] });
   const kept = listAcknowledgements(log.state).map(({ lines }) => lines[0]?.seq);
   expect([kept.length, kept[0], kept.at(-1)]).toEqual([keptAcknowledgements, 3, keptAcknowledgements + 2]);
-  expect(MachineLog.started(acknowledgeLevel - 1).run({ ...acknowledge, lines: [line] }).ok).toBe(false);
+  expect(StateLog.started(acknowledgeLevel - 1).run({ ...acknowledge, lines: [line] }).ok).toBe(false);
 });

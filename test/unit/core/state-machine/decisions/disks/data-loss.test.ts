@@ -6,7 +6,7 @@ import { placeReplica } from "../../../../../../src/core/state-machine/decisions
 import { copyOrderLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { applyRecovery } from "../../../../../../src/core/state-machine/state/group-events.ts";
 import { listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
-import { MachineLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../machine-log.ts";
 import { CopyStory, db, uuid } from "../copy-story.ts";
 
 let story: CopyStory;
@@ -19,7 +19,7 @@ test("the VM starts from the copy that was in sync last, not from the replica wi
   story.returnToOldFile();
   expect(story.copies).toEqual(["n2 kept", "n3 behind"]);
   story.lose("n1");
-  expect(listCopies(MachineLog.restarted(story.log).state)).toEqual(listCopies(story.log.state));
+  expect(listCopies(StateLog.restarted(story.log).state)).toEqual(listCopies(story.log.state));
   expect(story.start()).toBe("n2");
   expect([story.vm.disk, story.vm.source, story.copies]).toEqual(["made", undefined, ["n1 only", "n3 behind"]]);
 });

@@ -10,11 +10,11 @@ import { pendingMigrations } from "../../../../../../src/core/state-machine/deci
 import { Pace } from "../../../../../../src/core/worker/duties/pace.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { ReservationBook } from "../../../../../../src/core/worker/duties/reservation-book.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const exit = { how: "host-stop", code: null, signal: null } as const;
 const policy = { failoverAfterMs: 1, driftPermille: 0, degradedAfterMs: 1, failedAfterMs: 1, movesPerMinute: 99 };
-let log: MachineLog;
+let log: StateLog;
 const vm = (it: string) => getVm(log.state, it)!;
 const ended = (it: string) => log.accept(report(it, "stopped", vm(it).generation, { node: vm(it).owner, exit }));
 const loseWorker = (): void => {
@@ -24,7 +24,7 @@ const loseWorker = (): void => {
 const moves = () => new LeaseBook(policy).moves(log.state, 0, () => false).map(({ spec }) => spec.name);
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   for (const node of ["n1", "n2"]) log.accept(worker(node));
 });
 

@@ -13,7 +13,7 @@ import type { VmRecord } from "../../../../../../src/core/state-machine/model/re
 import { getVm, listCopies, replicaOf } from "../../../../../../src/core/state-machine/state/query.ts";
 import { IncidentWatch } from "../../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "../../../worker/duties/trouble-survey.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
 const db = name("db");
 const uuid = uuidFor("db");
@@ -26,11 +26,11 @@ function pool(text: string, more: Partial<WorkerPool> = {}): WorkerPool {
 }
 
 const pools = (node: string, ...all: WorkerPool[]): Command => ({ kind: "worker-report", node, pools: all });
-const vmOf = ({ state }: MachineLog): VmRecord => getVm(state, db)!;
+const vmOf = ({ state }: StateLog): VmRecord => getVm(state, db)!;
 
 /** n1 and n2 have both pools, n3 has `slow`. The data directories have room for 50 MiB. */
-function cluster(): MachineLog {
-  const log = MachineLog.started(storageLevel);
+function cluster(): StateLog {
+  const log = StateLog.started(storageLevel);
   for (const node of ["n1", "n2", "n3"]) {
     log.accept(worker(node, { diskMib: 50, drivers: ["qemu"] }));
     log.accept(pools(node, pool("slow"), ...(node === "n3" ? [] : [pool("fast")])));
@@ -38,7 +38,7 @@ function cluster(): MachineLog {
   return log;
 }
 
-function withStoppedVm(replicas = 1): MachineLog {
+function withStoppedVm(replicas = 1): StateLog {
   const log = cluster();
   log.accept(create("db", { node: "n1", driver: "qemu", diskMib: 60, storage: fast, start: false, replicas }));
   log.accept({ kind: "volume-made", name: db, uuid, node: "n1", made: true });
@@ -46,20 +46,20 @@ function withStoppedVm(replicas = 1): MachineLog {
 }
 
 /** Returns the room in `default`, `fast` and `slow`. A node that restarts must count the same. */
-function roomOn(log: MachineLog, node: string): readonly number[] {
-  expect(MachineLog.restarted(log).state.usage).toEqual(log.state.usage);
+function roomOn(log: StateLog, node: string): readonly number[] {
+  expect(StateLog.restarted(log).state.usage).toEqual(log.state.usage);
   const record = log.state.workers.get(node)!;
   return [name("default"), fast, slow].map((it) => unassignedMib(log.state, record, it));
 }
 
-function finishMove(log: MachineLog, node: string, failure: string | null): void {
+function finishMove(log: StateLog, node: string, failure: string | null): void {
   const { migration, generation } = vmOf(log);
   log.accept({ kind: "volume-copied", name: db, uuid, node, move: migration!.sinceIndex, failure });
   log.accept({ kind: "vm-switch", name: db, uuid, generation });
 }
 
 test("below their level, pools are in no command", () => {
-  const log = MachineLog.started(storageLevel - 1);
+  const log = StateLog.started(storageLevel - 1);
   log.accept(worker("n1"));
   const commands: readonly Command[] = [
     pools("n1", pool("fast")),

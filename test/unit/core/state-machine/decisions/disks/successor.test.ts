@@ -6,9 +6,9 @@ import { eventsAfter } from "../../../../../../src/core/state-machine/state/even
 import { applyRecovery } from "../../../../../../src/core/state-machine/state/group-events.ts";
 import { listCopies, replicaOf, successorOf } from "../../../../../../src/core/state-machine/state/query.ts";
 import { emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const db = name("db");
 const uuid = uuidFor("db");
 const owner = { name: db, uuid, node: "n1" };
@@ -26,7 +26,7 @@ const copies = (): readonly string[] =>
   );
 
 function begin(level: number): void {
-  log = new MachineLog(emptyState());
+  log = new StateLog(emptyState());
   log.accept({ kind: "cluster-init", clusterId: "c", level });
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node, { drivers: ["process", "qemu"] }));
   log.accept(create("db", { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 }));

@@ -15,9 +15,9 @@ import { getVm, listCopies } from "../../../../../../src/core/state-machine/stat
 import { digest, emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { Chance } from "../../../../../../src/sim/world/chance.ts";
 import { drawEnvelope, opening } from "../../../../../upgrade/random-steps.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const db = name("db");
 const uuid = uuidFor("db");
 const vm = (it = "db"): VmRecord => getVm(log.state, it)!;
@@ -62,7 +62,7 @@ const reassign = (): Command => ({
 });
 
 beforeEach(() => {
-  log = new MachineLog(emptyState(), volumeLevel);
+  log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["process", "qemu"] }));
   log.accept(create("db", { node: "n1", diskMib: 100, driver: "qemu" }));
@@ -315,7 +315,7 @@ test("without its disk a VM starts from the latest older copy, if there is one",
 });
 
 test("after the raise workers report their disks, and until then no disk is deleted", () => {
-  log = new MachineLog(emptyState(), volumeLevel);
+  log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel - 1 });
   for (const node of ["n1", "n2"]) log.accept(worker(node));
   log.accept(create("db", { node: "n1", diskMib: 100 }));
@@ -337,7 +337,7 @@ class Disks {
   readonly #written = new Map<string, number>();
 
   /** Updates the disks after an entry. Returns an error text, or null. */
-  follow(state: MachineLog["state"], command: Command): string | null {
+  follow(state: StateLog["state"], command: Command): string | null {
     for (const key of state.vms.keys()) {
       const it = state.vms.get(key)!;
       const at = `${it.uuid}/${it.owner}`;
@@ -369,7 +369,7 @@ class Disks {
   }
 }
 
-function drawVolume(state: MachineLog["state"], chance: Chance): Command | null {
+function drawVolume(state: StateLog["state"], chance: Chance): Command | null {
   const vms = state.vms
     .keys()
     .map((key) => state.vms.get(key)!)
@@ -404,7 +404,7 @@ function playRandomLog(seed: number): number {
   let moved = 0;
   const chance = new Chance(seed);
   const disks = new Disks();
-  log = new MachineLog(emptyState(), volumeLevel);
+  log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   for (const command of opening.slice(1)) log.accept(command);
   for (let step = 0; step < 4_000; step += 1) {

@@ -5,38 +5,38 @@ import { onLeaseLossOf } from "../../../../../../src/core/state-machine/decision
 import type { LeaseLossAction } from "../../../../../../src/core/state-machine/model/cluster/cluster-settings.ts";
 import { freezeDefaultLevel, freezeLevel, levelOf } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventLimit, eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { StateLog } from "../../machine-log.ts";
 import { ShardedLogs } from "../../sharded-logs.ts";
 
 test("a cluster that is founded with the setting freezes, until it is set to kill", () => {
-  const log = new MachineLog();
+  const log = new StateLog();
   log.accept({ kind: "cluster-init", clusterId: "c", level: freezeLevel, onLeaseLoss: "freeze" });
   expect(onLeaseLossOf(log.state)).toBe("freeze");
   expect(log.accept({ kind: "freeze-set", action: "freeze" })).toEqual({ changed: false });
   expect(log.accept({ kind: "freeze-set", action: "kill" })).toEqual({ changed: true });
-  expect(onLeaseLossOf(MachineLog.restarted(log).state)).toBe("kill");
+  expect(onLeaseLossOf(StateLog.restarted(log).state)).toBe("kill");
 });
 
 test("a cluster that is raised to level 9 kills, until it is set to freeze", () => {
-  const log = MachineLog.started(freezeLevel - 1);
+  const log = StateLog.started(freezeLevel - 1);
   expect(log.refuse({ kind: "freeze-set", action: "freeze" })).toContain("unknown kind");
   log.accept({ kind: "cluster-level", level: freezeLevel });
   expect(onLeaseLossOf(log.state)).toBe("kill");
   log.accept({ kind: "freeze-set", action: "freeze" });
-  expect(onLeaseLossOf(MachineLog.restarted(log).state)).toBe("freeze");
+  expect(onLeaseLossOf(StateLog.restarted(log).state)).toBe("freeze");
   expect(eventsAfter(log.state, log.index - 1, 9).events).toMatchObject([{ subject: "freeze on lease loss" }]);
 });
 
 /** Returns the setting after the raise to level 10, and the events of that entry. */
-function raise(log: MachineLog): readonly string[] {
-  const restarted = MachineLog.restarted(log);
+function raise(log: StateLog): readonly string[] {
+  const restarted = StateLog.restarted(log);
   restarted.accept({ kind: "cluster-level", level: freezeDefaultLevel });
   const { events } = eventsAfter(restarted.state, restarted.index - 1, 9);
   return [onLeaseLossOf(restarted.state), ...events.map(({ subject }) => subject)];
 }
 
-function levelNineAfter(...actions: readonly LeaseLossAction[]): MachineLog {
-  const log = MachineLog.started(freezeLevel);
+function levelNineAfter(...actions: readonly LeaseLossAction[]): StateLog {
+  const log = StateLog.started(freezeLevel);
   for (const action of actions) log.accept({ kind: "freeze-set", action });
   return log;
 }

@@ -2,9 +2,9 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command, Reply, VmCreated } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { getVm, listLeases } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { Name, NodeId } from "../../../../../../src/core/state-machine/model/records.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { StateLog } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const run = (command: Command): Reply => log.run(command);
 const worker = (node: NodeId, memoryMib = 1_024): Reply =>
   run({ kind: "worker-register", node, name: node as Name, cpus: 8, memoryMib, diskMib: 1_000, drivers: ["process"] });
@@ -25,7 +25,7 @@ const reassign = (name: string, from: NodeId, generation = 1): Reply =>
   run({ kind: "vm-reassign", name: name as Name, uuid: `uuid-${name}`, from, generation });
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   for (const node of ["a", "b", "c"]) worker(node);
 });
 

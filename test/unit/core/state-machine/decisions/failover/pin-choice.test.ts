@@ -10,14 +10,14 @@ import { pinChoiceLevel } from "../../../../../../src/core/state-machine/model/l
 import type { SpecPatch, VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { pinningOf } from "../../../../../../src/core/state-machine/model/vms/pinning.ts";
 import { localMoveOf } from "../../../../../../src/daemon/services/disks/storage-move.ts";
-import { create, MachineLog, spec } from "../../machine-log.ts";
+import { create, StateLog, spec } from "../../machine-log.ts";
 import { big, CephCluster, db } from "../ceph-cluster.ts";
 
 const pinned = { driver: "qemu", diskMib: 8, failover: "never" } as const;
 
 /** `db` starts on n1. */
 function clusterWith(settings: Partial<VmSpec> = {}, level = pinChoiceLevel) {
-  const cluster = new CephCluster(MachineLog.started(level));
+  const cluster = new CephCluster(StateLog.started(level));
   const { log } = cluster;
   log.accept(create("db", { node: "n1", ...pinned, ...settings }));
   const change = (patch: SpecPatch) => withPinChange(log.state, { kind: "vm-set", name: db, settings: patch });

@@ -6,9 +6,9 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { pinningLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 let epoch: number;
 const reassign: Command = { kind: "vm-reassign", name: name("db"), uuid: uuidFor("db"), from: "n1", generation: 1 };
 const off = (of = epoch): Command => ({ kind: "lease-off", node: "n1", epoch: of, asserted: "op: unplugged" });
@@ -24,7 +24,7 @@ const acquire = () =>
 const happened = (what: string) => eventsAfter(log.state, 0, 100).events.filter((event) => event.what === what);
 
 beforeEach(() => {
-  log = MachineLog.started(pinningLevel);
+  log = StateLog.started(pinningLevel);
   for (const node of ["n1", "n2"]) log.accept(worker(node));
   epoch = 0;
   acquire();
@@ -70,7 +70,7 @@ test("a new lease ends the assertion, and the VM counts as still running", () =>
 });
 
 test("a VM that ran on after a wrong assertion leaves an event", () => {
-  const log = MachineLog.started(5);
+  const log = StateLog.started(5);
   log.accept({ kind: "survivor-report", name: name("db"), node: "n1", asserted: "anna" });
   expect(eventsAfter(log.state, 1, 10).events).toMatchObject([{ what: "ended-twice", subject: "db", node: "n1" }]);
 });

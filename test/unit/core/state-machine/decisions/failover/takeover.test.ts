@@ -8,7 +8,7 @@ import { takeoverLevel } from "../../../../../../src/core/state-machine/model/le
 import type { VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm, listWorkers, replicaOf } from "../../../../../../src/core/state-machine/state/query.ts";
 import { workerView } from "../../../../../../src/daemon/services/views.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 import { textOf } from "../../../../../../src/core/state-machine/texts/wording.ts";
 
 const db = name("db");
@@ -33,7 +33,7 @@ const register = (node: string, more: object = {}) =>
 
 /** Returns a cluster in which `db` runs on n1, with a copy in sync on n2. */
 function clusterWith(spec: Partial<VmSpec> = {}, manifest?: ImageManifest, level = takeoverLevel) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   for (const node of ["n1", "n2"]) log.accept(register(node));
   if (manifest !== undefined) log.accept({ kind: "image-add", name: name("app"), digest, manifest, node: "n1" });
   log.accept(create("db", { ...withCopy, ...(manifest && { image: name("app") }), ...spec }));

@@ -13,14 +13,14 @@ import {
   wantedLayout,
 } from "../../../../../../src/core/state-machine/state/shards.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { StateLog } from "../../machine-log.ts";
 import { keyIn, put, ShardedLogs } from "../../sharded-logs.ts";
 
 const request = (command: Command, sequence = 1): Envelope => ({ client: "c", sequence, acknowledged: 1, command });
 
 test("shards need level 5, are never merged, and keep their depth once there are two", () => {
-  expect(MachineLog.started(4).refuse({ kind: "shards-set", count: 1 })).toContain("unknown kind");
-  const log = MachineLog.started(5);
+  expect(StateLog.started(4).refuse({ kind: "shards-set", count: 1 })).toContain("unknown kind");
+  const log = StateLog.started(5);
   expect(log.refuse({ kind: "shards-set", count: 17 })).toContain("from 1 to 16");
   log.accept({ kind: "shards-set", count: 1, voters: 3 });
   log.accept({ kind: "shards-set", count: 2, depth: 2 });
@@ -34,7 +34,7 @@ test("a shard has the keys, versions and answers of its parent, which refuses th
   const all = new ShardedLogs();
   const { reply } = all.meta.send(request(put("/a")));
   const open = all.found();
-  const [meta, shard] = all.logs as [MachineLog, MachineLog];
+  const [meta, shard] = all.logs as [StateLog, StateLog];
   const before = digest(meta.state);
   expect(meta.send(request(put("/a", "2"), 2)).reply).toMatchObject({ code: "CHANGE_PENDING" });
   expect(meta.send(request({ kind: "kv-batch", operations: [put("/b")] }, 3)).reply.ok).toBe(false);
@@ -46,7 +46,7 @@ test("a shard has the keys, versions and answers of its parent, which refuses th
   expect(shard.send(request(put("/a"))).reply).toEqual(reply);
   expect(shard.send(request(put("/a", "2"), 2)).reply).toMatchObject({ value: { version: 2 } });
   expect(shard.refuse({ kind: "shards-set", count: 2 })).toContain("not meant for this group");
-  expect(digest(MachineLog.restarted(shard).state)).toBe(digest(shard.state));
+  expect(digest(StateLog.restarted(shard).state)).toBe(digest(shard.state));
 });
 
 test("only the latest founding of the latest plan opens", () => {

@@ -7,15 +7,15 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { kvCodec, mostBytesOf } from "../../../../../../src/core/state-machine/tables/kv-row.ts";
 import { recordOf } from "../../../../../../src/core/state-machine/tables/unread-value.ts";
-import { create, MachineLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../machine-log.ts";
 
 const mib = 2 ** 20;
-let log: MachineLog;
+let log: StateLog;
 const put = (key: string, bytes: number) => ({ kind: "kv-put", key, value: "x".repeat(bytes) }) as const;
 const isAccepted = (command: Command) => log.run(command).ok;
 
-function cluster(level: number): MachineLog {
-  const made = new MachineLog(emptyState());
+function cluster(level: number): StateLog {
+  const made = new StateLog(emptyState());
   made.accept({ kind: "cluster-init", clusterId: "c", level });
   return made;
 }

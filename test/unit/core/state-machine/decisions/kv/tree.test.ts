@@ -2,13 +2,13 @@ import { describe, expect, test } from "vitest";
 import type { Command, KvOperation } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { kvGet, kvList } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { MachineLog } from "../../machine-log.ts";
+import { StateLog } from "../../machine-log.ts";
 
 const put = (key: string, value: string): KvOperation => ({ kind: "kv-put", key, value });
 
 describe("single operations (row S1)", () => {
   test("versions count the puts since the key was last absent", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.accept(put("/a", "1"))).toEqual({ version: 1 });
     expect(log.accept(put("/a", "2"))).toEqual({ version: 2 });
     expect(kvGet(log.state, "/a")).toEqual({ key: "/a", value: "2", version: 2, createdIndex: 2, changedIndex: 3 });
@@ -17,14 +17,14 @@ describe("single operations (row S1)", () => {
   });
 
   test("put-if-absent", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const command: Command = { kind: "kv-put-if-absent", key: "/a", value: "1" };
     log.accept(command);
     expect(log.refuse(command)).toBe("ALREADY_EXISTS /a is already there, at version 1");
   });
 
   test("compare-and-swap by version, by value, by both, and for an absent key", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const cas = (condition: { ifVersion?: number; ifValue?: string }): Command => ({
       kind: "kv-cas",
       key: "/a",
@@ -43,7 +43,7 @@ describe("single operations (row S1)", () => {
   });
 
   test("delete, with and without a condition", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.refuse({ kind: "kv-delete", key: "/a" })).toBe("NOT_FOUND /a is not there");
     expect(log.refuse({ kind: "kv-delete", key: "/a", ifVersion: 1 })).toBe("CONFLICT /a is absent, not at version 1");
     log.accept(put("/a", "1"));
@@ -53,7 +53,7 @@ describe("single operations (row S1)", () => {
   });
 
   test("of many operations that compare with the same version one succeeds", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(put("/leader", "nobody"));
     const replies = Array.from({ length: 50 }, (_, at) =>
       log.run({ kind: "kv-cas", key: "/leader", value: `node-${at}`, ifVersion: 1 }),
@@ -76,7 +76,7 @@ describe("keys and values", () => {
     [`/${"a".repeat(512)}`, "512 bytes"],
     [`/${"é".repeat(256)}`, "512 bytes"],
   ])("key %j is refused", (key, why) => {
-    const message = MachineLog.started().refuse(put(key, "1"));
+    const message = StateLog.started().refuse(put(key, "1"));
     expect(message).toContain("INVALID_ARGUMENT the command is refused: field command.key must");
     expect(message).toContain(why);
   });
@@ -84,14 +84,14 @@ describe("keys and values", () => {
   test.each(["/a", "/services/web", "/é/日本/😀", "/__proto__/constructor", `/${"a".repeat(511)}`])(
     "key %s is accepted",
     (key) => {
-      const log = MachineLog.started();
+      const log = StateLog.started();
       log.accept(put(key, "1"));
       expect(kvGet(log.state, key)?.value).toBe("1");
     },
   );
 
   test("a value has at most 512 KiB, counted in bytes", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(put("/a", "a".repeat(512 * 1024)));
     expect(log.refuse(put("/a", "a".repeat(512 * 1024 + 1)))).toContain("must not be longer than 524288 bytes");
     expect(log.refuse(put("/a", "é".repeat(256 * 1024 + 1)))).toContain("must not be longer than 524288 bytes");
@@ -101,7 +101,7 @@ describe("keys and values", () => {
 
 describe("batches (row S2)", () => {
   test("are applied as a whole, one operation after the other", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const operations: KvOperation[] = [
       put("/a", "1"),
       { kind: "kv-cas", key: "/a", value: "2", ifVersion: 1 },
@@ -121,7 +121,7 @@ describe("batches (row S2)", () => {
   });
 
   test("change nothing if one operation is refused, and return the result of each", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(put("/b", "old"));
     const before = [...log.rows.values()].filter(({ table }) => table === "kv");
     const operations: KvOperation[] = [
@@ -145,7 +145,7 @@ describe("batches (row S2)", () => {
   });
 
   test("have 1 to 1,024 valid operations, and no nested batch", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     const batch = (operations: unknown): Command => ({ kind: "kv-batch", operations }) as Command;
     expect(log.refuse(batch([]))).toContain("not empty");
     expect(log.refuse(batch(Array.from({ length: 1_025 }, () => put("/a", "1"))))).toContain("1024");
@@ -156,7 +156,7 @@ describe("batches (row S2)", () => {
 });
 
 test("ls by prefix lists only matching keys, in order and in pages", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   for (let at = 0; at < 2_000; at += 1) log.accept(put(`/many/${String((at * 7) % 2_000).padStart(4, "0")}`, ""));
   for (const key of ["/many", "/manyfold", "/a", "/z"]) log.accept(put(key, ""));
   const first = kvList(log.state, "/many/", 1_500);
@@ -172,7 +172,7 @@ test("ls by prefix lists only matching keys, in order and in pages", () => {
 });
 
 test("a refused command changes the digest only by its stored reply", () => {
-  const log = MachineLog.started();
+  const log = StateLog.started();
   const before = digest(log.state);
   log.refuse({ kind: "kv-delete", key: "/a" });
   expect(digest(log.state)).not.toBe(before);

@@ -5,9 +5,9 @@ import { drainObstacles, isDrainStuck } from "../../../../../../src/core/state-m
 import { pendingMigrations } from "../../../../../../src/core/state-machine/decisions/migrations/migration.ts";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { newestLevel } from "../../../../../../src/core/state-machine/model/level.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const reasons = (limit = 20): readonly string[] => drainObstacles(log.state, "n1", limit).map(({ reason }) => reason);
 const drain = (): unknown => log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
 
@@ -19,7 +19,7 @@ function run(vm: string, options: Parameters<typeof create>[1] = {}): void {
 }
 
 beforeEach(() => {
-  log = MachineLog.started(newestLevel);
+  log = StateLog.started(newestLevel);
   log.accept(worker("n1", { drivers: ["process", "qemu"] }));
   log.accept(worker("n2", { memoryMib: 200 }));
 });

@@ -5,9 +5,9 @@ import { latestOf } from "../../../../../../src/core/state-machine/state/vm-mism
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const vm = () => getVm(log.state, "web")!;
 const migrateLive = (to?: string) =>
   ({ kind: "vm-carry", name: name("web"), ...(to === undefined ? {} : { to }) }) as const;
@@ -31,7 +31,7 @@ const keep = () =>
 const room = (node: string) => log.state.usage.get(node)?.memoryMib ?? 0;
 
 beforeEach(() => {
-  log = new MachineLog(emptyState(), 2);
+  log = new StateLog(emptyState(), 2);
   log.accept({ kind: "cluster-init", clusterId: "cluster-1" });
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node, { drivers: ["process", "qemu"] }));
   log.accept(create("web", { node: "n1", driver: "qemu", memoryMib: 128 }));
@@ -61,7 +61,7 @@ test.each([
   [9, ["moved", "pending", "starting", "running"], ""],
   [10, ["moved", "running"], "after its live migration, without a reboot"],
 ])("at level %i, the events of a live migration are %j", (level, whats, text) => {
-  log = MachineLog.started(level);
+  log = StateLog.started(level);
   for (const node of ["n1", "n2"]) log.accept(worker(node, { drivers: ["qemu"] }));
   log.accept(create("web", { node: "n1", driver: "qemu", memoryMib: 128 }));
   log.accept(report("web", "running", 1));

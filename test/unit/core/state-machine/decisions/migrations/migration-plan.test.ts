@@ -2,14 +2,14 @@ import { beforeEach, expect, test } from "vitest";
 import { planMigration } from "../../../../../../src/core/state-machine/decisions/migrations/migration-plan.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const plan = () => planMigration(log.state, getVm(log.state, "web")!, undefined);
 const refusals = () => plan().targets.map((target) => [target.name, target.refusal]);
 
 beforeEach(() => {
-  log = new MachineLog(emptyState(), 2);
+  log = new StateLog(emptyState(), 2);
   log.accept({ kind: "cluster-init", clusterId: "cluster-1" });
   for (const [node, memoryMib] of Object.entries({ n1: 1024, n2: 128, n3: 2048 }))
     log.accept(worker(node, { drivers: ["process", "qemu"], memoryMib }));

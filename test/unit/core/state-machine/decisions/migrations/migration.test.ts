@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from "vitest";
 import { pendingMigrations } from "../../../../../../src/core/state-machine/decisions/migrations/migration.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const vm = () => getVm(log.state, "web")!;
 const migrate = (to?: string) =>
   ({ kind: "vm-migrate", name: name("web"), ...(to === undefined ? {} : { to }) }) as const;
@@ -15,7 +15,7 @@ function submitPendingMigrations(): void {
 }
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node));
   log.accept(create("web", { node: "n1" }));
   log.accept(report("web", "running", 1, { node: "n1" }));

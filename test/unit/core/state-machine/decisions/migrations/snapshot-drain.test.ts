@@ -12,9 +12,9 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { snapshotLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { summaryOf } from "../../../../../../src/core/state-machine/model/disks/snapshot-record.ts";
 import { refuseOccupied } from "../../../../../../src/daemon/membership/occupied-worker.ts";
-import { create, MachineLog, name, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const db = { name: name("db"), uuid: uuidFor("db") };
 const drained = [{ kind: "worker-admin", node: "n1", admin: "drained" }];
 
@@ -35,7 +35,7 @@ const remove = (): void => refuseOccupied(log.state, { id: "n1", name: "n1" });
 
 // The VM is on n2, and n1 keeps a copy of its disk.
 beforeEach(() => {
-  log = MachineLog.started(snapshotLevel);
+  log = StateLog.started(snapshotLevel);
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node, { diskMib: 1_000 }));
   log.accept(create("db", { node: "n2", diskMib: 100, start: false }));
   log.accept({ kind: "volume-made", ...db, node: "n2", made: true });
@@ -51,7 +51,7 @@ test("snapshots are searched on the owner and on the workers that keep a copy", 
 test("no VM gets the room of snapshots, also after a restart and another registration", () => {
   log.accept(stores(300, 200));
   log.accept(worker("n1", { diskMib: 1_000, cpus: 9 }));
-  log = MachineLog.restarted(log);
+  log = StateLog.restarted(log);
   expect(log.refuse(create("big", { node: "n1", diskMib: 401 }))).toMatch(/only 400 of 401 MiB/);
   log.accept(stores());
   log.accept(create("big", { node: "n1", diskMib: 900 }));
@@ -63,7 +63,7 @@ test("a report has a limited size, and counts all snapshots", () => {
 });
 
 test("level 5 has no reports about snapshots", () => {
-  log = MachineLog.started(5);
+  log = StateLog.started(5);
   log.accept(worker("n1"));
   expect(log.refuse(stores(1))).toMatch(/"snapshots" is unknown/);
 });

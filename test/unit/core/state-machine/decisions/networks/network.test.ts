@@ -14,9 +14,9 @@ import type {
 import { shownAddresses } from "../../../../../../src/core/state-machine/model/networks/vm-network.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { macOf } from "../../../../../../src/core/state-machine/model/networks/nic.ts";
-import { create, MachineLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const network = (text: string, settings: object = {}): Command => ({
   kind: "network-create",
   name: name(text),
@@ -47,7 +47,7 @@ function start(text: string, more: Parameters<typeof create>[1] = {}): void {
 }
 
 beforeEach(() => {
-  log = MachineLog.started(5);
+  log = StateLog.started(5);
   for (const [at, node] of ["n1", "n2"].entries()) {
     const more = { bridges: ["br0"], overlay: { address: `192.0.2.${at + 1}` } };
     log.accept({ ...worker(node, { drivers: ["process", "qemu"] }), ...more } as Command);
@@ -113,7 +113,7 @@ describe("networks", () => {
   });
 
   test("a lower level refuses all of it as its own program does", () => {
-    log = MachineLog.started(4);
+    log = StateLog.started(4);
     expect(log.refuse(network("lan"))).toMatch(/unknown kind/);
     expect(log.refuse(vm("a"))).toMatch(/spec.nics."network" is unknown/);
     expect(log.refuse({ ...worker("n1"), overlay: { address: "192.0.2.1" } } as Command)).toMatch(/overlay/);
@@ -235,7 +235,7 @@ describe("workers", () => {
   const numbers = () => log.state.workers.keys().map((node) => log.state.workers.get(node)?.number);
 
   test("get the lowest free number, also if they were registered below level 5, and keep it", () => {
-    log = MachineLog.started(4);
+    log = StateLog.started(4);
     for (const node of ["n1", "n2", "n3"]) log.accept(worker(node, { drivers: ["qemu"] }));
     log.accept({ kind: "cluster-level", level: 5 });
     log.accept(network("lan"));

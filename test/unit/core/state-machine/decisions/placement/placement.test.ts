@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { getVm, getWorker, listVms, listWorkers } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const remove = (node: string) => ({ kind: "worker-remove", node }) as const;
 
 describe("workers (row P8)", () => {
   test("a repeated registration updates the worker, and its reply says whether anything changed", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.accept(worker("n1"))).toEqual({ changed: true });
     expect(log.accept(worker("n1"))).toEqual({ changed: false });
     expect(log.accept(worker("n1", { memoryMib: 2_048, drivers: ["qemu", "process"] }))).toEqual({ changed: true });
@@ -20,13 +20,13 @@ describe("workers (row P8)", () => {
   });
 
   test("two workers cannot share a name", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { name: "one" }));
     expect(log.refuse(worker("n2", { name: "one" }))).toBe("ALREADY_EXISTS worker n1 has the name one");
   });
 
   test("a worker with VMs cannot be removed", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1"));
     log.accept(create("web"));
     expect(log.refuse(remove("n1"))).toBe("WRONG_STATE worker n1 (n1) holds 1 VM; delete them first");
@@ -39,7 +39,7 @@ describe("workers (row P8)", () => {
   });
 
   test("a worker that shrinks below its reservations gets no more VMs, and the reply says so", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1"));
     log.accept(create("a", { memoryMib: 512 }));
     log.accept(worker("n1", { memoryMib: 256 }));
@@ -53,7 +53,7 @@ describe("workers (row P8)", () => {
     [{ drivers: ["docker"] as never }, "drivers"],
     [{ name: "-x" }, "name"],
   ])("a registration with %j is refused", (wrong, field) => {
-    expect(MachineLog.started().refuse(worker("n1", wrong))).toContain(
+    expect(StateLog.started().refuse(worker("n1", wrong))).toContain(
       `INVALID_ARGUMENT the command is refused: field command.${field} `,
     );
   });
@@ -61,7 +61,7 @@ describe("workers (row P8)", () => {
 
 describe("placement (row W2)", () => {
   test("the worker with most free memory after placement is chosen, then the one with fewest VMs, then the lowest id", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n3", { memoryMib: 1_024 }));
     log.accept(worker("n2", { memoryMib: 1_024 }));
     log.accept(worker("n1", { memoryMib: 512 }));
@@ -79,7 +79,7 @@ describe("placement (row W2)", () => {
   });
 
   test("with equal free memory the worker with fewer VMs is chosen", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { memoryMib: 768 }));
     log.accept(worker("n2", { memoryMib: 512 }));
     log.accept(create("a"));
@@ -89,7 +89,7 @@ describe("placement (row W2)", () => {
   });
 
   test("the decision is stored with its score and the reasons against other workers", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { memoryMib: 2_048, drivers: ["qemu"] }));
     log.accept(worker("n2", { cpus: 1 }));
     log.accept(worker("n3"));
@@ -112,7 +112,7 @@ describe("placement (row W2)", () => {
   });
 
   test("a refusal names the reason for each worker", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     expect(log.refuse(create("web"))).toBe("NO_CAPACITY no worker is registered, so VM web has no place");
     log.accept(worker("n1", { name: "one", drivers: ["qemu"] }));
     log.accept(worker("n2", { name: "two", memoryMib: 100, diskMib: 1 }));
@@ -123,7 +123,7 @@ describe("placement (row W2)", () => {
   });
 
   test("a worker that the user names is chosen, or refused with the reason", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1"));
     log.accept(worker("n2", { memoryMib: 512 }));
     log.accept(create("a", { node: "n2" }));

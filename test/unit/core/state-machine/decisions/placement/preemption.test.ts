@@ -5,9 +5,9 @@ import { planVm } from "../../../../../../src/core/state-machine/decisions/place
 import { getVm, getWorker } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const vm = (it: string) => getVm(log.state, it)!;
 const reservationState = (it: string) => log.state.reservations.get(it)?.state;
 const reportVm = (it: string, observed: "running" | "stopped") =>
@@ -22,7 +22,7 @@ const submitPendingMigrations = () => pendingMigrations(log.state).forEach((comm
 const victims = () => (vm("urgent").placement.preempts ?? []).map(({ vm: it }) => it);
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   for (const node of ["n1", "n2"]) log.accept(worker(node, { memoryMib: 1_024 }));
 });
 

@@ -3,13 +3,13 @@
 import { expect, test } from "vitest";
 import { memberPlacementLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { applyMembers } from "../../../../../../src/core/state-machine/state/group-events.ts";
-import { create, MachineLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../machine-log.ts";
 
 test.each([
   [memberPlacementLevel - 1, "n2"],
   [memberPlacementLevel, "n1"],
 ])("at level %i, with the larger worker removed, a VM goes to %s", (level, owner) => {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   log.accept(worker("n1"));
   log.accept(worker("n2", { cpus: 16, memoryMib: 4_096 }));
   const members = ["n1", "n2"].map((id) => ({ id, name: id, address: `${id}:7100`, role: "voter" }) as const);

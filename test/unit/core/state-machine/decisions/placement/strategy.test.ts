@@ -6,7 +6,7 @@ import { planVm } from "../../../../../../src/core/state-machine/decisions/place
 import { getVm, getWorker } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { PlacementPolicy, VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
 
 const by = (
   strategy: PlacementPolicy["strategy"],
@@ -17,21 +17,21 @@ const by = (
 const labelled = (node: string, ...labels: string[]) => ({ ...worker(node), labels }) as ReturnType<typeof worker>;
 
 /** Creates the VMs and returns their owners in the same order. */
-function owners(log: MachineLog, ...vms: (Partial<VmSpec> | undefined)[]): readonly string[] {
+function owners(log: StateLog, ...vms: (Partial<VmSpec> | undefined)[]): readonly string[] {
   return vms.map((options, place) => {
     log.accept(create(`vm${place}`, { memoryMib: 64, ...options }));
     return getVm(log.state, `vm${place}`)?.owner ?? "";
   });
 }
 
-function cluster(...workers: ReturnType<typeof worker>[]): MachineLog {
-  const log = MachineLog.started();
+function cluster(...workers: ReturnType<typeof worker>[]): StateLog {
+  const log = StateLog.started();
   for (const one of workers) log.accept(one);
   return log;
 }
 
 /** Reports the end of the VM on its former worker, applies the change of the owner, and returns the new owner. */
-function moved(log: MachineLog, vm: string): string {
+function moved(log: StateLog, vm: string): string {
   const { generation, owner } = getVm(log.state, vm) ?? { generation: 0, owner: "" };
   log.accept(report(vm, "stopped", generation, { node: owner }));
   for (const command of pendingMigrations(log.state)) if (command.kind === "vm-switch") log.accept(command);
@@ -58,7 +58,7 @@ describe("strategies", () => {
       "n1",
     ]);
     log.accept({ kind: "worker-admin", node: "n2", admin: "draining" });
-    const restarted = MachineLog.restarted(log);
+    const restarted = StateLog.restarted(log);
     for (const one of [log, restarted]) {
       one.accept(create("next", by("round-robin")));
       expect(getVm(one.state, "next")?.owner).toBe("n3");

@@ -8,13 +8,13 @@ import { verdictOn } from "../../../../../../src/core/state-machine/model/vms/no
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { notInForceIn } from "../../../../../../src/daemon/services/views.ts";
 import { awaitAccess } from "../../../../../../src/daemon/services/vms/access-wait.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
 const port = (number: number) => ({ protocol: "tcp", address: "127.0.0.1", port: number, guestPort: 80 }) as const;
 const on = (...bridges: string[]) => ({ nics: bridges.map((bridge) => ({ bridge })) });
 
 function running(spec: Partial<VmSpec>, level = newestLevel) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   log.accept({ ...worker("n1", { drivers: ["qemu"] }), bridges: ["a", "b", "c"] } as Command);
   log.accept(create("web", { node: "n1", driver: "qemu", ...spec }));
   log.accept(report("web", "running", 1));
@@ -33,7 +33,7 @@ test("ports change at once, and are in force when the worker has confirmed the l
   expect(verdictOn("web", notInForceIn(vm())).error).toMatchObject({ code: "NOT_IN_FORCE", exit: 5 });
   set({ publish: null });
   confirm(first);
-  expect(notInForceIn(getVm(MachineLog.restarted(log).state, "web")!)).toHaveLength(1);
+  expect(notInForceIn(getVm(StateLog.restarted(log).state, "web")!)).toHaveLength(1);
   confirm();
   expect(open()).toEqual([]);
 });
@@ -83,7 +83,7 @@ test("a stopped VM has each change at once", () => {
 test("at level 9, a removal is no success; it goes on waiting after the raise", async () => {
   const { log, vm, set, open } = running({ publish: [port(8080)] }, 9);
   const before = vm();
-  const parts = { groupMember: { machine: log.state } } as Parameters<typeof awaitAccess>[0];
+  const parts = { groupMember: { state: log.state } } as Parameters<typeof awaitAccess>[0];
   const listed = await awaitAccess(parts, before, set({ publish: null }), false, 0);
   expect(verdictOn("web", listed).error?.message).toContain("publish; below level 10");
   log.accept({ kind: "cluster-level", level: 10 });

@@ -6,7 +6,7 @@ import { firewallLevel } from "../../../../../../src/core/state-machine/model/ne
 import type { SpecPatch } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { textOf } from "../../../../../../src/core/state-machine/texts/wording.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const qemu = {
   version: "10.0.0",
@@ -26,8 +26,8 @@ const bridged = { driver: "qemu", nics: [{ bridge: "br0" }] } as const;
 const port = { protocol: "tcp", address: "0.0.0.0", port: 8080, guestPort: 80 } as const;
 
 /** Workers with a lower number have more free memory. */
-function clusterOf(workers: readonly object[], level = firewallLevel): MachineLog {
-  const log = MachineLog.started(level);
+function clusterOf(workers: readonly object[], level = firewallLevel): StateLog {
+  const log = StateLog.started(level);
   for (const [index, fields] of workers.entries()) {
     const register = worker(`n${index + 1}`, { drivers: ["qemu", "process"], diskMib: 999, memoryMib: 9_000 - index });
     log.accept({ ...register, bridges: ["br0"], qemu: { ...qemu, ...fields } } as never);
@@ -36,7 +36,7 @@ function clusterOf(workers: readonly object[], level = firewallLevel): MachineLo
 }
 
 const change = (settings: SpecPatch) => ({ kind: "vm-set", name: name("db"), settings }) as const;
-const dbIn = ({ state }: MachineLog) => getVm(state, "db")!;
+const dbIn = ({ state }: StateLog) => getVm(state, "db")!;
 
 test("a VM with rules on a bridge, and its replica, go only to workers that have said that they can filter", () => {
   const log = clusterOf([unable, silent, able, able]);

@@ -5,7 +5,7 @@ import { eventsAfter } from "../../../../../../src/core/state-machine/state/even
 import { planVm } from "../../../../../../src/core/state-machine/decisions/placement/plan.ts";
 import { usersOfImages } from "../../../../../../src/core/state-machine/decisions/vms/image.ts";
 import { getImage, getVm, listImages } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, spec, worker } from "../../machine-log.ts";
 
 const hex = (digit: string): string => digit.repeat(64);
 const mib = 1024 * 1024;
@@ -25,8 +25,8 @@ const remove = (force = false): Command => ({ kind: "image-remove", name: name("
 
 const version = (command: Command): Command => ({ ...command, isNewVersion: true }) as Command;
 
-function started(level = 1): MachineLog {
-  const log = MachineLog.started(level);
+function started(level = 1): StateLog {
+  const log = StateLog.started(level);
   log.accept(worker("n1", { drivers: ["process", "qemu", "runner"] }));
   return log;
 }
@@ -44,7 +44,7 @@ describe("the catalogue of images", () => {
     expect(log.accept(hold("n1", false))).toMatchObject({ changed: true });
     expect(log.accept(hold("n1", false))).toMatchObject({ changed: false });
     expect(log.refuse(hold("n1", true, hex("b")))).toMatch(/^CONFLICT/);
-    expect(getImage(MachineLog.restarted(log).state, "web")).toEqual({
+    expect(getImage(StateLog.restarted(log).state, "web")).toEqual({
       name: "web",
       digest: hex("a"),
       manifest,
@@ -75,7 +75,7 @@ describe("the catalogue of images", () => {
     for (const url of ["https://a.example/web?key=1", "https://anna:x@a.example/web", "file:///web", "https://a/ b"])
       expect(log.refuse(from(url))).toMatch(/^INVALID_ARGUMENT/);
     log.accept(from("https://a.example/newer", version(add("web", hex("b")))));
-    expect(listImages(MachineLog.restarted(log).state).map(({ origin }) => origin?.url)).toEqual([
+    expect(listImages(StateLog.restarted(log).state).map(({ origin }) => origin?.url)).toEqual([
       "https://a.example/newer",
       "https://a.example/web",
     ]);

@@ -6,7 +6,7 @@ import { machineTypeLevel, type WorkerQemu } from "../../../../../../src/core/st
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
 import { qemuWarnings } from "../../../../../../src/daemon/services/vms/qemu-warnings.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const usual: WorkerQemu = {
   version: "10.0.0",
@@ -22,8 +22,8 @@ const deprecating = { machines: [...usual.machines, "pc-q35-11.1"], deprecatedMa
 const lacking = { machines: ["microvm", "pc-q35-10.0", "pc-q35-13.0", "pc-q35-9.2"] };
 const pc = { driver: "qemu", diskMib: 10, boot: { firmware: "bios", machine: "pc-q35-7.2" } } as const;
 
-function clusterOf(qemus: readonly Partial<WorkerQemu>[], level = machineTypeLevel): MachineLog {
-  const log = MachineLog.started(level);
+function clusterOf(qemus: readonly Partial<WorkerQemu>[], level = machineTypeLevel): StateLog {
+  const log = StateLog.started(level);
   for (const [at, qemu] of qemus.entries()) {
     const register = worker(`n${at + 1}`, { drivers: ["qemu"], diskMib: 999, memoryMib: 2_000 - at });
     log.accept({ ...register, qemu: { ...usual, ...qemu } } as never);
@@ -32,7 +32,7 @@ function clusterOf(qemus: readonly Partial<WorkerQemu>[], level = machineTypeLev
 }
 
 const change = (settings: Partial<VmSpec>) => ({ kind: "vm-set", name: name("db"), settings }) as const;
-const warningsIn = ({ state }: MachineLog) => qemuWarnings(state, getVm(state, "db")!);
+const warningsIn = ({ state }: StateLog) => qemuWarnings(state, getVm(state, "db")!);
 
 test("the type changes with the next start, and only to one that the worker has", () => {
   const log = clusterOf([{}]);
@@ -71,7 +71,7 @@ test("the status warns as soon as the worker reports a QEMU that deprecates the 
 
 test("the status names the setting if a worker deprecates or lacks the type, until it is changed", () => {
   const log = clusterOf([{}, deprecating, lacking]);
-  expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toBe(digest(log.state));
   log.accept(create("db", pc));
   log.accept(report("db", "running", 1));
   expect(warningsIn(log)).toEqual([

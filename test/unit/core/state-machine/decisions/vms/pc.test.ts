@@ -11,7 +11,7 @@ import {
 } from "../../../../../../src/core/state-machine/model/disks/volume-layout.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { withKeptVariables } from "../../../../../../src/daemon/services/vms/vm-service.ts";
-import { MachineLog, name, worker } from "../../machine-log.ts";
+import { StateLog, name, worker } from "../../machine-log.ts";
 
 const qemu = {
   version: "7.2.0",
@@ -24,8 +24,8 @@ const qemu = {
   features: ["lm"],
 };
 
-function cluster(lacks?: readonly string[], level = 6): MachineLog {
-  const log = MachineLog.started(level);
+function cluster(lacks?: readonly string[], level = 6): StateLog {
+  const log = StateLog.started(level);
   log.accept({
     ...worker("n1", { drivers: ["qemu"], diskMib: 999 }),
     qemu: { ...qemu, ...(lacks && { lacks }) },
@@ -46,7 +46,7 @@ function creation(settings: Partial<Record<keyof VmSpec, unknown>>) {
 }
 
 const change = (settings: object) => ({ kind: "vm-set", name: name("pc"), settings }) as const;
-const specIn = (log: MachineLog): VmSpec => getVm(log.state, "pc")!.spec;
+const specIn = (log: StateLog): VmSpec => getVm(log.state, "pc")!.spec;
 
 test("a new VM has its NVRAM first, so its disk grows in place", () => {
   const log = cluster();

@@ -9,7 +9,7 @@ import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
 import { modelOf } from "../../../../../../src/drivers/qemu/processor-model.ts";
 import { qemuArguments } from "../../../../../../src/drivers/qemu/qemu-arguments.ts";
-import { create, MachineLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
 
 const olderModels = ["x86-64-v3", "Westmere-v2", "qemu64-v1"];
 const haswell: WorkerQemu = {
@@ -32,8 +32,8 @@ const epyc: WorkerQemu = { ...haswell, vendor: "AuthenticAMD", processor: "EPYC"
 const emulated: WorkerQemu = { ...haswell, accelerator: "tcg", models: ["qemu64-v1"] };
 
 /** Returns a cluster with the workers n1, n2 … A later one has less memory, so it is a worse place. */
-function clusterOf(...all: readonly (WorkerQemu | undefined)[]): MachineLog {
-  const log = MachineLog.started(processorLevel);
+function clusterOf(...all: readonly (WorkerQemu | undefined)[]): StateLog {
+  const log = StateLog.started(processorLevel);
   for (const [at, qemu] of all.entries()) {
     const register = worker(`n${at + 1}`, { drivers: ["qemu"], memoryMib: 2_000 - at });
     log.accept({ ...register, ...(qemu === undefined ? {} : { qemu }) } as Command);
@@ -49,8 +49,8 @@ function processorArgument(model: string, incoming: "none" | "memory" = "none"):
 }
 
 test("a VM of QEMU can ask for the processor of its worker", () => {
-  const older = MachineLog.started(processorLevel - 1);
-  const log = MachineLog.started(processorLevel);
+  const older = StateLog.started(processorLevel - 1);
+  const log = StateLog.started(processorLevel);
   for (const it of [older, log]) it.accept(worker("n1", { drivers: ["qemu", "process"] }));
   expect(older.refuse(create("db", { driver: "qemu", cpu: "host" }))).toContain("cpu");
   expect(log.refuse(create("db", { cpu: "host" }))).toContain("cannot choose the processor");
@@ -93,7 +93,7 @@ test("a guest that runs with a model of another maker keeps it in a live migrati
 
 test("a guest gets the processor of its worker on request, and while workers of earlier releases may be members", () => {
   expect(getsHostModel(clusterOf(skylake).state, spec("db", { cpu: "host" }))).toBe(true);
-  expect(getsHostModel(MachineLog.started(processorLevel - 1).state, spec("db"))).toBe(true);
+  expect(getsHostModel(StateLog.started(processorLevel - 1).state, spec("db"))).toBe(true);
   expect(processorArgument("host")).toBe("host,+x2apic");
 });
 
@@ -103,7 +103,7 @@ test("a worker with another processor than its record has starts only what it ca
 
 test("the model of a process is read from its arguments, and a target insists on all of its features", () => {
   for (const model of ["host", "x86-64-v3", "qemu64-v1", "Haswell-v4", "Haswell-v4.pcid.md-clear", "x86-64-v3.ssbd"])
-    for (const waits of [false, true]) expect(modelOf(processorArgument(model, waits))).toBe(model);
+    for (const incoming of ["none", "memory"] as const) expect(modelOf(processorArgument(model, incoming))).toBe(model);
   expect(modelOf("max")).toBe("host");
   expect(processorArgument("Haswell-v4", "memory")).toBe("Haswell-v4,enforce");
   expect(() => processorArgument("max,+vmx")).toThrow("processor model");
@@ -115,14 +115,14 @@ test("a report changes only the QEMU of a worker, and a registration without one
   const command = { kind: "worker-report", node: "n1", qemu: skylake } as const;
   expect([log.accept(command), log.accept(command)]).toEqual([{ changed: true }, { changed: false }]);
   expect(log.state.workers.get("n1")).toEqual({ ...before, qemu: skylake });
-  expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toBe(digest(log.state));
   log.accept(worker("n1", { drivers: ["qemu"] }));
   expect(log.state.workers.get("n1")?.qemu).toEqual(skylake);
   log.accept(worker("n1", { drivers: ["process"] }));
   expect(log.state.workers.get("n1")?.qemu).toBeUndefined();
   expect(log.refuse({ ...command, node: "n9" })).toMatch(/^NOT_FOUND/);
   expect(log.refuse({ ...command, qemu: { ...skylake, models: ["a,b"] } })).toMatch(/^INVALID_ARGUMENT/);
-  expect(MachineLog.started(processorLevel - 1).refuse(command)).toContain("unknown kind");
+  expect(StateLog.started(processorLevel - 1).refuse(command)).toContain("unknown kind");
 });
 
 test("a VM is not placed on a worker whose QEMU lacks its machine", () => {
@@ -133,7 +133,7 @@ test("a VM is not placed on a worker whose QEMU lacks its machine", () => {
 });
 
 /** Starts a VM on n1, and returns the command that moves it with its memory. */
-function migrateLive(log: MachineLog, has: Partial<GuestMachine>): Extract<Command, { kind: "vm-carry" }> {
+function migrateLive(log: StateLog, has: Partial<GuestMachine>): Extract<Command, { kind: "vm-carry" }> {
   log.accept(create("db", { driver: "qemu", node: "n1" }));
   log.accept(report("db", "running", 1));
   const usual = { version: "7.2.22", accelerator: "kvm", machine: "pc-q35-7.2", model: "Haswell-v4" } as const;

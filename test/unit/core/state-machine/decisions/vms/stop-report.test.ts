@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { stopReportOf } from "../../../../../../src/core/state-machine/decisions/vms/stop-report.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../machine-log.ts";
 
 function clusterWithVm() {
-  const log = MachineLog.started(7);
+  const log = StateLog.started(7);
   log.accept(worker("n1"));
   log.accept(create("db", { node: "n1" }));
   return { log, vm: () => getVm(log.state, "db")! };

@@ -7,9 +7,9 @@ import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { VmExit, VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { finishedLimit } from "../../../../../../src/core/state-machine/decisions/vms/task.ts";
 import { isOver, taskState } from "../../../../../../src/core/state-machine/model/vms/task-state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const full = "task/sum";
 const run = { argv: ["true"] };
 const twice = { when: "on-failure", limit: 1, backoffMs: 1 } as const;
@@ -33,7 +33,7 @@ const retry = (of = full): Command => ({
 const cancel = (of = full): Command => ({ kind: "vm-stop", name: name(of), force: false });
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   for (const node of ["n1", "n2"]) {
     log.accept({ kind: "lease-acquire", node, epoch: 0, leaseMs: 1_000, killBudgetMs: 0 });
     log.accept(worker(node, { memoryMib: 512 }));
@@ -208,7 +208,7 @@ test("rows that are read again give the same views", () => {
   log.accept(task({ memoryMib: 1_000 }, "task/waits"));
   log.accept(task());
   reportVm("stopped", exited(0));
-  const again = MachineLog.restarted(log);
+  const again = StateLog.restarted(log);
   expect([[...again.state.waiting], [...again.state.finished], again.state.usage.size]).toEqual([
     ["task/waits"],
     [full],

@@ -6,9 +6,9 @@ import { volumeLevel } from "../../../../../../src/core/state-machine/model/leve
 import type { VmRecord } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm, listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest, emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const vm = (it = "db"): VmRecord => getVm(log.state, it)!;
 const set = (settings: VmSettings): Command => ({ kind: "vm-set", name: name("db"), ...settings });
 const exit = { how: "host-stop", code: null, signal: null } as const;
@@ -20,7 +20,7 @@ const room = () => {
 };
 
 beforeEach(() => {
-  log = new MachineLog(emptyState(), volumeLevel);
+  log = new StateLog(emptyState(), volumeLevel);
   log.accept({ kind: "cluster-init", clusterId: "c", level: volumeLevel });
   log.accept(worker("n1", { drivers: ["qemu", "process"], cpus: 4, memoryMib: 1_000, diskMib: 1_000 }));
   log.accept(create("db", { driver: "qemu", node: "n1", cpus: 1, memoryMib: 100, diskMib: 100 }));
@@ -44,7 +44,7 @@ test("a running VM keeps its size until its next process runs, and reserves enou
   expect(vm().next).toBeUndefined();
   expect(vm().spec).toMatchObject({ cpus: 3, memoryMib: 50 });
   expect(room()).toEqual({ cpus: 3, memoryMib: 50 });
-  expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toBe(digest(log.state));
 });
 
 test("the size of a VM that ends or has ended changes with its end", () => {
@@ -182,7 +182,7 @@ test("a stopped VM gets another name, and keeps its disk and the copies of it", 
   expect(listCopies(log.state)[0]?.isForgotten).toBeUndefined();
   log.accept({ kind: "vm-start", name: name("data") });
   expect(log.state.usage.get("n1")?.diskMib).toBe(100);
-  expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toBe(digest(log.state));
 });
 
 test("a stopped VM loses its ISO image, and boots from its disk", () => {

@@ -5,11 +5,11 @@ import { differencesOf } from "../../../../../../src/core/state-machine/decision
 import { newestLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import type { VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, spec, worker } from "../../machine-log.ts";
 
 /** Returns the differences between a VM with the settings `has` and a file with the settings `wants`. */
 function differences(has: Partial<VmSpec>, wants: Partial<VmSpec>) {
-  const log = MachineLog.started(newestLevel);
+  const log = StateLog.started(newestLevel);
   log.accept(worker("n1"));
   log.accept(create("db"));
   return differencesOf({ ...getVm(log.state, "db")!, spec: spec("db", has) }, spec("db", wants));

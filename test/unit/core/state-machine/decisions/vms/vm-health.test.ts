@@ -4,9 +4,9 @@ import { healthOf } from "../../../../../../src/core/state-machine/model/vms/hea
 import type { Command, HealthReport } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { HealthCheck, HealthProbe, VmRecord } from "../../../../../../src/core/state-machine/model/records.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
-const web = (log: MachineLog) => getVm(log.state, "web") as VmRecord;
+const web = (log: StateLog) => getVm(log.state, "web") as VmRecord;
 const check = (probe: HealthProbe = { kind: "process" }): HealthCheck => ({
   probe,
   intervalMs: 1_000,
@@ -27,15 +27,15 @@ function found(health: HealthReport["health"], generation: number, more: Partial
   };
 }
 
-function running(health?: HealthCheck): MachineLog {
-  const log = MachineLog.started();
+function running(health?: HealthCheck): StateLog {
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(create("web", health === undefined ? {} : { health }));
   log.accept(report("web", "running", 1));
   return log;
 }
 
-function eventTexts(log: MachineLog): readonly string[] {
+function eventTexts(log: StateLog): readonly string[] {
   return eventsAfter(log.state, 0, Infinity)
     .events.filter(({ kind }) => kind === "vm")
     .map(({ what, text }) => (text.includes("answer") ? `${what}: ${text}` : what));
@@ -96,7 +96,7 @@ describe("a check", () => {
     ["without a threshold", { ...check(), threshold: 0 }],
     ["with more", { ...check(), shell: true }],
   ])("%s is refused", (_, health) => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1"));
     expect(log.refuse(create("web", { health: health as HealthCheck }))).toContain("INVALID_ARGUMENT");
   });
@@ -112,7 +112,7 @@ describe("a check", () => {
   });
 
   test("over the network needs a published port, except for processes", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { drivers: ["qemu"] }));
     const health = check({ kind: "tcp", port: 80 });
     const publish = [{ protocol: "tcp" as const, address: "127.0.0.1", port: 8_080, guestPort: 80 }];

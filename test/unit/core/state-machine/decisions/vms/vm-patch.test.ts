@@ -13,9 +13,9 @@ import type {
 import { pendingSettings } from "../../../../../../src/core/state-machine/model/vms/vm-size.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const vm = (it = "web"): VmRecord => getVm(log.state, it)!;
 const set = (settings: SpecPatch, more: VmSettings = {}, it = "web"): Command => ({
   kind: "vm-set",
@@ -43,7 +43,7 @@ const restart = () => log.accept({ kind: "vm-restart", name: name("web"), force:
 const qemu = { driver: "qemu", node: "n1", memoryMib: 100 } as const;
 
 function begin(level: number): void {
-  log = MachineLog.started(level);
+  log = StateLog.started(level);
   log.accept({
     ...worker("n1", { drivers: ["qemu", "process"], cpus: 8, memoryMib: 1_000, diskMib: 100 }),
     bridges: ["br0"],
@@ -57,7 +57,7 @@ beforeEach(() => begin(patchLevel));
 test("until its next process runs, a VM has its old ports and reserves the new ones, too", () => {
   log.accept(set({ publish: [port(8_081)], priority: 3 }));
   expect(vm().spec).toMatchObject({ publish: [port(8_080)], priority: 3 });
-  log = MachineLog.restarted(log);
+  log = StateLog.restarted(log);
   for (const at of [8_080, 8_081])
     expect(log.refuse(create("other", { ...qemu, publish: [port(at)] }))).toContain(`${at} for VM web`);
   log.accept({ kind: "vm-pause", name: name("web") });
@@ -73,7 +73,7 @@ test("until its next process runs, a VM has its old ports and reserves the new o
   expect(vm().next).toBeUndefined();
   log.accept(create("other", { ...qemu, publish: [port(8_080)] }));
   expect(log.refuse(set({ publish: [port(8_080)] }))).toMatch(/^NO_CAPACITY .*8080 for VM other/);
-  expect(digest(MachineLog.restarted(log).state)).toBe(digest(log.state));
+  expect(digest(StateLog.restarted(log).state)).toBe(digest(log.state));
 });
 
 test("a new network needs its bridge and a free address, and decides where the VM can move", () => {

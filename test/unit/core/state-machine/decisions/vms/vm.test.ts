@@ -2,20 +2,20 @@ import { describe, expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { requiredActions } from "../../../../../../src/core/state-machine/state/required-actions.ts";
 import { getVm, getWorker } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const start = (vm: string): Command => ({ kind: "vm-start", name: name(vm) });
 const stop = (vm: string, force = false): Command => ({ kind: "vm-stop", name: name(vm), force });
 const remove = (vm: string): Command => ({ kind: "vm-delete", name: name(vm) });
 const crash = { exit: { how: "crash", code: null, signal: "SIGSEGV" }, failure: "it crashed" } as const;
 
-function withWorker(): MachineLog {
-  const log = MachineLog.started();
+function withWorker(): StateLog {
+  const log = StateLog.started();
   log.accept(worker("n1"));
   return log;
 }
 
-const actions = (log: MachineLog, node = "n1") =>
+const actions = (log: StateLog, node = "n1") =>
   requiredActions(log.state, node).map(({ kind, vm }) => `${kind} ${vm.spec.name}`);
 
 describe("the life of a VM", () => {
@@ -234,7 +234,7 @@ describe("reports (row S5)", () => {
 
 describe("room (row W3)", () => {
   test("is reserved until the VM has ended, and again when it starts", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { memoryMib: 512, diskMib: 10 }));
     log.accept(create("a", { diskMib: 4 }));
     log.accept(create("b", { diskMib: 4 }));
@@ -255,7 +255,7 @@ describe("room (row W3)", () => {
   });
 
   test("a hundred creates with room for seven give exactly seven VMs", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { memoryMib: 4 * 256 }));
     log.accept(worker("n2", { memoryMib: 3 * 256 + 255 }));
     const replies = Array.from({ length: 100 }, (_, at) => log.run(create(`vm-${at}`)));
@@ -264,7 +264,7 @@ describe("room (row W3)", () => {
   });
 
   test("is counted in processors, memory and disk", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(worker("n1", { cpus: 3, memoryMib: 1_000, diskMib: 10 }));
     log.accept(create("a", { cpus: 2, memoryMib: 400, diskMib: 6 }));
     expect(log.refuse(create("b", { cpus: 2, memoryMib: 601, diskMib: 5 }))).toContain(
@@ -274,7 +274,7 @@ describe("room (row W3)", () => {
   });
 
   test("a deletion that names a uuid spares another VM of this name", () => {
-    const log = MachineLog.started(6);
+    const log = StateLog.started(6);
     log.accept(worker("n1"));
     log.accept(create("a"));
     expect(log.refuse({ kind: "vm-delete", name: name("a"), uuid: "former" })).toContain("NOT_FOUND");

@@ -7,13 +7,13 @@ import type { Nic, SpecPatch } from "../../../../../../src/core/state-machine/mo
 import { guestNics } from "../../../../../../src/core/state-machine/model/vms/guest-identity.ts";
 import { withNextSettings } from "../../../../../../src/core/state-machine/model/vms/vm-size.ts";
 import { qemuArguments } from "../../../../../../src/drivers/qemu/qemu-arguments.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const uuid = "00000000-0000-4000-8000-000000abcdef";
 const on = (bridges: string): Nic[] => [...bridges].map((bridge) => ({ bridge }));
 
 function vmOn(nics: readonly Nic[], start = false, level = nicSlotLevel) {
-  const log = MachineLog.started(level);
+  const log = StateLog.started(level);
   log.accept({ ...worker("n1", { drivers: ["qemu"] }), bridges: [..."abcd"] } as Command);
   log.accept(create("web", { driver: "qemu", nics, uuid, start }));
   if (start) log.accept(report("web", "running", 1, { uuid }));

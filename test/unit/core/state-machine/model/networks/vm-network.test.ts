@@ -5,7 +5,7 @@ import { getVm, getWorker } from "../../../../../../src/core/state-machine/state
 import type { Name, Nic, VmNetwork } from "../../../../../../src/core/state-machine/model/records.ts";
 import { networkLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { addressesOf } from "../../../../../../src/core/state-machine/model/networks/vm-network.ts";
-import { create, MachineLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../machine-log.ts";
 
 const register = (node: string, bridges?: readonly string[]): Command =>
   ({ ...worker(node, { drivers: ["process", "qemu"] }), ...(bridges === undefined ? {} : { bridges }) }) as Command;
@@ -16,7 +16,7 @@ const on = (bridge: string, more: Partial<VmNetwork> = {}) => ({
 
 describe("a VM on a bridge", () => {
   test("is placed only on workers that have the bridge by their latest report", () => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(register("n1"));
     expect(log.refuse(create("a", on("br0")))).toMatch(/^NO_CAPACITY .*n1 .*has no bridge br0/);
     log.accept(register("n2", ["lan", "br0"]));
@@ -44,7 +44,7 @@ describe("a VM on a bridge", () => {
     [on("br0", { gateway: "10.0.0" }), /IPv4/],
     [{ driver: "qemu", network: { bridge: "br0", mac: "x" } }, /unknown/],
   ])("%j is refused", (options, why) => {
-    const log = MachineLog.started();
+    const log = StateLog.started();
     log.accept(register("n1", ["br0"]));
     expect(log.refuse(create("a", options))).toMatch(why);
   });
@@ -53,8 +53,8 @@ describe("a VM on a bridge", () => {
 describe("the network interfaces of a VM", () => {
   const n1 = register("n1", ["br0", "br1"]);
   const qemu = (...nics: readonly Nic[]) => ({ driver: "qemu" as const, nics });
-  const started = (): MachineLog => {
-    const log = MachineLog.started(networkLevel);
+  const started = (): StateLog => {
+    const log = StateLog.started(networkLevel);
     log.accept(n1);
     return log;
   };
@@ -124,7 +124,7 @@ describe("the network interfaces of a VM", () => {
     // The same address in another spelling.
     expect(log.refuse(create("c", qemu({ bridge: "br0", addresses: ["FD00:0::0:5/64"] })))).toMatch(/VM b has it/);
     expect(log.refuse(create("c", qemu({ bridge: "br0", mac: "52:54:00:aa:bb:cc" })))).toMatch(/VM b has it/);
-    expect(MachineLog.restarted(log).refuse(create("c", on("br0", { address: "10.0.0.5/24" })))).toMatch(taken);
+    expect(StateLog.restarted(log).refuse(create("c", on("br0", { address: "10.0.0.5/24" })))).toMatch(taken);
     // Another bridge or VLAN is another network.
     log.accept(create("c", on("br1", { address: "10.0.0.5/24" })));
     log.accept(create("d", qemu({ bridge: "br0", vlan: 7, addresses: ["10.0.0.5/24"] })));

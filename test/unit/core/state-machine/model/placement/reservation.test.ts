@@ -4,9 +4,9 @@ import { Pace } from "../../../../../../src/core/worker/duties/pace.ts";
 import { getVm, getWorker, listReservations } from "../../../../../../src/core/state-machine/state/query.ts";
 import { ReservationBook } from "../../../../../../src/core/worker/duties/reservation-book.ts";
 import { startWithinMs } from "../../../../../../src/core/state-machine/model/placement/reservation.ts";
-import { create, MachineLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
 
-let log: MachineLog;
+let log: StateLog;
 const vm = (it = "web") => getVm(log.state, it)!;
 const reserved = (it = "web") => log.state.reservations.get(it);
 const reportVm = (observed: "starting" | "running" | "stopped" | "failed" | "paused", it = "web") =>
@@ -16,7 +16,7 @@ const rollback = (generation: number) =>
 const submitPendingMigrations = () => pendingMigrations(log.state).forEach((command) => log.run(command));
 
 beforeEach(() => {
-  log = MachineLog.started();
+  log = StateLog.started();
   for (const node of ["n1", "n2", "n3"]) log.accept(worker(node, { memoryMib: 512 }));
 });
 

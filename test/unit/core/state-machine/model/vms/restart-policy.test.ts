@@ -3,19 +3,19 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { RestartPolicy, VmRecord } from "../../../../../../src/core/state-machine/model/records.ts";
 import { restartDelayMs, steadyAfterMs } from "../../../../../../src/core/state-machine/model/vms/restart-policy.ts";
-import { create, MachineLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../machine-log.ts";
 
 const off = { exit: { how: "guest-shutdown", code: 0, signal: null } } as const;
 const crash = { exit: { how: "crash", code: 1, signal: null }, failure: "it crashed" } as const;
-const web = (log: MachineLog) => getVm(log.state, "web") as VmRecord;
+const web = (log: StateLog) => getVm(log.state, "web") as VmRecord;
 const again = (generation: number, attempt: number, uuid = "uuid-web"): Command => ({
   kind: "vm-start",
   name: name("web"),
   again: { uuid, generation, attempt },
 });
 
-function running(restart?: RestartPolicy): MachineLog {
-  const log = MachineLog.started();
+function running(restart?: RestartPolicy): StateLog {
+  const log = StateLog.started();
   log.accept(worker("n1"));
   log.accept(create("web", restart === undefined ? {} : { restart }));
   log.accept(report("web", "running", 1));
